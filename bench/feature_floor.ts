@@ -7,7 +7,7 @@
 
 import { type Clock, systemClock } from "@cinema/cinema";
 import { Deadline, Deadlines } from "../src/internal/deadlines.ts";
-import { Fairness } from "../src/internal/fairness.ts";
+import { Scheduler } from "../src/internal/scheduler.ts";
 
 /** What the floor is to do beyond queueing. */
 export interface Features {
@@ -58,7 +58,7 @@ export class FeatureFloor {
   readonly #control: boolean;
   readonly #supervision: boolean;
   readonly #deadlines: Deadlines | undefined;
-  readonly #fairness: Fairness | undefined;
+  readonly #scheduler: Scheduler | undefined;
   readonly #capacity: number;
   readonly #handlers: ReadonlyMap<string, (message: Message) => number> = new Map([
     ["tick", () => ++this.#handled],
@@ -80,7 +80,7 @@ export class FeatureFloor {
     this.#control = features.control ?? false;
     this.#supervision = features.supervision ?? false;
     this.#deadlines = features.deadlines ? new Deadlines(clock) : undefined;
-    this.#fairness = features.fairness ? new Fairness(clock) : undefined;
+    this.#scheduler = features.fairness ? new Scheduler(clock) : undefined;
     this.#capacity = capacity;
     this.#run();
   }
@@ -123,7 +123,7 @@ export class FeatureFloor {
       this.#queue = [];
       for (const entry of batch) {
         if (this.#control && this.#isInterrupted) return;
-        if (this.#fairness !== undefined) { while (!this.#fairness.spend()) await this.#fairness.pause(); }
+        if (this.#scheduler !== undefined) { while (!this.#scheduler.spend()) await this.#scheduler.pause(); }
         if (this.#bounding) this.#used--;
         this.#handle(entry);
       }

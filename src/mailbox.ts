@@ -11,10 +11,10 @@ import { checkNumber } from "./internal/check_number.ts";
 import type { Abortable, AbortListener } from "./internal/abort_listeners.ts";
 import { Deadline, type Deadlines } from "./internal/deadlines.ts";
 import { isWaiting, type Wait, type Waits } from "./internal/deadlocks.ts";
-import type { Resumable } from "./internal/fairness.ts";
 import type { Incarnation } from "./internal/incarnation.ts";
 import type { Ticket } from "./internal/instrument.ts";
 import { Queue } from "./internal/queue.ts";
+import type { Resumable } from "./internal/scheduler.ts";
 import { BLOCKED_AFTER_MS, MAILBOX_CAPACITY, WAITING_MAX } from "./limits.ts";
 import type { AnyMessage } from "./message.ts";
 

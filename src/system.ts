@@ -12,9 +12,9 @@ import { checkNumber } from "./internal/check_number.ts";
 import { Children } from "./internal/children.ts";
 import { type Cell, checkStopOrder, spawnCell } from "./internal/cell.ts";
 import { Deadlines } from "./internal/deadlines.ts";
-import { Fairness } from "./internal/fairness.ts";
 import { currentInstrument } from "./internal/instrument.ts";
 import type { Runtime } from "./internal/runtime.ts";
+import { Scheduler } from "./internal/scheduler.ts";
 import { cellOf, checkTimeout } from "./internal/sending.ts";
 import { SharedClock } from "./internal/shared_clock.ts";
 import { lineOf } from "./internal/short_text.ts";
@@ -94,7 +94,7 @@ export class ActorSystem implements AsyncDisposable {
       // Where time stands still between timers, each of them is one that it can stop at.
       timers: clock.tickMs === 0 ? clock : new SharedClock(clock),
       deadlines: new Deadlines(clock),
-      fairness: new Fairness(clock),
+      scheduler: new Scheduler(clock),
       events: new Events(),
       instrument: currentInstrument(),
       registry: new Registry(),

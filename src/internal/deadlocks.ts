@@ -12,8 +12,8 @@
  */
 
 import type { Cell } from "./cell.ts";
-import type { Resumable } from "./fairness.ts";
 import type { Runtime } from "./runtime.ts";
+import type { Resumable } from "./scheduler.ts";
 
 /** Something that the handler of an actor waits for. */
 export interface Wait {
@@ -118,7 +118,7 @@ class Detector implements Resumable {
 
   /** Follows the waits of `cell` when the event loop has had its turn: by then most are over. */
   follow(cell: Cell): void {
-    if (this.#fresh.push(cell) === 1) this.#runtime.fairness.pauseFor(this);
+    if (this.#fresh.push(cell) === 1) this.#runtime.scheduler.pauseFor(this);
   }
 
   resume(): void {

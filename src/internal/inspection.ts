@@ -77,7 +77,7 @@ export class Inspection {
 
   /** How many turns all actors have taken so far. */
   get turns(): number {
-    return this.#runtime.fairness.turns;
+    return this.#runtime.scheduler.turns;
   }
 
   /** How many top-level actors live. */

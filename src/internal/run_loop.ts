@@ -17,11 +17,11 @@ import { type Ask, failOpenAsks, gaveUpError } from "./ask.ts";
 import type { Cell } from "./cell.ts";
 import { ControlLane, type Failure, isFailure, type Order, type StopRequest, Suspension } from "./control_lane.ts";
 import { Delay } from "./delay.ts";
-import type { Resumable } from "./fairness.ts";
 import { IdleTimer } from "./idle_timer.ts";
 import { classNameOf, Incarnation, unhandled } from "./incarnation.ts";
 import { type Handling, observe, probeOf } from "./instrument.ts";
 import { ABANDONED, type Waiting } from "./handler_wait.ts";
+import type { Resumable } from "./scheduler.ts";
 import { hasContexts, runAs, setRunning } from "./sender.ts";
 import { SENT } from "./sending.ts";
 import { isThenable } from "./thenable.ts";
@@ -105,7 +105,7 @@ export class RunLoop implements Resumable, Waiting {
 
   /** Senders wait for room in the mailbox. */
   hurry(): void {
-    if (this.#loop === DUE) this.#cell.runtime.fairness.hurry(this);
+    if (this.#loop === DUE) this.#cell.runtime.scheduler.hurry(this);
   }
 
   /** Requests a stop. */
@@ -169,11 +169,11 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   #launch(): void {
-    const { fairness } = this.#cell.runtime;
-    if (this.#parkedIn !== fairness.runs) this.#rests++;
+    const { scheduler } = this.#cell.runtime;
+    if (this.#parkedIn !== scheduler.runs) this.#rests++;
     this.#loop = DUE;
     const wake = this.#wake;
-    if (wake === undefined) return fairness.launch(this);
+    if (wake === undefined) return scheduler.launch(this);
     this.#wake = undefined;
     wake();
   }
@@ -198,7 +198,7 @@ export class RunLoop implements Resumable, Waiting {
   get #mayCallActor(): boolean {
     const { stop } = this;
     if (stop !== undefined && !stop.drain) return "stopped" in this.#incarnation!.actor;
-    return this.#control !== undefined || this.#cell.queued === 0 || !this.#cell.runtime.fairness.isSpent;
+    return this.#control !== undefined || this.#cell.queued === 0 || !this.#cell.runtime.scheduler.isSpent;
   }
 
   /** Goes on until there is nothing to do, or something to wait for; then that goes on with it. */
@@ -225,7 +225,7 @@ export class RunLoop implements Resumable, Waiting {
     // A drain may run out of time.
     if (this.stop !== undefined) this.#isInterrupted = true;
     if (this.#cell.mailboxIfAny?.owesRoom) this.#cell.mailbox.resume();
-    this.#cell.runtime.fairness.pauseFor(this);
+    this.#cell.runtime.scheduler.pauseFor(this);
     if (this.#cell.isAwaited) this.hurry();
   }
 
@@ -234,8 +234,8 @@ export class RunLoop implements Resumable, Waiting {
    * same run of the scheduler has not rested: a read of the stream would cost it more than its next message.
    */
   #park(): void {
-    const { fairness } = this.#cell.runtime;
-    const { runs } = fairness;
+    const { scheduler } = this.#cell.runtime;
+    const { runs } = scheduler;
     if (this.#rests < RESTS_WITHOUT_STREAM) {
       this.#parkedIn = runs;
       this.#loop = PARKED;
@@ -243,7 +243,7 @@ export class RunLoop implements Resumable, Waiting {
       return;
     }
     this.#cell.mailbox.read().then(() => {
-      if (runs === fairness.runs) this.#rests = 0;
+      if (runs === scheduler.runs) this.#rests = 0;
       this.goOn();
     });
   }
@@ -257,7 +257,7 @@ export class RunLoop implements Resumable, Waiting {
   /** Takes what comes next until there is nothing left, or something to wait for. */
   #proceed(): Progress {
     const cell = this.#cell;
-    const { fairness, instrument } = cell.runtime;
+    const { scheduler, instrument } = cell.runtime;
     for (;;) {
       if (this.#isInterrupted) {
         const order = this.#obey();
@@ -271,7 +271,7 @@ export class RunLoop implements Resumable, Waiting {
           this.#isInterrupted = true;
           break;
         }
-        if (!fairness.spend()) return "exhausted";
+        if (!scheduler.spend()) return "exhausted";
         const queued = mailbox.take()!;
         const isOpen = instrument === undefined
           ? this.#runTurn(incarnation, queued, mailbox.isPlain)
@@ -320,7 +320,7 @@ export class RunLoop implements Resumable, Waiting {
   /** Calls `started`; undefined when that is done. A hook that is a getter may throw, so only its turn looks at it. */
   #start(incarnation: Incarnation): Promise<void> | "exhausted" | undefined {
     // A chain of actors that spawn each other must not starve timers either.
-    if (!this.#cell.runtime.fairness.spend()) return "exhausted";
+    if (!this.#cell.runtime.scheduler.spend()) return "exhausted";
     incarnation.hasBegun = true;
     const pending = "started" in incarnation.actor ? this.#runHook(incarnation, STARTED) : undefined;
     if (pending !== undefined) return pending.then(() => this.#started(incarnation));
@@ -363,9 +363,9 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   async #restart(backoffMs: number): Promise<void> {
-    const { parent, runtime: { clock, fairness } } = this.#cell;
+    const { parent, runtime: { clock, scheduler } } = this.#cell;
     // Endless restarts must not starve timers either.
-    if (!fairness.spend()) await fairness.pause();
+    if (!scheduler.spend()) await scheduler.pause();
     if (parent?.group !== undefined) {
       this.suspend();
       return parent.group.restart(this.#cell, backoffMs);
@@ -392,7 +392,7 @@ export class RunLoop implements Resumable, Waiting {
     lane.suspension = undefined;
     this.#incarnate();
     while (this.#incarnation !== undefined && await this.#start(this.#incarnation) === "exhausted") {
-      await this.#cell.runtime.fairness.pause();
+      await this.#cell.runtime.scheduler.pause();
     }
     // The group must not go on before it is known what becomes of a member that failed at once.
     const failure = lane.takeFailure();
@@ -440,7 +440,7 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   #end(stop: StopRequest): Progress {
-    if (!this.#cell.runtime.fairness.spend()) return "exhausted";
+    if (!this.#cell.runtime.scheduler.spend()) return "exhausted";
     // Whoever asked last hears the answer before a watcher hears of the end.
     const ending = this.#endIncarnation() ?? (this.#cell.isWatched ? Promise.resolve() : undefined);
     if (ending !== undefined) return ending.then(() => this.#endCell(stop));
@@ -534,16 +534,16 @@ export class RunLoop implements Resumable, Waiting {
   #await(incarnation: Incarnation, work: Work, result: PromiseLike<unknown>): true {
     const cell = this.#cell;
     incarnation.noteAsync();
-    const { mailboxIfAny: mailbox, options: { handlerTimeout = Infinity }, runtime: { fairness } } = cell;
+    const { mailboxIfAny: mailbox, options: { handlerTimeout = Infinity }, runtime: { scheduler } } = cell;
     // Its senders must not wait for room that is there for as long as the handler takes.
     if (mailbox?.owesRoom && !mailbox.isDue) {
       mailbox.isDue = true;
-      fairness.pauseFor(mailbox);
+      scheduler.pauseFor(mailbox);
     }
     if (this.stop !== undefined && !incarnation.isClosed) cell.handlerWait.limit(this.stop.limitMs);
     const turn = this.#openTurn = new OpenTurn(incarnation, work);
     if (handlerTimeout !== Infinity && work.turn !== STOPPED.turn) this.#limit(turn, handlerTimeout);
-    cell.handlerWait.wait(result, fairness.recentTime());
+    cell.handlerWait.wait(result, scheduler.recentTime());
     return true;
   }
 

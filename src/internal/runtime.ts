@@ -10,8 +10,8 @@ import type { Registry } from "../registry.ts";
 import type { ActorSystem } from "../system.ts";
 import type { Children } from "./children.ts";
 import type { Deadlines } from "./deadlines.ts";
-import type { Fairness } from "./fairness.ts";
 import type { Instrument } from "./instrument.ts";
+import type { Scheduler } from "./scheduler.ts";
 
 /** The inside of a system. */
 export interface Runtime {
@@ -24,7 +24,7 @@ export interface Runtime {
   /** The deadlines of asks and waits. */
   readonly deadlines: Deadlines;
   /** The turns that are left before the event loop has its turn. */
-  readonly fairness: Fairness;
+  readonly scheduler: Scheduler;
   /** What happened. */
   readonly events: Events;
   /** Who hears of messages and actors for traces and metrics: taken when the system was created. */

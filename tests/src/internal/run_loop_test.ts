@@ -1,7 +1,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, ActorSystem, type Addr, MailboxClosedError, type Message } from "../../../mod.ts";
-import { Fairness, type Resumable } from "../../../src/internal/fairness.ts";
 import { type ActorProbe, type Instrument, setInstrument } from "../../../src/internal/instrument.ts";
+import { type Resumable, Scheduler } from "../../../src/internal/scheduler.ts";
 import { TURNS_PER_YIELD } from "../../../src/limits.ts";
 import { act, type Do, Scripted, Stage } from "../../support/scripted.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
@@ -16,13 +16,18 @@ const quiet: Partial<ActorProbe> = {
 const settled = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 0));
 
 Deno.test({
-  name: "Fairness.launch() resumes in order, also what is launched meanwhile, and lets promises of others in between",
+  name: "Scheduler.launch() resumes in order, also what is launched meanwhile, and lets promises of others in between",
   permissions: "none",
   async fn() {
-    const fairness = new Fairness({ tickMs: 0, now: () => 0, yield: settled, schedule: () => ({ cancel: () => {} }) });
+    const scheduler = new Scheduler({
+      tickMs: 0,
+      now: () => 0,
+      yield: settled,
+      schedule: () => ({ cancel: () => {} }),
+    });
     const order: number[] = [];
     const launch = (n: number, next?: () => void) => {
-      fairness.launch({ resume: () => (order.push(n), next?.()) });
+      scheduler.launch({ resume: () => (order.push(n), next?.()) });
     };
     launch(0, () => launch(2));
     launch(1);
@@ -39,8 +44,8 @@ Deno.test({
       assertEquals(order, [0, 1]);
     }
     let resumed = 0;
-    const endless: Resumable = { resume: () => void (++resumed < 1_000 && fairness.launch(endless)) };
-    fairness.launch(endless);
+    const endless: Resumable = { resume: () => void (++resumed < 1_000 && scheduler.launch(endless)) };
+    scheduler.launch(endless);
     for (let step = 0; step < 5; step++) await undefined;
     assertEquals(resumed > 0 && resumed < 100, true);
     await settled();
@@ -86,16 +91,16 @@ Deno.test({
 });
 
 Deno.test({
-  name: "Fairness.pauseFor() resumes in order, also when a look at the clock cuts the turns short for one of them",
+  name: "Scheduler.pauseFor() resumes in order, also when a look at the clock cuts the turns short for one of them",
   permissions: "none",
   async fn() {
     let time = 0;
     const clock = { tickMs: 0, now: () => time += 0.2, yield: settled, schedule: () => ({ cancel: () => {} }) };
-    const fairness = new Fairness(clock);
+    const scheduler = new Scheduler(clock);
     const resumed: number[] = [];
     for (let n = 0; n < 5_000; n++) {
-      const waiting: Resumable = { resume: () => fairness.spend() ? resumed.push(n) : fairness.pauseFor(waiting) };
-      fairness.pauseFor(waiting);
+      const waiting: Resumable = { resume: () => scheduler.spend() ? resumed.push(n) : scheduler.pauseFor(waiting) };
+      scheduler.pauseFor(waiting);
     }
     while (resumed.length < 5_000) await settled();
     assertEquals(resumed.findIndex((n, place) => n !== place), -1);

@@ -9,7 +9,7 @@ import {
   type Message,
   SupervisorStrategy,
 } from "../../../mod.ts";
-import { Fairness } from "../../../src/internal/fairness.ts";
+import { Scheduler } from "../../../src/internal/scheduler.ts";
 import { TURNS_PER_LOOK, TURNS_PER_YIELD, YIELD_AFTER_MS } from "../../../src/limits.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
 
@@ -22,14 +22,14 @@ class TurnClock implements Clock {
   now = (): number => (this.looks++, this.time);
   yield = (): Promise<void> => (this.yields++, Promise.resolve());
   schedule = (): never => {
-    throw new Error("Fairness sets no timers");
+    throw new Error("Scheduler sets no timers");
   };
 }
 
 /** Spends turns of `turnMs` each until the budget is used up. */
-function spendAll(fairness: Fairness, clock: TurnClock, turnMs: number): number {
+function spendAll(scheduler: Scheduler, clock: TurnClock, turnMs: number): number {
   let turns = 0;
-  while (fairness.spend()) {
+  while (scheduler.spend()) {
     turns++;
     clock.time += turnMs;
   }
@@ -37,85 +37,85 @@ function spendAll(fairness: Fairness, clock: TurnClock, turnMs: number): number 
 }
 
 Deno.test({
-  name: "Fairness gives a bounded number of cheap turns between two pauses, and looks at the clock now and then",
+  name: "Scheduler gives a bounded number of cheap turns between two pauses, and looks at the clock now and then",
   permissions: "none",
   async fn() {
     const clock = new TurnClock();
-    const fairness = new Fairness(clock);
+    const scheduler = new Scheduler(clock);
     for (let round = 0; round < 3; round++) {
       clock.looks = 0;
-      const turns = spendAll(fairness, clock, 0);
+      const turns = spendAll(scheduler, clock, 0);
       assertEquals(turns, TURNS_PER_YIELD - 1);
       assertLessOrEqual(clock.looks, TURNS_PER_YIELD / TURNS_PER_LOOK + 5);
-      assertEquals(fairness.spend(), false);
-      await fairness.pause();
+      assertEquals(scheduler.spend(), false);
+      await scheduler.pause();
     }
     assertEquals(clock.yields, 3);
   },
 });
 
 Deno.test({
-  name: "Fairness.turns counts the turns that were taken, over all budgets, also those that were cut short",
+  name: "Scheduler.turns counts the turns that were taken, over all budgets, also those that were cut short",
   permissions: "none",
   async fn() {
     const clock = new TurnClock();
-    const fairness = new Fairness(clock);
-    assertEquals(fairness.turns, 0);
+    const scheduler = new Scheduler(clock);
+    assertEquals(scheduler.turns, 0);
     let taken = 0;
     for (const turnMs of [0, 0.5, 0, 0.1, YIELD_AFTER_MS + 1, 0]) {
-      taken += spendAll(fairness, clock, turnMs);
-      assertEquals(fairness.turns, taken);
+      taken += spendAll(scheduler, clock, turnMs);
+      assertEquals(scheduler.turns, taken);
       // Who finds nothing left asks again before it waits.
-      for (let n = 0; n < 100; n++) assertEquals(fairness.spend(), false);
-      assertEquals(fairness.turns, taken);
-      await fairness.pause();
-      assertEquals(fairness.turns, taken);
+      for (let n = 0; n < 100; n++) assertEquals(scheduler.spend(), false);
+      assertEquals(scheduler.turns, taken);
+      await scheduler.pause();
+      assertEquals(scheduler.turns, taken);
     }
-    for (let n = 0; n < 10; n++) fairness.spend();
-    assertEquals(fairness.turns, taken + 10);
+    for (let n = 0; n < 10; n++) scheduler.spend();
+    assertEquals(scheduler.turns, taken + 10);
   },
 });
 
 Deno.test({
-  name: "Fairness cuts costly turns short: the costlier they are, the fewer there are",
+  name: "Scheduler cuts costly turns short: the costlier they are, the fewer there are",
   permissions: "none",
   async fn() {
     const clock = new TurnClock();
-    const fairness = new Fairness(clock);
+    const scheduler = new Scheduler(clock);
     for (const [turnMs, turnsMax] of [[0.1, 72], [1, 12], [4, 2], [10, 1], [1_000, 1]] as const) {
       for (let round = 0; round < 3; round++) {
-        assertLessOrEqual(spendAll(fairness, clock, turnMs), turnsMax, `turns of ${turnMs} ms`);
-        await fairness.pause();
+        assertLessOrEqual(spendAll(scheduler, clock, turnMs), turnsMax, `turns of ${turnMs} ms`);
+        await scheduler.pause();
       }
     }
   },
 });
 
 Deno.test({
-  name: "Fairness.pause() is one macrotask for all who wait, and then there is a full budget again",
+  name: "Scheduler.pause() is one macrotask for all who wait, and then there is a full budget again",
   permissions: "none",
   async fn() {
     const clock = new TurnClock();
-    const fairness = new Fairness(clock);
+    const scheduler = new Scheduler(clock);
     clock.time = YIELD_AFTER_MS;
-    spendAll(fairness, clock, 1);
-    const first = fairness.pause();
-    assertEquals(fairness.spend(), false);
-    await Promise.all([first, fairness.pause()]);
-    assertEquals([clock.yields, spendAll(fairness, clock, 0)], [1, TURNS_PER_YIELD - 1]);
+    spendAll(scheduler, clock, 1);
+    const first = scheduler.pause();
+    assertEquals(scheduler.spend(), false);
+    await Promise.all([first, scheduler.pause()]);
+    assertEquals([clock.yields, spendAll(scheduler, clock, 0)], [1, TURNS_PER_YIELD - 1]);
   },
 });
 
 Deno.test({
-  name: "Fairness.pause() wakes in order, and no more at a time than there are turns",
+  name: "Scheduler.pause() wakes in order, and no more at a time than there are turns",
   permissions: "none",
   async fn() {
     const clock = new TurnClock();
-    const fairness = new Fairness(clock);
+    const scheduler = new Scheduler(clock);
     const woken: { order: number; yields: number }[] = [];
     await Promise.all(
       Array.from({ length: 2 * TURNS_PER_YIELD + 1 }, async (_, order) => {
-        await fairness.pause();
+        await scheduler.pause();
         woken.push({ order, yields: clock.yields });
       }),
     );

@@ -1,5 +1,5 @@
 /**
- * Fairness: actors run in microtasks, and without a pause an endless conversation between two of them would starve
+ * Scheduler: actors run in microtasks, and without a pause an endless conversation between two of them would starve
  * timers, sockets and `Deno.serve`.
  * @module
  */
@@ -22,7 +22,7 @@ export interface Resumable {
 }
 
 /** The turns that all actors of a system may take before the event loop gets its turn. */
-export class Fairness {
+export class Scheduler {
   /**
    * How often all actors have had nothing to do for a while: before the event loop has its turn they have, or pause.
    */
