@@ -1,8 +1,8 @@
 /**
- * Many processes as one system: who is there and who is not, which node has which actor, and messages by name.
+ * Runs many processes as one system, with membership, failure detection, a directory of actors and messaging by name.
  *
- * {@linkcode ClusterNode} is this process as a member of the cluster, {@linkcode ClusterClient} sends to actors by
- * their names. The guide, `examples/guide/cluster.md` in the repository, shows the rest.
+ * {@linkcode ClusterNode} makes this process a member of the cluster, and {@linkcode ClusterClient} sends to actors by
+ * name. See `examples/guide/cluster.md` in the repository for the rest.
  *
  * ```ts
  * import { Actor, ActorSystem, type Message } from "@cinema/cinema";

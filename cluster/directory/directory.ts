@@ -1,5 +1,5 @@
 /**
- * The directory: which node hosts which actors. Each node owns its own entries; others only pass on what it has said.
+ * The directory: which node hosts which actors. Only the owning node changes an entry; other nodes replicate it.
  * @module
  */
 
@@ -18,19 +18,19 @@ interface Owned {
   readonly node: string;
   readonly uid: number;
   readonly entries: Map<string, Location>;
-  /** What has been fetched; 0 again where everything is fetched anew. */
+  /** The version fetched so far. Reset to 0 for a full refetch. */
   version: number;
   /** {@linkcode DirectoryPage.compacted} when the fetching began. */
   compacted: number;
-  /** Entries that were known when everything was to be fetched anew, and were not mentioned since. */
+  /** Entries from before a full refetch that no page has confirmed yet. */
   unconfirmed: Set<string>;
-  /** The version up to which the unconfirmed were known. */
+  /** The version reached before the refetch. Entries still unconfirmed at this version are removed. */
   confirmedAt: number;
-  /** The history of the entries, for members that do not reach the node. */
+  /** The change history, relayed to members that cannot reach the owner. */
   readonly heard: HeardChanges;
 }
 
-/** What is known of the actors of all other nodes. It does not ask anybody: it says what is missing. */
+/** The local replica of all other nodes' entries. It builds requests for missing changes, but sends nothing. */
 export class Directory {
   readonly #entriesMax: number;
   readonly #owners: Map<string, Owned> = new Map();
@@ -51,8 +51,8 @@ export class Directory {
   }
 
   /**
-   * The version up to which the entries of a node are known; 0 where none are. It goes back to 0 where not all of them
-   * had room and now there is some: they are to be fetched anew.
+   * The version up to which a node's entries are known, or 0. If entries were dropped because the directory was full,
+   * the version is reset to 0 once there is room, which causes a refetch.
    */
   versionOf(node: string, uid: number): number {
     const owned = this.#owners.get(node);
@@ -64,7 +64,7 @@ export class Directory {
     return this.#partial.has(node);
   }
 
-  /** What to ask a node for, to know more of its entries. */
+  /** The request for a node's next page. */
   requestOf(node: string, uid: number): DirectoryRequest {
     const owned = this.#owners.get(node);
     if (owned?.uid !== uid) return { uid, since: 0, compacted: 0 };
@@ -72,8 +72,8 @@ export class Directory {
   }
 
   /**
-   * What a node has said, for another that does not reach it; undefined where that is nothing new, or not everything is
-   * known here.
+   * A page of `node`'s entries, to relay to a member that cannot reach `node`. Undefined if there are no newer changes,
+   * or the local copy is incomplete.
    */
   page(node: string, request: DirectoryRequest): DirectoryPage | undefined {
     const owned = this.#owners.get(node);
@@ -82,7 +82,7 @@ export class Directory {
     return page && { ...page, node };
   }
 
-  /** All who host a name. */
+  /** All entries for a name. */
   lookup(name: string): Location[] {
     return [...this.#hosts.get(name)?.values() ?? []];
   }
@@ -93,14 +93,13 @@ export class Directory {
   }
 
   /**
-   * Takes what a node has said about its own actors: `node` is whose they are. Take pages only of members that are
-   * alive, or their entries stay.
+   * Applies a page of the entries owned by `node`. The node must be alive, or its entries would never be removed.
    *
-   * A page that does not continue what is known is ignored: the next request asks again. Where a node starts again,
-   * what it does not mention any more is taken away when it has caught up, and can be found until then. Entries beyond
-   * the limit are left out.
+   * A page that does not continue from the known version is ignored; the next request covers it. During a full refetch,
+   * old entries stay visible until the previous version is reached, and are then removed unless a page confirmed them.
+   * Entries beyond the limit are dropped.
    *
-   * Returns what has changed, each name once.
+   * Returns the changes, at most one per name.
    */
   take(node: string, page: DirectoryPage): AppliedChange[] {
     const { uid, since, version, compacted } = page;
@@ -112,8 +111,8 @@ export class Directory {
       for (const before of this.remove(node)) note(applied, before.name, before, "node-down");
       this.#continue(this.#own(node, uid), page, applied);
     } else {
-      // A first page although more is known here: the node has forgotten the changes that this one missed, so
-      // everything is fetched anew. The condition on `compacted` tells that from a late copy of an earlier first page.
+      // A first page can arrive although later versions are known: the owner has compacted changes that this node
+      // missed, so a full refetch begins. The check of `compacted` rules out a late duplicate of an earlier first page.
       const isAnew = since === 0 && compacted > Math.max(owned.version, owned.compacted);
       if (uid < owned.uid || !(isAnew || since === owned.version)) return [];
       if (isAnew) startAnew(owned);
@@ -124,7 +123,7 @@ export class Directory {
     return [...applied.values()].filter(({ before, reason }) => before !== undefined || reason === "");
   }
 
-  /** A node is gone, and its entries with it: returns them. */
+  /** Removes and returns the entries of a node that is gone. */
   remove(node: string): Location[] {
     const owned = this.#owners.get(node);
     if (owned === undefined) return [];
@@ -156,8 +155,8 @@ export class Directory {
     owned.version = page.version;
     for (const change of page.changes) this.#apply(owned, change, applied);
     if (owned.version < owned.confirmedAt) return;
-    // The node has now told as much as was known before. What it did not mention is gone, or changed later and comes
-    // again.
+    // The refetch has reached the previous version. An unconfirmed entry was either removed, or changed later and will
+    // come in a later page.
     for (const name of owned.unconfirmed) {
       this.#forget(owned, name, "stopped", applied);
       owned.heard.add(name, owned.version, "stopped", owned.entries.size);
@@ -204,8 +203,8 @@ export class Directory {
   }
 
   /**
-   * Where an eighth is free again, what had no room is fetched once more; with less, a full directory would fetch all
-   * the time.
+   * Refetches dropped entries once an eighth of the capacity is free. With a smaller margin, a full directory would
+   * refetch constantly.
    */
   #refill(): void {
     if (this.#partial.size === 0 || this.#size > this.#entriesMax * 7 / 8) return;
@@ -214,7 +213,7 @@ export class Directory {
   }
 }
 
-/** Fetches everything of a node anew. Its entries can be found until as much is known as before. */
+/** Starts a full refetch. The node's old entries stay visible until the previous version is reached. */
 function startAnew(owned: Owned): void {
   owned.confirmedAt = Math.max(owned.confirmedAt, owned.version);
   owned.version = 0;
@@ -222,37 +221,36 @@ function startAnew(owned: Owned): void {
   owned.unconfirmed = new Set(owned.entries.keys());
 }
 
-/** What was before the page, and how it is after. */
+/** Records a change, keeping the `before` of the first change to that name in this page. */
 function note(applied: Map<string, AppliedChange>, name: string, before: Location | undefined, reason: string): void {
   const earlier = applied.get(name);
   applied.set(name, { name, before: earlier === undefined ? before : earlier.before, reason });
 }
 
 /**
- * What a node has heard of the entries of another, in its order, so that it can tell a third one that does not reach
- * the owner. Only names and versions are kept: the entries themselves are in the directory.
+ * The ordered log of another node's changes, kept to relay them to members that cannot reach the owner. It holds only
+ * names and versions; the entries are in the directory.
  */
 export class HeardChanges {
-  // The names that changed, and the versions of the pages that said so. A later change of a name makes an earlier void.
+  // The changed names, and the versions of their pages. A later change to a name supersedes earlier ones.
   #names: string[] = [];
   #versions: number[] = [];
-  // Why names were taken away.
+  // Why names were removed.
   readonly #removed: Map<string, string> = new Map();
   // The version of the newest removal that was forgotten here.
   #compacted = 0;
 
-  /** The entry of a name has changed, or was taken away for a reason. */
+  /** Logs a change. `reason` is set for a removal; `size` is the owner's number of entries. */
   add(name: string, version: number, reason: string | undefined, size: number): void {
     this.#names.push(name);
     this.#versions.push(version);
     this.#removed.delete(name);
     if (reason !== undefined) this.#removed.set(name, reason);
-    // Compacting looks at all changes. It comes only after as many new ones, so that a change costs the same on
-    // average.
+    // Compaction scans the whole log, so let the log double first. That keeps the amortized cost constant.
     if (this.#names.length > 2 * (size + HEARD_REMOVALS_MAX)) this.#compact();
   }
 
-  /** Everything is heard anew. */
+  /** Empties the log for a full refetch. */
   clear(): void {
     this.#names = [];
     this.#versions = [];
@@ -261,8 +259,8 @@ export class HeardChanges {
   }
 
   /**
-   * What has changed since a version, as the owner would say it; undefined where nothing has. `known` is up to where it
-   * was heard here, and `compacted` what the owner had forgotten then.
+   * The changes since a version, as the owner would send them, or undefined if there are none. `known` is the local
+   * replica: its version, its entries, and the owner's compaction point when fetching began.
    */
   page(
     { uid, since, compacted, until = Infinity }: DirectoryRequest,
@@ -292,7 +290,7 @@ export class HeardChanges {
     return { name, actorType: undefined, entryUid: 0, reason: this.#removed.get(name) ?? "stopped" };
   }
 
-  /** Drops what later changes have made void, and the oldest removals. */
+  /** Drops superseded changes and the oldest removals. */
   #compact(): void {
     const last = new Map(this.#names.map((name, at) => [name, at]));
     let surplus = this.#removed.size - HEARD_REMOVALS_MAX;

@@ -11,13 +11,11 @@ export interface Location {
   readonly name: string;
   /** The node that hosts it. */
   readonly node: string;
-  /** Which start of that node. */
+  /** Identifies the run of the node. */
   readonly uid: number;
-  /** What kind of actor it is, for people. */
+  /** A descriptive label for the type of the actor. */
   readonly actorType: string;
-  /**
-   * A random number, made when the actor was registered: it decides who wins a name. 0 where many may share the name.
-   */
+  /** A random number drawn at registration, which decides name conflicts. 0 for an actor of a group. */
   readonly entryUid: number;
 }
 
@@ -25,11 +23,11 @@ export interface Location {
 export interface DirectoryChange {
   /** The name. */
   readonly name: string;
-  /** The kind of the actor that has it now; undefined where it was taken away. */
+  /** The type of the actor, or undefined for a removal. */
   readonly actorType: string | undefined;
   /** See {@linkcode Location.entryUid}. */
   readonly entryUid: number;
-  /** Why it was taken away, as "stopped" or "failed"; empty for an entry that is there. */
+  /** The reason for a removal, such as "stopped" or "failed". Otherwise empty. */
   readonly reason: string;
 }
 
@@ -37,43 +35,43 @@ export interface DirectoryChange {
 export interface AppliedChange {
   /** The name. */
   readonly name: string;
-  /** What was known of it here before; undefined where it is new. */
+  /** The previous entry, if there was one. */
   readonly before: Location | undefined;
-  /** Why it was taken away; empty for an entry that is there now. */
+  /** The reason for a removal. Otherwise empty. */
   readonly reason: string;
 }
 
-/** A part of what a node says about its own actors, or passes on of what another has said about its own. */
+/** A batch of changes to one node's entries, sent by that node or relayed by another. */
 export interface DirectoryPage {
-  /** Whose actors they are; missing where they are those of the sender. */
+  /** The owner of the entries, if not the sender. */
   readonly node?: string;
-  /** Which start of the node. */
+  /** Identifies the run of the node. */
   readonly uid: number;
   /** The version that it continues; 0 for the beginning. */
   readonly since: number;
   /** The version that it reaches. */
   readonly version: number;
-  /** What changed between both. */
+  /** The changes between `since` and `version`. */
   readonly changes: readonly DirectoryChange[];
-  /** Up to this version the node has forgotten what was taken away. */
+  /** Removals up to this version have been compacted away. */
   readonly compacted: number;
 }
 
-/** From where on the entries of a node are wanted. */
+/** A request for the changes to a node's entries since a version. */
 export interface DirectoryRequest {
-  /** Whose entries; missing for those of whoever is asked. */
+  /** The owner of the entries, if not the recipient. */
   readonly node?: string;
-  /** Of another node's entries: up to which version, as far as the asker has heard of them. */
+  /** For relayed entries: the highest version to send, taken from the requester's record of the owner. */
   readonly until?: number;
-  /** The changes may have so many bytes, because larger packets seem to vanish; missing for as many as usual. */
+  /** A limit on the bytes of the changes, set when larger packets seem to get lost. */
   readonly bytesMax?: number;
-  /** Which start of the node. */
+  /** Identifies the run of the node. */
   readonly uid: number;
-  /** The version up to which they are known. */
+  /** The version that the requester has. */
   readonly since: number;
   /**
-   * What {@linkcode DirectoryPage.compacted} was when the asker began at 0: what had been forgotten by then it never
-   * heard of.
+   * {@linkcode DirectoryPage.compacted} of the requester's first page. The requester never saw the entries removed
+   * before then, so it does not need those removals.
    */
   readonly compacted: number;
 }
@@ -88,7 +86,7 @@ export function wins(a: Location, b: Location): boolean {
   return a.entryUid === b.entryUid ? a.node > b.node : a.entryUid > b.entryUid;
 }
 
-/** Who has a name when several claim it; undefined when nobody does. */
+/** The winner among the claims to a name, or undefined if there are none. */
 export function winnerOf(claims: readonly Location[]): Location | undefined {
   return claims.reduce<Location | undefined>(
     (best, one) => best === undefined || wins(one, best) ? one : best,

@@ -1,35 +1,33 @@
 /**
- * Which nodes are being asked for their entries, when to ask again, and when a node that joins has caught up with its
- * seed.
+ * Tracks pending directory requests, their retries, and whether a joining node has caught up.
  * @module
  */
 
 import { SMALL_PAGE_BYTES } from "./limits.ts";
 
-/** Up to which version the entries of one start of a node are wanted. */
+/** A directory version to reach, for one run of a node. */
 export interface Wanted {
   /** The name of the node. */
   readonly id: string;
-  /** Which start of it. */
+  /** Identifies the run of the node. */
   readonly uid: number;
   /** The version of its entries. */
   readonly version: number;
 }
 
-/** Ms after which a request for entries that was not answered is made again. */
+/** Delay before an unanswered request is retried. */
 export const RETRY_MS = 2_000;
 
 /**
- * Ms that a join waits for the entries of the members: a request that was lost has been made again by then, and an
- * attempt to connect to a member that hangs has failed. Without such a member it takes one round trip, and one more for
- * each 1,000 entries of a node.
+ * How long a join waits for the members' entries: long enough to retry a lost request, and for a connect to a hung
+ * member to time out. Normally catching up takes one round trip, plus one per 1,000 entries of a node.
  */
 export const CATCH_UP_MAX_MS = 3_000;
 
-/** Where answers of so many bytes arrive, larger ones do, too: no network has larger packets. */
+/** If pages of this size arrive, any size will, because no network has larger packets. */
 const WIDE_BYTES = 65_536;
 
-/** See the module. It asks nobody: it says who is to be asked. */
+/** Decides which nodes to ask and when. The core sends the requests. */
 export class Fetches {
   readonly #retryMs: number;
   // When to ask again.
@@ -43,7 +41,6 @@ export class Fetches {
   #missing: Map<string, Wanted> | undefined;
   #catchUpEndsAt = Infinity;
 
-  /** Creates it with nobody asked. */
   constructor(retryMs: number = RETRY_MS) {
     this.#retryMs = retryMs;
   }
@@ -55,12 +52,12 @@ export class Fetches {
     return next;
   }
 
-  /** Whether a node was asked, and has not told everything. */
+  /** Whether a request to a node is pending. */
   has(id: string): boolean {
     return this.#open.has(id);
   }
 
-  /** A node is asked at `now`. Returns whether it was asked the same before, and did not answer. */
+  /** Records a request. Returns whether it is the retry of an unanswered one. */
   start(id: string, now: number): boolean {
     const isRepeated = this.#open.has(id);
     this.#open.set(id, now + this.#retryMs);
@@ -68,12 +65,12 @@ export class Fetches {
     return isRepeated;
   }
 
-  /** How many bytes a node may be asked for at a time; undefined for as many as usual. */
+  /** The byte limit for pages from a node, if there is one. */
   bytesMaxOf(id: string): number | undefined {
     return this.#narrow.get(id)?.bytesMax;
   }
 
-  /** There is nothing more to hear from a node. */
+  /** Stops fetching from a node. */
   stop(id: string): void {
     this.#open.delete(id);
     this.#narrow.delete(id);
@@ -84,13 +81,13 @@ export class Fetches {
     return this.#helpers.get(id);
   }
 
-  /** `teller` has told something new about the entries of a node. */
+  /** `sender` has delivered new changes to the entries of the node `id`. */
   told(id: string, teller: string): void {
     this.#open.delete(id);
     if (teller !== id) return void this.#helpers.set(id, teller);
     this.#helpers.delete(id);
     const narrow = this.#narrow.get(id);
-    // The node may only have been busy, so it is asked for more each time.
+    // The node may only have been busy, so double the page size after each success.
     if (narrow === undefined || narrow.isTried) return;
     if (narrow.bytesMax > WIDE_BYTES) this.#narrow.delete(id);
     else this.#narrow.set(id, { bytesMax: 2 * narrow.bytesMax, isTried: false });
@@ -115,8 +112,8 @@ export class Fetches {
   }
 
   /**
-   * A seed has told which members there are; `wanted` are the entries of theirs that are not known yet. Each seed that
-   * answers counts: the first may have known little.
+   * A seed has sent its member list; `wanted` are the directory versions still missing. Every seed's answer counts,
+   * because the first seed may have known few members.
    */
   synced(wanted: readonly Wanted[], now: number): void {
     if (!this.#isJoining) return;
@@ -130,7 +127,7 @@ export class Fetches {
     if (now < this.#catchUpEndsAt) {
       for (const wanted of this.#missing.values()) {
         if (!isKnown(wanted)) return false;
-        // To have known it once is enough: later changes are not what the seed told of.
+        // Reaching the version once is enough: the join does not wait for later changes.
         this.#missing.delete(wanted.id);
       }
     }

@@ -1,17 +1,19 @@
 /**
- * Groups of which one node has several actors. The directory knows one actor of a name for each node, and so do nodes
- * of earlier versions. So the first has the name of the group, and each further one a name that is made from it; users
- * see the name of the group alone.
+ * Groups with several actors on one node. The directory holds one actor per name and node, also on nodes of earlier
+ * versions. So the first actor is registered under the group's name, and further actors under numbered names. Users
+ * only see the group's name.
  * @module
  */
 
 import { rendezvous } from "../../src/spi.ts";
 import { type Location, winnerOf } from "./entry.ts";
 
-/** Stands between the name of the group and the number. The first character is an invisible one that nobody types. */
+/**
+ * Separates the group name from the number. It starts with an invisible character, to avoid clashes with users' names.
+ */
 const MARK = "\u2063#";
 
-/** The name under which the actor of a number is registered; the first is 1. */
+/** The directory name of a group's nth actor on a node, counting from 1. */
 export function numberedName(group: string, number: number): string {
   return number === 1 ? group : `${group}${MARK}${number}`;
 }
@@ -31,10 +33,10 @@ export function numberOf(name: string): number {
 /** Finds all actors of a name, whatever their numbers. */
 export class Groups {
   readonly #hosts: (name: string) => readonly Location[];
-  // The names with a number that are there, by their group: most groups have none.
+  // The numbered names in use, by group. Most groups have none.
   readonly #numbered: Map<string, Set<string>> = new Map();
 
-  /** Creates an empty index over a directory, of which `hosts` tells who has exactly a name. */
+  /** Creates an empty index. `hosts` looks up an exact name in the directory. */
   constructor(hosts: (name: string) => readonly Location[]) {
     this.#hosts = hosts;
   }
@@ -59,20 +61,20 @@ export class Groups {
     return numbered === undefined ? this.#hosts(name) : [name, ...numbered].flatMap((one) => this.#hosts(one));
   }
 
-  /** Those of them that get messages: all of a group, and only the winner where the name is claimed for one actor. */
+  /** The actors that receive messages for a name: the whole group, or only the winner of an exclusive name. */
   receivers(name: string): readonly Location[] {
     const hosts = this.hosts(name);
     const winner = winnerOf(hosts);
     return winner !== undefined && winner.entryUid > 0 ? [winner] : hosts;
   }
 
-  /** Which of them has a key; the same on every node. Only the keys of one that comes or goes move. */
+  /** The actor for a key, the same on every node. When an actor joins or leaves, only its keys move. */
   place(name: string, key: string): Location | undefined {
     return rendezvous(key, this.receivers(name), (host) => placeName(name, host));
   }
 }
 
-/** What decides which keys an actor of a group gets: its node, and its number there. */
+/** The identity of a group's actor in rendezvous hashing: its node, and its number on that node. */
 export function placeName(group: string, { node, name }: Location): string {
   return node + name.slice(group.length);
 }

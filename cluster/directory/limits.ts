@@ -1,21 +1,16 @@
 /**
- * Every bound of the directory that nobody sets, with its reason.
+ * The fixed limits of the directory, each with its reason.
  * @module
  */
 
-/** The longest name, in characters: as that of an actor that is routed. */
+/** Maximum characters in a name, the same as for a routed actor. */
 export const NAME_MAX = 255;
 
-/** Changes of one page: about 32 KiB, and 2 MiB where every text is as long as it may be. */
+/** Maximum changes per page: typically 32 KiB, or 2 MiB if every string has its maximum length. */
 export const PAGE_MAX = 1_000;
 
-/**
- * Bytes of the changes in a small page: with everything around it, it fits into one packet of 1,280 bytes, which every
- * network carries.
- */
+/** Bytes of changes in a small page. With all headers it fits into a 1,280-byte packet, which every network carries. */
 export const SMALL_PAGE_BYTES = 900;
 
-/**
- * The newest removals of each other node that are remembered, to pass them on: whoever has missed more starts again.
- */
+/** Recent removals kept per node for relaying. A member that has missed more must refetch everything. */
 export const HEARD_REMOVALS_MAX = 100;

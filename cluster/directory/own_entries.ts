@@ -11,7 +11,7 @@ interface Change extends DirectoryChange {
   readonly version: number;
 }
 
-/** The newest removals that are remembered in any case: who has missed no more than these need not start again. */
+/** Recent removals that survive compaction. A member that has missed more may have to refetch everything. */
 export const REMOVALS_KEPT = 1_000;
 
 /** The registrations of one node. Every change has the next version. */
@@ -19,13 +19,13 @@ export class OwnEntries {
   readonly #random: Random;
   readonly #max: number;
   readonly #entries: Map<string, Change> = new Map();
-  // In the order of their versions. A change that a later one of the same name has made void leaves a gap.
+  // Ordered by version. Superseded changes stay until the next compaction.
   #log: Change[] = [];
   #version = 0;
   // The version of the newest removal that was forgotten.
   #compacted = 0;
 
-  /** Creates no entries; there may be up to `max`. */
+  /** Allows up to `max` entries. */
   constructor(random: Random, max: number) {
     this.#random = random;
     this.#max = max;
@@ -42,11 +42,10 @@ export class OwnEntries {
   }
 
   /**
-   * Adds an entry, or changes what is said of it; `isGroup` says that others may have the name too. Returns whether
-   * that is new.
+   * Adds or updates an entry. With `isGroup`, other actors may share the name. Returns whether anything changed.
    *
-   * @throws {TypeError} When the name is none.
-   * @throws {CinemaError} When there are too many.
+   * @throws {TypeError} When the name is invalid.
+   * @throws {CinemaError} When the node has too many entries.
    */
   set(name: string, actorType: string, isGroup: boolean): boolean {
     if (!isRegistrable(name)) {
@@ -61,7 +60,7 @@ export class OwnEntries {
     const type = textOf(actorType);
     const isSame = known?.actorType === type && (known.entryUid === 0) === isGroup;
     if (isSame) return false;
-    // An actor that is registered already keeps its number, and with it its rank among those who claim the name.
+    // An existing entry keeps its uid, and with it its rank in a name conflict.
     const entryUid = isGroup ? 0 : known?.entryUid || 1 + Math.floor(this.#random.next() * 2 ** 48);
     const change = { name, actorType: type, entryUid, reason: "", version: ++this.#version };
     this.#entries.set(name, change);
@@ -69,7 +68,7 @@ export class OwnEntries {
     return true;
   }
 
-  /** Takes an entry away; `reason` tells others why. Returns whether there was one. */
+  /** Removes an entry; `reason` tells others why. Returns whether there was one. */
   delete(name: string, reason: string): boolean {
     if (!this.#entries.delete(name)) return false;
     this.#append({ name, actorType: undefined, entryUid: 0, reason: textOf(reason), version: ++this.#version });
@@ -89,17 +88,18 @@ export class OwnEntries {
   }
 
   /**
-   * What has changed since a version, as far as one page holds; undefined where nothing has. The numbers are those of a
-   * {@linkcode DirectoryRequest}. A page has one change at least, however many bytes it may have.
+   * One page of the changes since a version, or undefined if there are none. The parameters are those of a
+   * {@linkcode DirectoryRequest}. The first change is included even if it exceeds `bytesMax`.
    */
   page(uid: number, since: number, compacted: number, bytesMax?: number): DirectoryPage | undefined {
     if (since >= this.#version) return undefined;
-    // The asker may know entries whose removal this node has forgotten, so it starts again, unless it began after that.
+    // The requester may hold entries whose removal was compacted away. It must start over, unless it began fetching
+    // after that compaction.
     const isLost = since < this.#compacted && compacted < this.#compacted;
     const from = isLost ? 0 : since;
     const changes: Change[] = [];
     let at = this.#firstAfter(from);
-    // Only the last change of a name counts; the others are gaps.
+    // Only the last change to each name is sent.
     for (let bytes = 0; at < this.#log.length && changes.length < PAGE_MAX; at++) {
       const change = this.#log[at]!;
       if (!this.#isCurrent(change)) continue;
@@ -115,13 +115,12 @@ export class OwnEntries {
 
   #append(change: Change): void {
     this.#log.push(change);
-    // Compacting looks at all changes. It comes only after as many new ones, so that a change costs the same on
-    // average.
+    // Compaction scans the whole log, so let the log double first. That keeps the amortized cost constant.
     const limit = 2 * (this.#entries.size + REMOVALS_KEPT);
     if (this.#log.length > limit) this.#compact();
   }
 
-  /** Drops the gaps, and the oldest removals: who has not heard of those by now starts again. */
+  /** Drops superseded changes and the oldest removals. Members that missed those removals must refetch everything. */
   #compact(): void {
     const log = this.#log.filter((change) => this.#isCurrent(change));
     let surplus = log.length - this.#entries.size - REMOVALS_KEPT;
@@ -149,7 +148,7 @@ export class OwnEntries {
   }
 }
 
-/** At most so many bytes of a change beside its texts: tags, lengths and a number. */
+/** Upper bound on the bytes of a change apart from its strings: tags, lengths and a number. */
 const CHANGE_BYTES = 20;
 
 const UTF8 = new TextEncoder();
@@ -158,12 +157,12 @@ function bytesOf({ name, actorType = "", reason }: DirectoryChange): number {
   return CHANGE_BYTES + UTF8.encode(name + actorType + reason).length;
 }
 
-/** A text for people is cut, so that it cannot make a page large. */
+/** Truncates a descriptive string, to bound the size of a page. */
 function textOf(text: string): string {
   return text.slice(0, NAME_MAX).toWellFormed();
 }
 
-/** Remembers to whom a name was lost, so that its owner is told once. */
+/** Remembers the winner of each lost name, so that each loss is reported once. */
 export class LostNames {
   readonly #lostTo: Map<string, string> = new Map();
 

@@ -1,5 +1,5 @@
 /**
- * What entities ask of other nodes, over a service of this node.
+ * Carries the requests of entities between nodes, as a service.
  * @module
  */
 
@@ -15,7 +15,7 @@ type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"released">;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** JSON without a look for what it cannot carry: the entities have looked already. */
+/** A JSON codec without the check for unsupported values, which the entities have done already. */
 function text<T>(): Codec<T> {
   return {
     encode: (value) => encoder.encode(JSON.stringify(value)),
@@ -38,7 +38,7 @@ class NodePeers implements Peers {
   readonly isAlone = false;
   readonly #service: Service<AnyAsked>;
   readonly #members: () => readonly string[];
-  /** The last start of each node that was heard of. */
+  /** The latest known run of each node. */
   readonly #starts: Map<string, NodeStart> = new Map();
 
   constructor(
@@ -48,13 +48,13 @@ class NodePeers implements Peers {
   ) {
     this.#members = members;
     this.#service = services.open<AnyAsked>({
-      // The actors of a store and those of none have different places.
+      // Stored and in-memory entities are placed independently, so each has its own service.
       name: isStored ? "entities" : "entities in memory",
       protocol: EntityProtocol,
       receive: (request, call) => {
         const { timeout, isAsk } = call;
         const accepted = () => call.accepted();
-        // Made when somebody looks at it.
+        // `signal` is a getter because the call creates it lazily.
         return receive(request, {
           timeout,
           isAsk,
@@ -73,7 +73,7 @@ class NodePeers implements Peers {
     });
   }
 
-  /** Those of nodes that are no members any more: where pods have names of their own, there are ever more. */
+  /** Drops the runs of former members. If each pod has a unique name, the map would otherwise grow without bound. */
   #forgetStarts(): void {
     const members = this.#members();
     if (this.#starts.size < 2 * members.length) return;
@@ -119,7 +119,7 @@ class NodePeers implements Peers {
   }
 }
 
-/** What has to keep its order. */
+/** The ordering key: requests with the same key stay in order. */
 function keyOf(request: EntityRequest): string {
   return request.type === "released" ? `${request.kind}/${request.index}` : request.stream;
 }

@@ -1,6 +1,5 @@
 /**
- * Anti-entropy: now and then two nodes compare all that they know, so that updates which gossip has lost arrive all the
- * same.
+ * Anti-entropy: two nodes periodically compare their full state, to recover updates that gossip has lost.
  * @module
  */
 
@@ -10,15 +9,15 @@ import type { MemberList } from "./member_list.ts";
 import type { Body } from "./messages.ts";
 import type { View } from "./view.ts";
 
-/** What the comparison needs. */
+/** The dependencies of the comparison. */
 export interface AntiEntropyOptions {
   /** The members. */
   readonly view: View;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
   /** Members that are lost within so many ms of each other may be the other side of a partition. */
   readonly togetherMs: number;
-  /** Sends something that may be large. */
+  /** Sends a bulk message. */
   readonly send: (to: Pick<MemberRecord, "id" | "addr">, body: Body) => void;
 }
 
@@ -31,11 +30,10 @@ export class AntiEntropy {
   /** Addresses that are tried as long as no member lives there. */
   seeds: readonly string[] = [];
 
-  // The digest when it was last looked at.
+  // The digest at the previous `recheck`.
   #settled: number | undefined;
   readonly #reconnects: Reconnects;
 
-  /** Creates it without seeds. */
   constructor(options: AntiEntropyOptions) {
     const { view: { list }, random, togetherMs } = options;
     this.#options = options;
@@ -51,8 +49,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Compares in between, where nothing has changed since the last time: where everybody has settled, a difference is no
-   * news that are still under way but some that were lost.
+   * Runs an extra sync if the digest has not changed since the previous call. In a settled cluster, a difference means
+   * that updates were lost, rather than still spreading.
    */
   recheck(): void {
     const { digest } = this.#options.view;
@@ -60,16 +58,16 @@ export class AntiEntropy {
     this.#settled = digest;
   }
 
-  /** Tries some who are down, and seeds that are no members, so that a partition of any length heals. */
+  /** Retries some down members, and seeds that are not members, so that even a long partition heals. */
   reconnect(): void {
     const { view } = this.#options;
     // One of the seeds may be this node itself.
     const strangers = this.seeds.filter((addr) => addr !== view.self.addr && view.list.aliveAt(addr) === undefined);
-    // No join, so that it answers only where the digests differ: a seed may be a known member by another address.
+    // Not sent as a join, so the peer only answers if the digests differ: a seed may be an alias of a known member.
     for (const addr of this.#reconnects.next(strangers)) this.#ask(addr, false);
   }
 
-  /** Asks whoever lives at an address for all its records. */
+  /** Requests all records from the node at an address. */
   askForState(addr: string): void {
     this.#ask(addr, true);
   }
@@ -79,7 +77,7 @@ export class AntiEntropy {
     if (digest !== this.#options.view.digest) this.#sendState(sender, undefined);
   }
 
-  /** Takes the state of another, and answers with what that lacks. */
+  /** Merges the sender's state. With `wantsReply`, answers with the records that the sender lacks. */
   compare(sender: MemberRecord, records: readonly MemberRecord[], wantsReply: boolean): void {
     const { view } = this.#options;
     // A node that has just joined knows only what others told it, so it need not spread that.
@@ -110,24 +108,22 @@ export class AntiEntropy {
   }
 }
 
-/** In a cluster that has settled, states are compared so much more often than in one that changes. */
+/** A settled cluster syncs this many times as often as a changing one. */
 export const RECHECKS = 6;
 
-/**
- * How much rarer states are compared in a large cluster (memberlist, `pushPullScale`): above 32 nodes, with the log.
- */
+/** The factor on the sync interval, which grows logarithmically above 32 nodes (memberlist, `pushPullScale`). */
 export function syncScale(members: number): number {
   return members <= 32 ? 1 : Math.ceil(Math.log2(members) - Math.log2(32)) + 1;
 }
 
-/** At most so many addresses are tried at once, whatever number is gone. */
+/** Maximum addresses tried in one round, however many members are down. */
 export const RECONNECTS_MAX = 4;
 
-/** What the choice depends on. */
+/** Options of {@linkcode Reconnects}. */
 export interface ReconnectsOptions {
   /** The members. */
   readonly list: MemberList;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
   /** Members that were lost with no more than this many ms between one and the next were lost together. */
   readonly togetherMs: number;
@@ -135,25 +131,24 @@ export interface ReconnectsOptions {
   readonly hasEnded: (record: MemberRecord) => boolean;
 }
 
-/** See the module. */
+/** Chooses the addresses to retry in each reconnect round. */
 export class Reconnects {
   readonly #options: ReconnectsOptions;
-  // Whose turn has not come yet.
+  // The addresses not yet tried in the current rotation.
   #untried: string[] = [];
 
-  /** Creates the choice. */
   constructor(options: ReconnectsOptions) {
     this.#options = options;
   }
 
   /**
-   * Some addresses to try, none twice: of seeds that are no members, of those that were lost last, of the last who were
-   * lost several at a time, and of all others in turn. One of a group is enough: if it is there, it tells of the rest.
-   * Those whose process has ended are in no group, unless all have: they are not on the other side of a cut network.
+   * Picks distinct addresses: one seed that is not a member, one member of the group lost last, one of the last group
+   * with several members, and then the others in rotation. One member per group is enough, because it reports the rest.
+   * Members whose process has ended cannot be behind a partition, so they are grouped only if there are no others.
    */
   next(seeds: readonly string[]): string[] {
     const { list } = this.#options;
-    // Where somebody else lives now, whoever was there before is not to be found.
+    // Skip addresses that a live member has taken over.
     const down = list.down().filter(({ addr }) => list.aliveAt(addr) === undefined);
     const silent = down.filter((record) => !this.#options.hasEnded(record));
     const groups = this.#groups(silent.length > 0 ? silent : down);
@@ -175,7 +170,7 @@ export class Reconnects {
     return [...chosen];
   }
 
-  /** The addresses of those that this node has lost itself, together or apart, the last ones last. */
+  /** The addresses of members that this node saw go down, grouped by time, oldest group first. */
   #groups(down: readonly MemberRecord[]): string[][] {
     const { list, togetherMs } = this.#options;
     const lost = down.flatMap(({ id, addr }) => {

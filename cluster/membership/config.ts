@@ -1,55 +1,57 @@
 /**
- * The knobs of membership, with their formulas and presets.
+ * The settings of membership, with their formulas and presets.
  * @module
  */
 
 import { CinemaError } from "../../src/spi.ts";
 
-/** Every knob of membership. All times are ms. */
+/** The settings of gossip and failure detection. All times are in ms; `n` is the number of members. */
 export interface MembershipConfig {
-  /** Ms between two probes. Each is of one member, in a shuffled round: all of them within `n * probeIntervalMs`. */
+  /** The interval between probes. Members are probed one by one in shuffled rounds of `n * probeIntervalMs`. */
   readonly probeIntervalMs: number;
-  /** How long the member has to answer before others are asked to try; a healthy round trip fits many times. */
+  /** How long to wait for an ack before asking other members for indirect pings. Allow for many round trips. */
   readonly probeTimeoutMs: number;
-  /** How many others try. With 3, and 5 % of packets lost, one probe in 1,000 fails for no reason. */
+  /** How many members are asked for an indirect ping. With 3 and 5 % packet loss, one probe in 1,000 fails falsely. */
   readonly indirectProbes: number;
   /** A suspicion lasts at least `suspicionMult * max(1, log10(n)) * probeIntervalMs`. */
   readonly suspicionMult: number;
   /** A suspicion that nobody confirms lasts this many times the minimum. 1 turns Lifeguard's suspicion off. */
   readonly suspicionMaxMult: number;
-  /** In place of the formula: how long every suspicion lasts. */
+  /** A fixed duration for every suspicion, which overrides the formula. */
   readonly suspicionMs?: number;
   /** The highest score of local health: probes take up to `healthMax + 1` times as long. 0 turns it off. */
   readonly healthMax: number;
-  /** A wake-up this late means that this node was not running: the time does not count against others. */
+  /**
+   * A timer that fires later than this means that this node was paused. The pause does not count against other members.
+   */
   readonly lagMs: number;
-  /** Ms between two rounds of gossip: updates are sent to `gossipNodes` members, while there are any. */
+  /** The interval between gossip rounds. Rounds only run while there are updates to spread. */
   readonly gossipIntervalMs: number;
-  /** To how many. */
+  /** How many members receive the updates in each gossip round. */
   readonly gossipNodes: number;
   /** Each update is passed on `retransmitMult * ceil(log10(n + 1))` times. */
   readonly retransmitMult: number;
   /**
-   * Ms between two comparisons of the whole state with one member: a digest, and the records where that differs. Above
-   * 32 members it is `ceil(log2(n) - 5) + 1` times as long; where nothing has changed since the last look, a sixth of
-   * that.
+   * The interval between full state syncs with one member: a digest is sent, then the records if the digests differ.
+   * Above 32 members the interval is multiplied by `ceil(log2(n) - 5) + 1`. While the state is unchanged, syncs run at
+   * a sixth of the interval.
    */
   readonly syncIntervalMs: number;
   /**
-   * Ms, give or take a quarter, after which up to four of those that are down are tried again, so that a partition
-   * heals by itself: seeds, those that were lost last or together, and the others in turn.
+   * The interval (±25 %) between attempts to heal a partition. Each attempt tries up to four addresses: seeds, the
+   * members that went down last or together, and the other down members in rotation.
    */
   readonly reconnectIntervalMs: number;
-  /** Bytes of updates in one packet. */
+  /** The maximum bytes of updates in one packet. */
   readonly packetBytesMax: number;
   /** Members that are down or have left are remembered up to this number; beyond it the oldest are forgotten. */
   readonly downMax: number;
   /**
-   * Ms after which a member that is down or has left is forgotten. Until then it is tried again now and then, so this
-   * is also how long a partition may last and still heal without seeds. Infinity: only `downMax` counts.
+   * How long a member that is down or has left is remembered. Down members are retried periodically until then, so this
+   * is also the longest partition that heals without seeds. With `Infinity`, only `downMax` applies.
    */
   readonly forgetAfterMs: number;
-  /** Members that are taken; the records of further ones are refused, and a `rejected` event says so each time. */
+  /** The maximum number of other live members. Each record of a further member is refused with a `rejected` event. */
   readonly membersMax: number;
 }
 
@@ -76,9 +78,8 @@ const LAN: MembershipConfig = {
 };
 
 /**
- * The presets: `local` for processes of one machine, `lan` for one data centre, `wan` for several. The figures are
- * those that memberlist has found good over the years (its `config.go`); those of lags and of reconnecting, which it
- * does not have, are ours.
+ * The presets: `local` for processes on one machine, `lan` for one data centre, `wan` for several. The values follow
+ * memberlist's long-proven defaults (`config.go`), except for lag and reconnects, which memberlist does not have.
  */
 export const PRESETS: Readonly<Record<Preset, MembershipConfig>> = {
   local: {
@@ -106,9 +107,8 @@ export const PRESETS: Readonly<Record<Preset, MembershipConfig>> = {
 };
 
 /**
- * The knobs for the two figures that Cinema-rs has: how often to gossip, and how long a silent member stays up. A
- * member is probed often enough that it is suspect within `suspectTimeoutMs` of its last answer, and down after twice
- * that.
+ * Derives the settings from the two parameters of Cinema-rs. Members are probed often enough to be suspect within
+ * `suspectTimeoutMs` of their last answer, and down after twice that.
  */
 export function configOf(base: MembershipConfig, intervalMs: number, suspectTimeoutMs: number): MembershipConfig {
   for (const [name, ms] of [["interval", intervalMs], ["suspectTimeout", suspectTimeoutMs]] as const) {
@@ -126,7 +126,7 @@ export function configOf(base: MembershipConfig, intervalMs: number, suspectTime
   };
 }
 
-/** With 0 in one of these the time would never come to move on. */
+/** Settings that must not be 0, or time would never advance. */
 const POSITIVE: ReadonlySet<string> = new Set<keyof MembershipConfig>([
   "probeIntervalMs",
   "gossipIntervalMs",
@@ -137,10 +137,10 @@ const POSITIVE: ReadonlySet<string> = new Set<keyof MembershipConfig>([
 ]);
 
 /**
- * Returns a configuration that makes sense.
+ * Validates a configuration and returns it.
  *
- * @throws {RangeError} When a knob is no number, or too small.
- * @throws {CinemaError} When two knobs contradict each other.
+ * @throws {RangeError} When a setting is not a number, or too small.
+ * @throws {CinemaError} When two settings contradict each other.
  */
 export function checkConfig(config: MembershipConfig): MembershipConfig {
   for (const [name, value] of Object.entries(config)) {

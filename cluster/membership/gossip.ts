@@ -9,22 +9,22 @@ import { isAlive, type MemberRecord, overrides } from "./member.ts";
 import { type Body, bytesOf, type Update } from "./messages.ts";
 import type { View } from "./view.ts";
 
-/** Whom a packet is for: as much as is known of it. */
+/** The recipient of a packet, with as much of its record as is known. */
 export type Addressee = Pick<MemberRecord, "id" | "addr"> & Partial<MemberRecord>;
 
-/** What gossip needs. */
+/** The dependencies of gossip. */
 export interface GossipOptions {
-  /** The knobs. */
+  /** The membership settings. */
   readonly config: MembershipConfig;
-  /** The time. */
+  /** The clock. */
   readonly time: LivedTime;
   /** The members, and the updates about them. */
   readonly view: View;
-  /** Sends something to a member; updates ride on it. */
+  /** Sends a packet to a member, with piggybacked updates. */
   readonly send: (to: Addressee, body: Body) => void;
 }
 
-/** Updates that were asked to hurry wait this many ms, so that several go in one packet. */
+/** Urgent updates wait this long, so that several share one packet. */
 const HURRY_MS = 10;
 
 /** See the module. There are rounds only as long as there are updates. */
@@ -35,23 +35,22 @@ export class Gossip {
   // When the next round is; undefined while there are no updates.
   #nextAt: number | undefined;
 
-  /** Creates it switched off. */
   constructor(options: GossipOptions) {
     this.#options = options;
   }
 
-  /** Where there are updates, they go out within the interval. */
+  /** Schedules a round within the gossip interval, if there are updates. */
   soon(): void {
     const { view, config } = this.#options;
     if (view.updates.size > 0) this.#within(config.gossipIntervalMs);
   }
 
-  /** There are urgent updates, as that a member is suspected: they go out at once. */
+  /** Schedules a round almost at once, for urgent updates such as a suspicion. */
   hurry(): void {
     this.#within(HURRY_MS);
   }
 
-  /** The updates that a packet carries. The one about `about` comes first where the receiver has an outdated record. */
+  /** The updates to piggyback on a packet. The record `about` comes first if the recipient's copy may be outdated. */
   updatesFor(to: Addressee, about: MemberRecord | undefined): Update[] {
     const { view, config: { packetBytesMax, retransmitMult } } = this.#options;
     const limit = retransmitLimit(retransmitMult, view.size);
@@ -60,7 +59,7 @@ export class Gossip {
     if (about === undefined || (isOwn && about.status === "up" && !isOutdated)) {
       return view.updates.take(packetBytesMax, limit);
     }
-    // Lifeguard, section IV.C, "buddy system": who is suspected hears it first, from whoever talks to it.
+    // Lifeguard, section IV.C, "buddy system": every packet to a suspect carries the suspicion first.
     const first = view.updateAbout(about);
     const others = view.updates.take(packetBytesMax - bytesOf(first), limit);
     return [first, ...others.filter(({ id }) => id !== first.id)];
@@ -90,11 +89,11 @@ export class Gossip {
   }
 }
 
-/** An update about a member, as it travels. */
+/** An update queued for gossip. */
 export interface Rumor<T> {
-  /** What it is about: a newer one about the same replaces it. */
+  /** The key. A newer update with the same key replaces this one. */
   readonly about: string;
-  /** What it says. */
+  /** The update. */
   readonly value: T;
   /** How many bytes it takes. */
   readonly bytes: number;
@@ -112,12 +111,12 @@ export function retransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
 
-/** Updates that are on their way: those that were sent least often go first. */
+/** The queue of updates being gossiped. Those sent least often go first. */
 export class Dissemination<T> {
   readonly #max: number;
   readonly #entries: Map<string, Entry<T>> = new Map();
 
-  /** Creates it without updates. Beyond `max` updates the oldest make way. */
+  /** Keeps up to `max` updates, and drops the oldest beyond that. */
   constructor(max: number) {
     this.#max = max;
   }
@@ -127,19 +126,19 @@ export class Dissemination<T> {
     return this.#entries.size;
   }
 
-  /** Starts to spread an update, in place of older ones about the same. */
+  /** Queues an update, replacing any with the same key. */
   add({ about, value, bytes }: Rumor<T>): void {
     this.#entries.delete(about);
     this.#entries.set(about, { about, value, bytes, sent: 0 });
     if (this.#entries.size > this.#max) this.#entries.delete(this.#entries.keys().next().value!);
   }
 
-  /** Spreads it no longer. */
+  /** Stops gossiping the update with this key. */
   delete(about: string): void {
     this.#entries.delete(about);
   }
 
-  /** What is spread about something. */
+  /** The queued update with this key. */
   about(about: string): T | undefined {
     return this.#entries.get(about)?.value;
   }

@@ -1,28 +1,28 @@
 /**
- * Every bound of the membership that is no knob of it, with its reason.
+ * The fixed limits of membership, each with its reason.
  * @module
  */
 
-/** Updates that are gossiped at a time: some hundred bytes each, and they may be about members that do not exist. */
+/** Maximum queued updates. Each takes a few hundred bytes, and a peer could send updates about invented members. */
 export const UPDATES_MAX = 20_000;
 
 /**
- * Bounds the indirect pings that a node sends for others at a time: the oldest is dropped, whose asker has given up by
+ * Maximum pending indirect pings for other nodes. Beyond this the oldest is dropped; its requester has given up by
  * then.
  */
 export const INDIRECT_PINGS_MAX = 1_000;
 
-/** The incarnation of a member may grow by so much from one update to the next: more is a lie or a fault. */
+/** The largest plausible rise of an incarnation between two updates. A larger one is forged or faulty. */
 export const INCARNATION_STEP_MAX = 1_000_000;
 
 /**
- * How often a node contradicts that it is suspected while nobody connects to it: a network that loses much makes it do
- * so once or twice. After that it is the one that cannot be reached, and to go on would only make it come and go.
+ * How many suspicions a node refutes while no member connects to it. A lossy network causes one or two. More mean that
+ * the node is unreachable, and further refutations would only make it flap.
  */
 export const REFUTATIONS_MAX = 3;
 
 /**
- * Members up to which a node that has joined contacts each one itself: in a small cluster it connects with all of them
- * anyway. In a larger one gossip tells of it.
+ * Up to this many members, a node that has joined announces itself to each one, since it connects to all of them
+ * anyway. Larger clusters rely on gossip.
  */
 export const ANNOUNCED_MAX = 64;

@@ -1,5 +1,5 @@
 /**
- * The timers of the membership machine, in the time that this node has lived through.
+ * The timers of the membership machine, on a clock that excludes pauses of this process.
  * @module
  */
 
@@ -14,9 +14,9 @@ interface Timer extends ClockTimer {
 }
 
 /**
- * Time that stands still while this process does not run: stopped, suspended, or blocked by a long computation. A node
- * that wakes up late has not listened meanwhile, so what is missing is no evidence against others. Without this it
- * would accuse all of them at once, before it reads the answers that wait in its sockets.
+ * A clock that stops while this process is stopped, suspended or blocked by a long computation. Acks missed during a
+ * pause are no evidence against other members. With the real clock, a node would wake up and suspect all of them before
+ * reading the acks that wait in its sockets.
  */
 export class LivedTime {
   readonly #timers: Heap<Timer> = new Heap<Timer>(isDueBefore);
@@ -26,19 +26,19 @@ export class LivedTime {
   #outside: number;
   #order = 0;
 
-  /** Starts at 0 when the clock says `outside`. A wake-up more than `lagMs` late is a lag, and `lagged` hears of it. */
+  /** Starts at 0 at the real time `outside`. Calls `lagged` when a wake-up is more than `lagMs` late. */
   constructor(outside: number, lagMs: number, lagged: (lostMs: number) => void) {
     this.#outside = outside;
     this.#lagMs = lagMs;
     this.#lagged = lagged;
   }
 
-  /** Ms that this node has lived. */
+  /** The elapsed time in ms, excluding pauses. */
   get now(): number {
     return this.#now;
   }
 
-  /** When the next timer is due, as the clock outside says it. */
+  /** When the next timer is due, on the real clock. */
   get nextAt(): number {
     this.#dropCancelled();
     const next = this.#timers.peek();
@@ -60,8 +60,8 @@ export class LivedTime {
   }
 
   /**
-   * The clock outside says `outside`. Where that has gone back, the time goes on from there: to wait until it is where
-   * it was would be to stand still.
+   * Advances to the real time `outside`. If the real clock has jumped back, time continues from the new value instead
+   * of stalling until the clock catches up.
    */
   pass(outside: number): void {
     const passed = Math.max(0, outside - this.#outside);
@@ -69,11 +69,11 @@ export class LivedTime {
     this.#outside = outside;
     if (lateMs <= this.#lagMs) {
       this.#now += passed;
-      // Fractions are rounded: at the moment that `nextAt` named the timer is due, not a trillionth before it is.
+      // Guard against floating-point error: the timer must be due at the time that `nextAt` returned.
       if (lateMs >= 0) this.#now = Math.max(this.#now, this.#timers.peek()!.dueAt);
       return;
     }
-    // Some of it counts, or a node that is always late would never come to an end with anything.
+    // Count part of the pause, or the timers of a node that is always late would never fire.
     const lived = Math.min(passed, this.#lagMs);
     this.#now += lived;
     this.#putOff();
@@ -92,7 +92,7 @@ export class LivedTime {
     }
   }
 
-  /** What is due now waits a moment, so that what has arrived meanwhile is read first. */
+  /** Briefly postpones the timers that are due, so that packets received during the pause are read first. */
   #putOff(): void {
     const until = this.#now + this.#lagMs / 5;
     const soon: Timer[] = [];

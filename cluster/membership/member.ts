@@ -1,52 +1,52 @@
 /**
- * What is known of a member, and which of two records of it counts.
+ * Member records, and the rules for which of two records wins.
  * @module
  */
 
-/** The words about a member's health, in the order in which they override each other at one incarnation. */
+/** All statuses. At the same incarnation, a later one overrides an earlier one. */
 export const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
 /**
- * The health of a member:
+ * The status of a member:
  *
- * - `"up"`: it answers;
- * - `"suspect"`: it did not answer, and has some time left to say that it lives;
- * - `"down"`: it cannot be reached; its actors are gone from the directory. It may come back;
- * - `"left"`: it said goodbye.
+ * - `"up"`: the member responds;
+ * - `"suspect"`: it failed to respond, and has a limited time to refute the suspicion;
+ * - `"down"`: it is unreachable, and its actors were removed from the directory. It may come back;
+ * - `"left"`: it left the cluster gracefully.
  */
 export type NodeStatus = "up" | "suspect" | "down" | "left";
 
 /**
- * What became of one start of a node:
+ * What became of one run of a node:
  *
- * - `"alive"`: it answers, or is only suspected;
- * - `"ended"`: its process has ended or has said goodbye: its port refuses connections, another node is at its address,
- *   or it has started anew;
- * - `"silent"`: nobody has heard it for a while. It may live on, as on the other side of a cut network;
- * - `"unknown"`: this node has not heard of it yet, or not for so long that it was forgotten.
+ * - `"alive"`: it is up or suspect;
+ * - `"ended"`: it has left, or its process has ended (its port refuses connections, another node has its address, or it
+ *   has restarted);
+ * - `"silent"`: it has stopped responding, but may still be running, for example behind a partition;
+ * - `"unknown"`: this node has never heard of it, or has forgotten it.
  */
 export type Fate = "alive" | "ended" | "silent" | "unknown";
 
 /**
- * One record of a member. Records of one member are ordered, and every node keeps the highest: so all of them agree in
- * the end, whatever the order in which they hear.
+ * A record of a member. The records of one member are ordered, and every node keeps the highest, so all nodes converge
+ * regardless of the order of delivery.
  */
 export interface MemberRecord {
   /** The name of the node. */
   readonly id: string;
-  /** Which start of that node: a random number, made anew with each start. */
+  /** Identifies one run of the node. Chosen at random on each start. */
   readonly uid: number;
-  /** Where others reach it, as `"host:port"`. */
+  /** The advertised address, as `"host:port"`. */
   readonly addr: string;
-  /** Raised by the member itself, and nobody else, to contradict what is said of it (SWIM, section 4.2). */
+  /** Raised only by the member itself, to refute reports about it (SWIM, section 4.2). */
   readonly incarnation: number;
-  /** What is said of it. */
+  /** The reported status. */
   readonly status: NodeStatus;
   /** The version of its directory: how many changes it has seen. Only the member itself raises it. */
   readonly version: number;
-  /** Where one node tells another of a member that is gone: for how many ms. Nodes keep the time, not this. */
+  /** Only in transit: how long the member has been gone. Nodes store a local timestamp instead. */
   readonly goneMs?: number;
-  /** In the same place: an operator wants to see it no more. */
+  /** Only in transit: an operator has asked to forget the member. */
   readonly isForgotten?: boolean;
 }
 
@@ -63,14 +63,14 @@ export function overrides(update: MemberRecord, known: MemberRecord): boolean {
   return rank(update.status) > rank(known.status);
 }
 
-/** Whether others should still count on it. */
+/** Whether a member is up or suspect. */
 export function isAlive({ status }: MemberRecord): boolean {
   return status === "up" || status === "suspect";
 }
 
 /**
- * The record with the higher of both versions, where both are of one uid and incarnation. The member raises its
- * incarnation to contradict a version that it never had, so what an older incarnation says does not count.
+ * Returns `record` with the higher of the two directory versions, if uid and incarnation match. A member refutes a
+ * false version by raising its incarnation, so versions from other incarnations are ignored.
  */
 export function withVersion(record: MemberRecord, other: MemberRecord): MemberRecord {
   if (other.uid !== record.uid || other.incarnation !== record.incarnation) return record;

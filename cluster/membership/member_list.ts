@@ -7,9 +7,9 @@ import type { Random } from "../../src/spi.ts";
 import { isAlive, type MemberRecord } from "./member.ts";
 import { fnv1a } from "./messages.ts";
 
-/** One who is down or has left. */
+/** Details of a member that is down or has left. */
 export interface Gone {
-  /** When it went, in the time that the list is told. */
+  /** Since when, on the caller's clock. */
   readonly at: number;
   /** Whether this list has seen it alive before. */
   readonly isLost: boolean;
@@ -23,14 +23,14 @@ export class MemberList {
   readonly #gone: Map<string, Gone> = new Map();
   // Members that were forgotten on request. Their records stay, so that late updates do not bring them back.
   readonly #forgotten: Map<string, MemberRecord> = new Map();
-  // Most addresses have one living member.
+  // Most addresses have one live member.
   readonly #aliveAt: Map<string, string[]> = new Map();
-  // Those that are alive, in the order of probing.
+  // The ids of the live members, in probe order.
   #ring: string[] = [];
   #next = 0;
   #digest = 0;
 
-  /** Creates an empty list that remembers up to `downMax` who are gone. */
+  /** Creates an empty list that remembers up to `downMax` members that are gone. */
   constructor(random: Random, downMax: number) {
     this.#random = random;
     this.#downMax = downMax;
@@ -46,7 +46,7 @@ export class MemberList {
     return this.#ring.length;
   }
 
-  /** A number that is the same where two lists have the same members alive, whatever their order. */
+  /** An order-independent hash of the live members. */
   get digest(): number {
     return this.#digest;
   }
@@ -76,12 +76,12 @@ export class MemberList {
     return this.#gone.get(id);
   }
 
-  /** The living member at an address. */
+  /** The live member at an address. */
   aliveAt(addr: string): MemberRecord | undefined {
     return this.allAliveAt(addr)[0];
   }
 
-  /** All living members that say that they are at an address: more than one until it is clear who is there. */
+  /** All live members that advertise an address. There can be several until a connection shows which one is there. */
   allAliveAt(addr: string): MemberRecord[] {
     return this.#aliveAt.get(addr)?.map((id) => this.#records.get(id)!) ?? [];
   }
@@ -101,7 +101,7 @@ export class MemberList {
         this.#enterAddress(record);
       } else if (!this.#gone.has(id)) this.#gone.set(id, { at: goneAt, isLost: known !== undefined });
     }
-    // Whoever was heard of last stands last, so that the oldest of those who are gone are forgotten first.
+    // Keep the map in order of last update, so that the members gone longest are dropped first.
     this.#records.delete(id);
     this.#records.set(id, record);
     if (isAlive(record)) this.#digest = (this.#digest + digestOf(record)) >>> 0;
@@ -120,11 +120,11 @@ export class MemberList {
     return id === undefined ? undefined : this.#records.get(id);
   }
 
-  /** Up to `count` living members that pass, none twice. */
+  /** Up to `count` distinct random live members that satisfy `passes`. */
   pick(count: number, passes: (record: MemberRecord) => boolean): MemberRecord[] {
     const ring = this.#ring;
     const picked: MemberRecord[] = [];
-    // A shuffle that goes only as far as it must, and keeps only what it has moved: no copy of the whole list.
+    // A partial Fisher-Yates shuffle that stores only the swaps, to avoid copying the list.
     const moved = new Map<number, number>();
     for (let tries = 0; tries < ring.length && picked.length < count; tries++) {
       const at = tries + Math.floor(this.#random.next() * (ring.length - tries));
@@ -135,13 +135,13 @@ export class MemberList {
     return picked;
   }
 
-  /** One that is gone is a member no more: its record is only kept so that late updates do not bring it back. */
+  /** Unlists a member that is gone. Its record stays as a tombstone, so that late updates do not bring it back. */
   forget(record: MemberRecord): void {
     this.#records.delete(record.id);
     this.#forgotten.set(record.id, record);
   }
 
-  /** Keeps nothing of those that were gone before `at`. */
+  /** Drops the records and tombstones of members that were gone before `at`. */
   expire(at: number): void {
     for (const [id, gone] of this.#gone) if (gone.at < at) this.#drop(id);
   }
@@ -189,7 +189,7 @@ export class MemberList {
   }
 }
 
-/** What a living member adds to the digest of a list. */
+/** What a live member adds to the digest of a list. */
 export function digestOf({ id, uid, incarnation, version }: MemberRecord): number {
   return fnv1a(`${id} ${uid} ${incarnation} ${version}`);
 }

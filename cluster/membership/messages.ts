@@ -1,65 +1,67 @@
 /**
- * What goes into the membership machine and what comes out.
+ * The packets, events and effects of the membership machine.
  * @module
  */
 
 import type { MemberRecord } from "./member.ts";
 
-/** Updates about a member. */
+/** A gossiped update about a member. */
 export interface Update extends MemberRecord {
-  /** For a suspicion: who suspects. Otherwise empty. */
+  /** For a suspicion: the id of the reporting node. May be empty otherwise. */
   readonly from: string;
-  /** For a suspicion: whether who suspects found the port closed. */
+  /** Whether the reporting node found the member's port closed. */
   readonly isPortClosed: boolean;
 }
 
-/** Which member of which start is meant. */
+/** Identifies one run of a member. */
 export interface Identity {
   /** The name of the node. */
   readonly id: string;
-  /** Which start of it. */
+  /** Identifies the run of the node. */
   readonly uid: number;
 }
 
-/** What a packet asks or says, beside the updates that ride on it. */
+/** The content of a packet, apart from its piggybacked updates. */
 export type Body =
-  /** Are you there, if you are who I think? */
+  /** A probe, which only `target` may acknowledge. */
   | { readonly kind: "ping"; readonly sequence: number; readonly target: Identity }
-  /** I am. */
+  /** The answer to a ping. */
   | { readonly kind: "ack"; readonly sequence: number }
-  /** Ask this one for me whether it is there. */
+  /** A request to ping `target` on the sender's behalf (an indirect ping). */
   | { readonly kind: "ping-req"; readonly sequence: number; readonly target: Identity; readonly addr: string }
-  /** I asked, and had no answer in time. */
+  /** The indirect ping timed out. */
   | { readonly kind: "nack"; readonly sequence: number }
   /** Nothing but the updates. */
   | { readonly kind: "gossip" }
-  /** This is the digest of what I know; `isJoin` where everything is wanted at once. */
+  /** The digest of the sender's state. `isJoin` requests the full state even if the digests match. */
   | { readonly kind: "digest"; readonly digest: number; readonly isJoin: boolean }
-  /** Mine differs: this is everything I know; `wantsReply` asks for what I lack. */
+  /**
+   * The sender's records, after a digest mismatch or a join. `wantsReply` requests the records that the sender lacks.
+   */
   | { readonly kind: "state"; readonly records: readonly MemberRecord[]; readonly wantsReply: boolean }
-  /** I do not talk to you, and this is why. */
+  /** The sender refuses to talk to the recipient. */
   | { readonly kind: "refusal"; readonly code: RefusalCode; readonly message: string };
 
-/** Why a node does not talk to another; `unreachable`: nobody can connect to the address that it says is its own. */
+/** Why a node refuses another. `unreachable` means that no member can connect to the advertised address. */
 export type RefusalCode = "cluster" | "id-taken" | "unreachable";
 
 /** What one node sends another. */
 export interface Packet {
   /** Which cluster it is for: {@linkcode clusterTag} of its name. */
   readonly cluster: number;
-  /** Who sends. */
+  /** The record of the sender. */
   readonly sender: MemberRecord;
-  /** What it wants. */
+  /** The request or reply. */
   readonly body: Body;
   /** The updates about members that it carries. */
   readonly updates: readonly Update[];
 }
 
-/** What happened, for people and for whoever depends on a member. */
+/** An event emitted by the membership machine. */
 export type MemberEvent =
-  /** The status of a member has changed. `left` and `down` end it, and it may be up again later. */
+  /** A member's status has changed. A member that is down or has left may come up again later. */
   | { readonly kind: "status"; readonly member: MemberRecord; readonly before: MemberRecord | undefined }
-  /** The version of its directory has. */
+  /** A member's directory version has changed. */
   | { readonly kind: "version"; readonly member: MemberRecord }
   /** Another node, at another address, has the id of this one or of another member. */
   | { readonly kind: "conflict"; readonly known: MemberRecord; readonly other: MemberRecord }
@@ -67,32 +69,34 @@ export type MemberEvent =
   | { readonly kind: "refused"; readonly addr: string; readonly code: RefusalCode; readonly message: string }
   /** This node has compared its state with another: it has joined. */
   | { readonly kind: "synced"; readonly addr: string }
-  /** A packet or a record was not believed. */
+  /** A packet or a record was rejected. */
   | { readonly kind: "rejected"; readonly addr: string; readonly reason: string };
 
-/** What the machine wants done. */
+/** An action for the caller to perform. */
 export type Effect =
   | {
-    /** Send this. */
+    /** Send a message. */
     readonly kind: "send";
-    /** To whom. */
+    /** The address of the recipient. */
     readonly addr: string;
-    /** What. */
+    /** The content. */
     readonly packet: Packet;
-    /** It may be large, so it must not delay a probe. */
+    /** Use the bulk connection, so that a large message does not delay probes. */
     readonly isBulk: boolean;
-    /** Over a new connection: what was said over the one that is open had no answer. */
+    /** Send over a new connection, because the open one gave no answer. */
     readonly isFresh?: boolean;
   }
-  /** Tell whoever listens. */
+  /** Emit an event. */
   | { readonly kind: "event"; readonly event: MemberEvent };
 
-/** Whether a packet compares states, which may be large, or refuses to: it must not delay a probe. */
+/**
+ * Whether a packet belongs to a state sync or refuses one. These use the bulk connection, so as not to delay probes.
+ */
 export function isBulk({ kind }: Body): boolean {
   return kind === "digest" || kind === "state" || kind === "refusal";
 }
 
-/** At most so many bytes of a record beside its texts: tags, lengths and numbers. */
+/** Upper bound on the bytes of a record apart from its strings: tags, lengths and numbers. */
 const RECORD_BYTES = 48;
 
 /** How many bytes an update takes in a packet at most. */
@@ -100,7 +104,7 @@ export function bytesOf({ id, addr, from }: Update): number {
   return RECORD_BYTES + utf8Length(id) + utf8Length(addr) + utf8Length(from);
 }
 
-/** Without encoding it: this is asked for all updates. */
+/** Counts bytes without encoding the text, because this runs for every update. */
 function utf8Length(text: string): number {
   let bytes = text.length;
   for (let i = 0; i < text.length; i++) {
@@ -112,10 +116,10 @@ function utf8Length(text: string): number {
   return bytes;
 }
 
-/** The version of what nodes say to each other; nodes of different ones form no cluster. */
+/** The version of the cluster protocol. Nodes with different versions refuse each other. */
 export const PROTOCOL_VERSION = 1;
 
-/** What stands for the name of a cluster and the version in each packet: the FNV-1a hash of both. */
+/** The tag in each packet: the FNV-1a hash of the protocol version and the cluster name. */
 export function clusterTag(name: string): number {
   return fnv1a(`${PROTOCOL_VERSION}:${name}`);
 }

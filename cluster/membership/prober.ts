@@ -1,6 +1,6 @@
 /**
- * The failure detector of SWIM: pings one member after the other, asks others to ping those who do not answer
- * (indirect pings), and suspects whoever answers nobody.
+ * The failure detector of SWIM. It pings one member after another, requests indirect pings if there is no ack, and
+ * suspects the member if those fail too.
  * @module
  */
 
@@ -11,11 +11,11 @@ import { isAlive, type MemberRecord } from "./member.ts";
 import type { Body, Identity } from "./messages.ts";
 import type { View } from "./view.ts";
 
-/** What a prober needs. */
+/** The dependencies of a prober. */
 export interface ProberOptions {
-  /** The knobs. */
+  /** The membership settings. */
   readonly config: MembershipConfig;
-  /** The time. */
+  /** The clock. */
   readonly time: LivedTime;
   /** The members. */
   readonly view: View;
@@ -29,7 +29,7 @@ interface Probe {
   /** The members that were asked for an indirect ping, and have sent neither an ack nor a nack. */
   readonly silent: Set<string>;
   hasHelpers: boolean;
-  /** Whether the port of the member is closed: that it does not answer says nothing about this node then. */
+  /** Whether the member's port is closed. If so, a missing ack says nothing about this node's health. */
   isPortClosed: boolean;
 }
 
@@ -45,16 +45,15 @@ export class Prober {
   readonly #options: ProberOptions;
   readonly #probes: Map<number, Probe> = new Map();
   readonly #indirectPings: Map<number, IndirectPing> = new Map();
-  // The uid tells one start of a node from another.
+  // The uid tells one run of a node from another.
   readonly #roundTrips: Map<string, { readonly uid: number; readonly ms: number }> = new Map();
   #sequence = 0;
 
-  /** Creates a prober that has not started. */
   constructor(options: ProberOptions) {
     this.#options = options;
   }
 
-  /** Ms that the last answer of a living member to this node itself took; undefined where there was none. */
+  /** The round-trip time in ms of a live member's last direct ack, if there was one. */
   roundTripOf(member: MemberRecord): number | undefined {
     const known = this.#roundTrips.get(member.id);
     return known?.uid === member.uid && isAlive(member) ? known.ms : undefined;
@@ -67,14 +66,14 @@ export class Prober {
   }
 
   /**
-   * The port of a living member is closed. It is probed now, without waiting for its turn: when many have died at once,
-   * each leads to others. Others may still reach it, as where a firewall refuses only this node, so it is not suspected
-   * for that alone.
+   * Probes a live member whose port is closed, out of turn. When many members die at once, each probe reveals more
+   * closed ports among its helpers. A closed port alone raises no suspicion, because a firewall may be refusing only
+   * this node.
    */
   portClosed(member: MemberRecord): void {
     let isProbed = false;
     for (const probe of this.#probes.values()) {
-      // A helper that is gone will not answer, and that is no sign against this node.
+      // A dead helper cannot send a nack, which must not count against this node's health.
       probe.silent.delete(member.id);
       if (probe.target.id !== member.id) continue;
       probe.isPortClosed = true;
@@ -122,7 +121,7 @@ export class Prober {
       this.#indirectPings.delete(this.#indirectPings.keys().next().value!);
     }
     send(target, { kind: "ping", sequence: own, target: { id: target.id, uid: target.uid } });
-    // Early enough for the asker to hear of it before it concludes.
+    // Send the nack early enough to arrive before the asker's probe ends.
     const nackMs = (config.probeIntervalMs - config.probeTimeoutMs) * 0.6;
     // No answer yet: the open connection of this node may be dead, so it pings over a new one, too.
     time.schedule(nackMs / 2, () => {
@@ -137,7 +136,7 @@ export class Prober {
   #measure({ id, uid }: Identity, sentAt: number): void {
     const { time, view } = this.#options;
     this.#roundTrips.set(id, { uid, ms: time.now - sentAt });
-    // There are more entries than living members, so some are of members that have gone.
+    // There are more entries than live members, so some are of members that have gone.
     if (this.#roundTrips.size <= view.list.alive) return;
     for (const other of this.#roundTrips.keys()) {
       const known = view.list.get(other);
@@ -170,13 +169,13 @@ export class Prober {
     const known = view.list.get(target.id);
     // The member has restarted meanwhile, or is gone: this probe says nothing about it, nor about this node.
     if (known === undefined || known.uid !== target.uid || !isAlive(known)) return;
-    // Lifeguard, section IV.A: a nack that is missing hints at this node, a failed probe without helpers may.
+    // Lifeguard, section IV.A: each missing nack counts against local health, as does a failed probe without helpers.
     view.awareness.apply(hasHelpers ? silent.size : isPortClosed ? 0 : 1);
     view.suspect(target.id, false);
   }
 }
 
-/** Whether an answer is that of the member that was asked; a uid of 0 is one that nobody knows yet. */
+/** Whether an ack comes from the probed member. A uid of 0 means unknown, and matches any run. */
 function isOf({ id, uid }: Identity, from: MemberRecord): boolean {
   return from.id === id && (from.uid === uid || uid === 0);
 }

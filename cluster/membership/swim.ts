@@ -1,5 +1,6 @@
 /**
- * The membership machine, SWIM with Lifeguard: packets and the time in, packets and events out; it does nothing itself.
+ * The membership state machine, SWIM with Lifeguard. It takes packets and the time, returns packets and events, and
+ * does no I/O.
  * @module
  */
 
@@ -14,33 +15,33 @@ import { type Body, type Effect, isBulk, type Packet, PROTOCOL_VERSION, type Upd
 import { Prober } from "./prober.ts";
 import { View } from "./view.ts";
 
-/** What a node is made of. */
+/** The identity and settings of a node. */
 export interface SwimOptions {
-  /** Its name. */
+  /** The id of the node. */
   readonly id: string;
-  /** The random number of this start. */
+  /** The random number of this run. */
   readonly uid: number;
-  /** Where others reach it. */
+  /** The advertised address. */
   readonly addr: string;
   /** The hash of the name of its cluster. */
   readonly cluster: number;
-  /** The name itself, for who is turned away. */
+  /** The name of the cluster, for refusal messages. */
   readonly clusterName: string;
-  /** The knobs. */
+  /** The membership settings. */
   readonly config: MembershipConfig;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
 }
 
 /** The members on the other side of a partition are found to be down within so many probe intervals of each other. */
 const TOGETHER_PROBES = 10;
 
-/** Ms between two looks for members that are gone for so long that they are forgotten. */
+/** Interval between sweeps for members that have been gone long enough to be forgotten. */
 const EXPIRE_MS = 60_000;
 
 /**
- * One node of a cluster. Every method that is called with the time returns what is to be done; between two calls,
- * {@linkcode Swim.advance} wants to be called at {@linkcode Swim.nextAt}.
+ * The membership of one node. Each method that takes the time returns the effects to perform. The caller must call
+ * {@linkcode Swim.advance} at {@linkcode Swim.nextAt}.
  */
 export class Swim {
   readonly #options: SwimOptions;
@@ -49,7 +50,7 @@ export class Swim {
   readonly #prober: Prober;
   readonly #antiEntropy: AntiEntropy;
   readonly #effects: Effect[] = [];
-  // From the first question to a seed until one has answered.
+  // True from the first join request until a seed answers.
   #isJoining = false;
   readonly #gossip: Gossip;
 
@@ -89,17 +90,17 @@ export class Swim {
     return this.#view.self;
   }
 
-  /** The records of all others, those who are gone included. */
+  /** The records of all other members, including those that are down or have left. */
   get members(): MemberRecord[] {
     return [...this.#view.list.values()];
   }
 
-  /** How far the node trusts itself: 0 is healthy. */
+  /** The local health score (Lifeguard): 0 is healthy. */
   get health(): number {
     return this.#view.awareness.score;
   }
 
-  /** The same number where two nodes have the same members alive. */
+  /** A hash of the live members, equal on nodes whose views agree. */
   get digest(): number {
     return this.#view.digest;
   }
@@ -109,7 +110,7 @@ export class Swim {
     return this.#view.updates.size;
   }
 
-  /** When {@linkcode Swim.advance} wants to be called next. */
+  /** When {@linkcode Swim.advance} must be called next. */
   get nextAt(): number {
     return this.self.status === "left" ? Infinity : this.#time.nextAt;
   }
@@ -120,7 +121,7 @@ export class Swim {
     return this.#view.list.isForgotten(id) ? undefined : this.#view.list.get(id);
   }
 
-  /** What became of one start of a node. */
+  /** What became of one run of a node. */
   fateOf(id: string, uid: number): Fate {
     const { self } = this;
     if (id !== self.id) return this.#view.fateOf(id, uid);
@@ -128,17 +129,17 @@ export class Swim {
     return self.status === "left" ? "ended" : "alive";
   }
 
-  /** Some member that is up, but not this one. */
+  /** A random member that is up, other than `id`. */
   anyBut(id: string): MemberRecord | undefined {
     return this.#view.list.pick(1, (record) => record.id !== id && record.status === "up")[0];
   }
 
-  /** Ms that the last answer of a living member to this node itself took. */
+  /** The round-trip time in ms of a live member's last direct ack. */
   roundTripOf(member: MemberRecord): number | undefined {
     return this.#prober.roundTripOf(member);
   }
 
-  /** Starts to probe, to gossip and to compare. */
+  /** Starts probing, gossip and anti-entropy. */
   start(now: number): Effect[] {
     return this.#at(now, () => {
       if (this.#gossip.isOn) return;
@@ -166,7 +167,9 @@ export class Swim {
     return this.#at(now, () => void this.#view.forget(id));
   }
 
-  /** Asks seeds for everything; call it again until one has answered. They are tried now and then for good. */
+  /**
+   * Requests the full state from the seeds, and keeps them for periodic reconnects. Call it again until one answers.
+   */
   join(seeds: readonly string[], now: number): Effect[] {
     return this.#at(now, () => {
       this.#isJoining = true;
@@ -175,25 +178,24 @@ export class Swim {
     });
   }
 
-  /** Tries other seeds now and then from now on, without asking them for everything. */
+  /** Replaces the seeds that are retried periodically, without requesting their state. */
   seeds(addrs: readonly string[]): void {
     this.#antiEntropy.seeds = addrs;
   }
 
   /**
-   * A connection that this node has made to `addr` leads to the node `id`. An address leads to one node, so whoever
-   * else was believed to be there is gone.
+   * An outgoing connection to `addr` has reached the node `id`, so any other member recorded at that address is down.
    */
   met(addr: string, id: string, now: number): Effect[] {
     return this.#at(now, () => this.#view.met(addr, id));
   }
 
-  /** Takes a member that the program named, before that has said anything itself. */
+  /** Adds a member supplied by the program, before any contact with that member. */
   add(record: MemberRecord, now: number): Effect[] {
     return this.#at(now, () => this.#view.apply({ ...record, from: "", isPortClosed: false }));
   }
 
-  /** It is certain that this start of a member has ended, as when its port is closed. */
+  /** Marks a run that is known to have ended as down (or left), skipping the suspicion. */
   ended(record: MemberRecord, now: number): Effect[] {
     const known = this.member(record.id);
     // It may have refuted a suspicion since this record was made.
@@ -207,7 +209,7 @@ export class Swim {
     return this.#at(now, () => this.#view.declare({ version }));
   }
 
-  /** Tells everybody that this node leaves. From then on it does nothing: it no longer hears who is alive. */
+  /** Announces the leave to all live members. Afterwards the node runs no timers and ignores updates. */
   leave(now: number): Effect[] {
     return this.#at(now, () => {
       this.#gossip.isOn = false;
@@ -226,14 +228,14 @@ export class Swim {
     return this.#at(now, () => this.#suspectAt(addr, true));
   }
 
-  /** Time has passed. */
+  /** Runs the timers that are due. */
   advance(now: number): Effect[] {
     return this.#at(now, () => {
       if (this.self.status !== "left") this.#time.run();
     });
   }
 
-  /** Takes a packet. */
+  /** Handles a packet. */
   receive(packet: Packet, now: number): Effect[] {
     return this.#at(now, () => this.#receive(packet));
   }
@@ -273,7 +275,7 @@ export class Swim {
 
   #answer(sender: MemberRecord, body: Body): void {
     const known = this.#view.list.get(sender.id);
-    // It has not heard yet that it is suspected or down: the answer tells it, so that it can refute that.
+    // The sender does not know yet that it is suspect or down. The reply carries that record, so that it can refute it.
     const isOutdated = known !== undefined && overrides(known, sender);
     switch (body.kind) {
       case "ping": {
@@ -320,7 +322,7 @@ export class Swim {
     this.#send(sender, { kind: "refusal", code: "cluster", message });
   }
 
-  /** Refuse every packet: accepting its record would take the id from a healthy node. */
+  /** Refuses a sender whose id is in use: accepting its record would take the id from a healthy node. */
   #refuseName({ id, addr }: MemberRecord): void {
     const message = `a node "${id}" lives at another address`;
     this.#effects.push({ kind: "event", event: { kind: "rejected", addr, reason: message } });
@@ -361,7 +363,7 @@ export class Swim {
   }
 
   #repeat(everyMs: () => number, act: () => void): void {
-    // A knob of Infinity turns it off.
+    // An interval of Infinity disables the task.
     if (everyMs() === Infinity) return;
     const again = () => {
       this.#time.schedule(everyMs(), again);

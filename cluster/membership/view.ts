@@ -1,6 +1,6 @@
 /**
- * What a node believes of all members: which records it takes from others, whom it suspects, and when a suspicion ends
- * with the member down. A member refutes a suspicion with a higher incarnation (SWIM, section 4.2).
+ * A node's view of the members: which updates it accepts, which members it suspects, and when it declares a suspect
+ * down. A member refutes a suspicion with a higher incarnation (SWIM, section 4.2).
  * @module
  */
 
@@ -13,15 +13,15 @@ import { type Fate, isAlive, type MemberRecord, overrides, withVersion } from ".
 import { digestOf, MemberList } from "./member_list.ts";
 import { bytesOf, type MemberEvent, type Update } from "./messages.ts";
 
-/** What a view needs. */
+/** The dependencies of a view. */
 export interface ViewOptions {
-  /** The knobs. */
+  /** The membership settings. */
   readonly config: MembershipConfig;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
-  /** The time. */
+  /** The clock. */
   readonly time: LivedTime;
-  /** Hears what happened. */
+  /** Receives the events. */
   readonly emit: (event: MemberEvent) => void;
   /** There are urgent updates: they do not wait for the next round of gossip. */
   readonly hurry: () => void;
@@ -47,7 +47,7 @@ const PORT_CLOSED_MS = 200;
 
 /** See the module. */
 export class View {
-  /** Everybody but the node itself. */
+  /** All members except this node. */
   readonly list: MemberList;
   /** The local health of this node (Lifeguard). */
   readonly awareness: Awareness;
@@ -59,7 +59,7 @@ export class View {
   // address, or they have started anew.
   readonly #processEnded: WeakSet<MemberRecord> = new WeakSet();
   #self: MemberRecord;
-  // How often this node has contradicted a suspicion since somebody has last connected to it.
+  // How many suspicions this node has refuted since another node last connected to it.
   #refutations = 0;
 
   /** Creates the view of a node that knows only itself. */
@@ -81,7 +81,7 @@ export class View {
     return this.list.alive + 1;
   }
 
-  /** The same number where two nodes have the same members alive. */
+  /** A hash of the live members, equal on nodes whose views agree. */
   get digest(): number {
     return (this.list.digest + digestOf(this.#self)) >>> 0;
   }
@@ -92,13 +92,12 @@ export class View {
     this.#spread({ ...this.#self, from: "", isPortClosed: false });
   }
 
-  /** Applies an update. `isSpread`: it is gossiped on. `isFromMember`: the member itself has sent it. */
+  /** Applies an update. With `isSpread` it is gossiped on. `isFromMember` means that the member itself sent it. */
   apply(update: Update, isSpread = true, isFromMember = false): void {
     if (update.id === this.#self.id) return this.#aboutSelf(update);
     const known = this.list.get(update.id);
     if (!isAlive(update)) {
-      // Others forget it about now, because it has been gone for long. If nodes learned it again from each other, it
-      // would be known for ever.
+      // The record has expired. If nodes relearned expired records from each other, they would never forget them.
       if (known === undefined && (update.goneMs ?? 0) >= this.#options.config.forgetAfterMs) return;
       if (this.list.isForgotten(update.id)) {
         return overrides(update, known!) ? this.list.forget(plain(update)) : undefined;
@@ -143,7 +142,7 @@ export class View {
     return true;
   }
 
-  /** Everything that is known of all members, this node included, as it is told to others. */
+  /** All records, including this node's, in the form in which they are sent to other nodes. */
   records(): MemberRecord[] {
     const told = (record: MemberRecord): MemberRecord => {
       const gone = this.list.goneOf(record.id);
@@ -158,8 +157,8 @@ export class View {
     // This report came from a previous run of this node: drop its source.
     const update = said.from === this.#self.id ? { ...said, from: "", isPortClosed: false } : said;
     const known = this.list.get(update.id);
-    // This says that a run with a higher uid has ended, but the member is alive here with a lower one. If that is right
-    // it takes a higher uid as soon as it hears of this, so it is given time for that.
+    // A run with a higher uid is reported gone, while a run with a lower uid is alive here. The live run raises its uid
+    // as soon as it hears the report, so give it time to do that.
     const isOther = known !== undefined && isAlive(known) && !isAlive(update) && update.uid > known.uid;
     if (isOther && !this.#hadTimeToRefute(known)) return;
     // A node that was cut off from the network believes that everybody is down, so its "down" is only a suspicion here.
@@ -173,7 +172,7 @@ export class View {
     return { ...record, from: this.#self.id, isPortClosed: this.#processEnded.has(record) };
   }
 
-  /** What became of one start of a member, as far as this node knows. */
+  /** What became of one run of a member, as far as this node knows. */
   fateOf(id: string, uid: number): Fate {
     const known = this.list.get(id);
     // A node has a higher uid with each start.
@@ -183,7 +182,7 @@ export class View {
     return known.status === "down" ? "silent" : "alive";
   }
 
-  /** This node itself has found that a member does not answer; `isPortClosed` where its port is closed. */
+  /** Suspects a member on this node's own evidence, or confirms an existing suspicion. */
   suspect(id: string, isPortClosed: boolean): void {
     const known = this.list.get(id);
     if (known === undefined || !isAlive(known)) return;
@@ -242,9 +241,9 @@ export class View {
   }
 
   /**
-   * Whether this node refutes a suspicion. Behind a firewall it hears of one over its own connections, and is healthy,
-   * but nobody can connect to it. After a few refutations it lets the suspicion run out, and tells its user why, until
-   * somebody connects again.
+   * Whether to refute a suspicion. A healthy node behind a firewall learns of suspicions over its outgoing connections,
+   * although no member can connect to it. After a few refutations it reports the problem to the user, and stops
+   * refuting until a member connects again.
    */
   #mayRefute({ from, status }: Update): boolean {
     if (status === "up") return true;
@@ -267,7 +266,7 @@ export class View {
     const fresh = plain(update);
     const record = known === undefined ? fresh : withVersion(fresh, known);
     if (known !== undefined && known.uid !== record.uid && known.uid !== 0 && isAlive(known)) {
-      // The node has restarted, so its previous run is down. A uid of 0 is a member that was only named: it had no run.
+      // The node has restarted, so its previous run is down. A uid of 0 is a placeholder from `addMember`, not a run.
       this.#endSuspicion(known.id);
       const gone: MemberRecord = { ...known, status: "down" };
       this.#processEnded.add(gone);
@@ -279,7 +278,7 @@ export class View {
     if (record.status === "down" && isPortClosed) this.#processEnded.add(record);
     this.#endSuspicion(record.id);
     if (isSpread) this.#spread({ ...record, from, isPortClosed });
-    // That a run is gone is only an event where it was known to be alive.
+    // Emit no event for a run that is already gone when it is first heard of.
     const isNews = known?.uid === record.uid ? known.status !== record.status : isAlive(record);
     if (isNews) emit({ kind: "status", member: record, before: known });
     if (isNews && isSpread && known !== undefined) hurry();
@@ -358,7 +357,7 @@ export class View {
     const { suspicion } = suspected;
     const { time, hurry } = this.#options;
     const isOwnFinding = isPortClosed && from === this.#self.id;
-    // While the member still counts as suspected, the closed port is reported again now and then: the update may have
+    // While the member still counts as suspected, the closed port is reported again periodically: the update may have
     // been lost.
     const isRepeated = isOwnFinding && time.now - (suspected.saidAt ?? time.now) >= PORT_CLOSED_MS;
     if (isRepeated || (isOwnFinding && suspected.saidAt === undefined)) suspected.saidAt = time.now;
@@ -406,16 +405,16 @@ export class View {
   }
 }
 
-/** The record in an update, without what only belongs to the message. */
+/** The record in an update, without the fields that only apply in transit. */
 function plain({ id, uid, addr, incarnation, status, version }: Update): MemberRecord {
   return { id, uid, addr, incarnation, status, version };
 }
 
 /** The bounds of a suspicion. */
 export interface SuspicionBounds {
-  /** Ms that it lasts when enough others confirm it. */
+  /** The duration with enough confirmations. */
   readonly minMs: number;
-  /** Ms that it lasts when nobody does. */
+  /** The duration without confirmations. */
   readonly maxMs: number;
   /** How many confirmations bring it down to the minimum; with 0 it starts there. */
   readonly confirmations: number;
@@ -426,7 +425,7 @@ export interface SuspicionBounds {
  * section IV.B, "LHA-Suspicion"). Each further confirmation shortens it less.
  */
 export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionBounds, confirmed: number): number {
-  // Both are Infinity where nobody is probed, and have no difference then.
+  // With probing disabled both bounds are Infinity, and their difference would be NaN.
   if (confirmations < 1 || minMs === maxMs) return minMs;
   const share = Math.log(confirmed + 1) / Math.log(confirmations + 1);
   return Math.max(minMs, maxMs - (maxMs - minMs) * share);
@@ -438,7 +437,7 @@ export function suspicionBounds(config: MembershipConfig, members: number): Susp
   if (suspicionMs !== undefined) return { minMs: suspicionMs, maxMs: suspicionMs, confirmations: 0 };
   const minMs = suspicionMult * Math.max(1, Math.log10(Math.max(1, members))) * probeIntervalMs;
   const wanted = Math.max(0, suspicionMult - 2);
-  // Who has not enough others to ask cannot wait for them.
+  // Expect no confirmations if the cluster is too small to supply them.
   const confirmations = members - 2 < wanted ? 0 : wanted;
   return { minMs, maxMs: minMs * suspicionMaxMult, confirmations };
 }
@@ -455,7 +454,7 @@ export class Suspicion {
   readonly #first: string;
   readonly #startMs: number;
 
-  /** Starts at `now`; `first` is who suspected it, who does not count as a confirmation. */
+  /** Starts at `now`. `first` is the node that raised the suspicion, and does not count as a confirmation. */
   constructor(bounds: SuspicionBounds, first: string, now: number) {
     this.#bounds = bounds;
     this.#wanted = bounds.confirmations;
@@ -463,7 +462,7 @@ export class Suspicion {
     this.#startMs = now;
   }
 
-  /** When it ends with the member down. */
+  /** When the member will be declared down. */
   get endsAt(): number {
     return this.#startMs + suspicionMs({ ...this.#bounds, confirmations: this.#wanted }, this.#confirmed.size);
   }
@@ -474,8 +473,8 @@ export class Suspicion {
   }
 
   /**
-   * There are only so many left who could confirm it. Nobody waits for more; where there is none, this node may be the
-   * one cut off.
+   * Caps the expected confirmations at the number of members that can still confirm. With no such members the cap does
+   * not apply, because this node may be the one that is cut off.
    */
   limit(witnesses: number): void {
     const { confirmations } = this.#bounds;
@@ -488,8 +487,8 @@ export class Suspicion {
   }
 
   /**
-   * Somebody suspects it too. Returns whether that counts: nobody is counted twice, and no more are than are needed,
-   * so that a confirmation is passed on a bounded number of times.
+   * Records a confirmation, and returns whether it counted. Duplicate and surplus confirmations do not count, which
+   * bounds how often confirmations are gossiped on.
    */
   confirm(from: string, isPortClosed: boolean): boolean {
     const isNewFinding = isPortClosed && !this.#foundClosed.has(from) && this.#foundClosed.size < FOUND_CLOSED_MAX;
@@ -502,9 +501,8 @@ export class Suspicion {
 }
 
 /**
- * A score from 0, healthy, to a maximum. Whatever hints that this node itself is slow or cut off raises it; whatever
- * shows that it is well lowers it. Its probes are given `score + 1` times as long (Lifeguard, section IV.A,
- * "LHA-Probe").
+ * The local health score, from 0 (healthy) to a maximum. Signs that this node is slow or cut off raise the score, and
+ * successful probes lower it. Probes get `score + 1` times as long (Lifeguard, section IV.A, "LHA-Probe").
  */
 export class Awareness {
   readonly #max: number;
@@ -525,7 +523,7 @@ export class Awareness {
     this.#score = Math.max(0, Math.min(this.#max, this.#score + delta));
   }
 
-  /** A time-out of a healthy node, as long as this one needs it. */
+  /** Stretches a timeout according to the score. */
   scale(ms: number): number {
     return ms * (this.#score + 1);
   }

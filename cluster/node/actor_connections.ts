@@ -1,6 +1,6 @@
 /**
- * The connections that carry messages to the actors of other nodes: one for each node, shared by everybody, made when
- * it is needed and given up with its node.
+ * The clients that carry messages to remote actors. All senders share one client per node, which is opened on first use
+ * and closed when that node is gone.
  * @module
  */
 
@@ -10,13 +10,10 @@ import { NodeDownError } from "./errors.ts";
 import { CHECK_MS, CHECK_OTHERS_MS } from "./limits.ts";
 import type { MemberRecord } from "../membership/member.ts";
 
-/** Which start of which node, and where. */
+/** One run of a node, and its address. */
 export type Destination = Pick<MemberRecord, "id" | "uid" | "addr">;
 
-/**
- * A message that a connection has lost; or how many there were besides, where too many were lost at once to tell of
- * each.
- */
+/** A message lost by a connection, or the number of further losses if there were too many to report individually. */
 export type Loss = ClientEvent & { readonly kind: "dead-letter" | "missed" };
 
 interface Open {
@@ -33,13 +30,13 @@ export class ActorConnections {
   readonly #closing: Map<RemoteClient, Promise<void>> = new Map();
   readonly #listening: Set<Promise<void>> = new Set();
 
-  /** Creates no connections; `open` makes one, and `lost` hears of the messages that one has lost. */
+  /** `open` creates a client; `lost` is called for the messages that a client loses. */
   constructor(open: (destination: Destination) => RemoteClient, lost?: (event: Loss) => void) {
     this.#open = open;
     this.#lost = lost;
   }
 
-  /** The client of a node. One of an earlier start of it is given up. */
+  /** The client for a node. A client for an earlier run of that node is aborted. */
   to(destination: Destination): RemoteClient {
     const { id, uid, addr } = destination;
     const known = this.#clients.get(id);
@@ -51,7 +48,7 @@ export class ActorConnections {
     return client;
   }
 
-  /** A node is gone: what was asked of it fails at once. */
+  /** Aborts the client of a node that is gone. Pending asks fail at once. */
   giveUp(id: string, reason: string): void {
     const known = this.#clients.get(id);
     if (known === undefined) return;
@@ -59,7 +56,7 @@ export class ActorConnections {
     this.#track(known.client, abortClient(known.client, new NodeDownError(reason, { node: id })));
   }
 
-  /** A node has left: it still answers what it was asked before. */
+  /** Closes the client of a node that has left, after the pending asks are answered. */
   finish(id: string): void {
     const known = this.#clients.get(id);
     if (known === undefined) return;
@@ -67,7 +64,7 @@ export class ActorConnections {
     this.#track(known.client, finishClient(known.client, new NodeDownError(`The node ${id} has left`, { node: id })));
   }
 
-  /** Connections that are being closed wait for answers no longer: the asks that are open fail with `reason`. */
+  /** Aborts the clients that are still closing. Their pending asks fail with `reason`. */
   cutOff(reason: string): void {
     for (const client of [...this.#closing.keys()]) {
       this.#track(client, abortClient(client, new NodeDownError(reason, { node: client.node })));
@@ -75,9 +72,9 @@ export class ActorConnections {
   }
 
   /**
-   * A connection for gossip to `addr` was dead without a sign, as behind a firewall that has forgotten it, and a new
-   * one works. The one for messages to that node has a moment to answer; those to others may be dead, too, or their
-   * nodes may be busy, so they have longer.
+   * Checks that all clients are still connected, after a gossip connection to `addr` turned out to be half-open (a
+   * firewall may have lost its state). The client for `addr` gets a short deadline. The others get a longer one,
+   * because their nodes may only be busy.
    */
   check(addr: string): void {
     for (const open of this.#clients.values()) {
@@ -85,7 +82,7 @@ export class ActorConnections {
     }
   }
 
-  /** Closes all, and resolves when nothing is left; what is open after `timeout` ms is cut off. */
+  /** Closes all clients, aborting those that are still open after `timeout` ms. */
   async close(timeout: number): Promise<void> {
     for (const { client } of this.#clients.values()) this.#track(client, client.close({ timeout }));
     this.#clients.clear();
@@ -94,10 +91,10 @@ export class ActorConnections {
 
   #listen(events: RemoteClient["events"], lost: (event: Loss) => void): void {
     const listen = async () => {
-      // A connection that breaks loses all that was on its way in one turn, which may be more than the stream holds.
+      // A broken connection loses all in-flight messages at once, which can overflow the event buffer (`missed`).
       for await (const event of events) if (event.kind === "dead-letter" || event.kind === "missed") lost(event);
     };
-    // It ends with the client.
+    // The loop ends when the client closes.
     const listening = listen().finally(() => this.#listening.delete(listening));
     this.#listening.add(listening);
   }

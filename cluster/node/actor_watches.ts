@@ -11,7 +11,7 @@ import type { Location } from "../directory/entry.ts";
 export interface Lookups {
   /** Where messages for a name go. */
   readonly lookup: (name: string, key: string) => Location | undefined;
-  /** All who have a name. */
+  /** All actors registered under a name. */
   readonly hosts: (name: string) => readonly Location[];
 }
 
@@ -32,7 +32,7 @@ const REASONS: Readonly<Record<StopReason, true>> = {
   "node-down": true,
 };
 
-/** The watches of a node. One is on the actor that has the name at the moment, not on those that have it later. */
+/** The watches of a node. A watch is bound to the actor that holds the name now, not to later holders. */
 export class ActorWatches {
   readonly #directory: Lookups;
   readonly #watches: Map<string, Set<Watch>> = new Map();
@@ -44,7 +44,6 @@ export class ActorWatches {
   });
   #isClosed = false;
 
-  /** Creates no watches. */
   constructor(directory: Lookups) {
     this.#directory = directory;
   }
@@ -54,12 +53,12 @@ export class ActorWatches {
     return this.#watchables.size;
   }
 
-  /** How the actor of a name is watched; the same for all addresses of it. */
+  /** The watch target for a name and key, shared by all addresses with that name and key. */
   watchable(name: string, key: string): Watchable {
     return this.#watchable(`${name.length} ${name}${key}`, () => this.#directory.lookup(name, key));
   }
 
-  /** How one actor of a group is watched. */
+  /** The watch target for one particular actor of a group. */
   watchableAt(location: Location): Watchable {
     const { name, node, uid, entryUid } = location;
     const isThere = () => this.#directory.hosts(name).some((host) => isSame(host, location));
@@ -76,7 +75,7 @@ export class ActorWatches {
     return watchable;
   }
 
-  /** An actor cannot be found any more. */
+  /** Notifies the watchers of an actor that was removed from the directory. */
   gone(gone: Location, reason: string): void {
     const watches = this.#watches.get(gone.name);
     // The same actor can still be found: only its type has changed.
@@ -88,7 +87,7 @@ export class ActorWatches {
     }
   }
 
-  /** This node has left: from here, all the others are gone. */
+  /** Ends all watches with `"node-down"`: this node has left, and can no longer reach the watched actors. */
   close(): void {
     this.#isClosed = true;
     for (const watches of this.#watches.values()) for (const watch of watches) this.#end(watch, "node-down");

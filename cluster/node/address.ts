@@ -1,5 +1,5 @@
 /**
- * Addresses of nodes as texts: `"host:port"`, with an IPv6 address in brackets.
+ * Parses and validates node addresses: `"host:port"`, with an IPv6 address in brackets.
  * @module
  */
 
@@ -9,13 +9,13 @@ import { formatAddress } from "./format_address.ts";
 
 export { formatAddress } from "./format_address.ts";
 
-/** Characters of an address at most: a host name has up to 253. */
+/** Maximum length of an address. A host name has up to 253 characters. */
 const ADDRESS_MAX = 255;
 
 /**
- * Reads an address. White space around it, as at the end of a file, and a byte-order mark do not count.
+ * Parses an address, ignoring surrounding white space and a byte-order mark, which are common in text read from files.
  *
- * @throws {TypeError} When it is none; the message says why.
+ * @throws {TypeError} When the address is invalid; the message says why.
  */
 export function parseAddress(text: string): Address {
   if (typeof text !== "string") throw wrong(text, `it is ${text === null ? "null" : `of type ${typeof text}`}`);
@@ -26,7 +26,7 @@ export function parseAddress(text: string): Address {
   return { hostname: match[1] ?? match[2]!, port };
 }
 
-/** What is wrong with an address, for whoever has typed it. */
+/** Explains why an address is invalid, for the error message. */
 function problemOf(text: string): string {
   const port = /:(\d+)$/.exec(text)?.[1];
   if (text === "") return "it is empty";
@@ -46,20 +46,17 @@ function wrong(text: unknown, problem: string): TypeError {
   return new TypeError(`Cannot use the address ${shown(text)}: ${problem}; it must be like "127.0.0.1:7001"`);
 }
 
-/** Whether a host is an IP address, and no name. */
+/** Whether a host is an IP address rather than a name. */
 export function isIpAddress(hostname: string): boolean {
   return hostname.includes(":") || /^\d{1,3}(?:\.\d{1,3}){3}$/.test(hostname);
 }
 
-/**
- * Whether who listens there is reached everywhere but there: "0.0.0.0", "::", and every other way to write them, as
- * "::0" or "0".
- */
+/** Whether a host is a wildcard address: "0.0.0.0", "::", or another spelling such as "::0" or "0". */
 export function isEveryHost(hostname: string): boolean {
   return /^\[?[0.:]+\]?$/.test(hostname);
 }
 
-/** Gives an address back, as it is written, at which others can reach a node, and throws where they cannot. */
+/** Normalizes an address. Throws if other nodes could not connect to it (port 0 or a wildcard host). */
 export function checkReachable(text: string): string {
   const address = parseAddress(text);
   const clean = formatAddress(address);

@@ -41,8 +41,9 @@ import type { ClusterEvent } from "./events.ts";
 /** Options of {@linkcode ClusterClient.remoteAddr}. */
 export interface ClusterAddrOptions {
   /**
-   * Chooses among a group of actors that have one name: the same key gets the same actor on every node, and only the
-   * keys of an actor that comes or goes move. It goes with each message, which a `defaultRoute` is told.
+   * Selects one actor of a group. A key selects the same actor on every node, and when an actor joins or leaves the
+   * group, only that actor's keys move. A key of up to 1,000 characters is sent with each remote message and passed to
+   * a `defaultRoute`.
    *
    * @default {the id of this node}
    */
@@ -50,8 +51,8 @@ export interface ClusterAddrOptions {
 }
 
 /**
- * Sends to actors by name, not by node. It uses the connections of its node, so there may be any number of clients, and
- * they need not be closed.
+ * Sends to actors by name, whichever node they run on. Clients share the connections of their node, so you can create
+ * any number of them and need not close them.
  *
  * @example
  * ```ts
@@ -86,15 +87,15 @@ export interface ClusterAddrOptions {
 export class ClusterClient {
   readonly #node: ClusterNode;
 
-  /** Creates a client that sends by way of `node`. */
+  /** Creates a client that sends through `node`. */
   constructor(node: ClusterNode) {
     this.#node = node;
   }
 
   /**
-   * The address of an actor by its name. Who has the name, and whether anybody has, shows whenever a message is sent.
+   * Returns the address for an actor name. The name is resolved on each send, so it need not be registered yet.
    *
-   * @throws {TypeError} When the name is none, or the protocol was not made by `protocol()`.
+   * @throws {TypeError} When the name is invalid, or the protocol was not made by `protocol()`.
    */
   remoteAddr<M extends AnyMessage>(
     name: string,
@@ -105,10 +106,10 @@ export class ClusterClient {
   }
 
   /**
-   * The actors that have a name at the moment, each with an address of its own, to tell all of a group something. An
-   * address leads to its actor alone: when that has ended, messages are refused.
+   * Returns an address for each actor currently registered under a name, for example to broadcast to a group. Each
+   * address is bound to its actor: once that actor has ended, sends fail.
    *
-   * @throws {TypeError} When the name is none, or the protocol was not made by `protocol()`.
+   * @throws {TypeError} When the name is invalid, or the protocol was not made by `protocol()`.
    *
    * @example
    * ```ts
@@ -144,10 +145,10 @@ export class ClusterClient {
   }
 
   /**
-   * One address for all actors of a group: each message goes to one of them, as `routing` says. Actors that join the
-   * group or leave it are noticed. While it has none, an ask fails with a `NoActorError`.
+   * Returns one address for a whole group. Each message goes to one actor, chosen by `routing`. The pool follows
+   * changes of the group. While the group is empty, an ask fails with a `NoActorError`.
    *
-   * @throws {TypeError} When the name is none, the protocol was not made by `protocol()`, or the routing is unknown.
+   * @throws {TypeError} When the name is invalid, the protocol was not made by `protocol()`, or the routing is unknown.
    */
   pool<M extends AnyMessage>(name: string, protocol: Protocol<M>, options?: PoolOptions<NoInfer<M>>): ActorRef<M> {
     const engine = engineOf(this.#node);
@@ -181,7 +182,7 @@ export class ClusterClient {
   }
 }
 
-/** A pool whose streams learn of chunks that are lost on the way, as those of other addresses of a cluster do. */
+/** A pool whose `writable()` streams report chunks lost in transit, like those of other cluster addresses. */
 class GroupPool extends PoolAddr {
   override writable(): WritableStream<AnyMessage> {
     return writableTo(this);
@@ -189,22 +190,22 @@ class GroupPool extends PoolAddr {
 }
 
 /**
- * An actor of the cluster, by name. It is used as any {@linkcode ActorRef}: `send` asks, `doSend` tells, `trySend`
- * tells without waiting. Each message goes where the directory says that the actor lives at that moment: after its node
- * has gone down and another has registered the name, the next message goes there. An actor of this node is reached
- * without a detour, and without encoding.
+ * The address of a named actor in the cluster. Use it like any {@linkcode ActorRef}: `send` asks, `doSend` tells,
+ * `trySend` tells without waiting. Each message goes to the current holder of the name, so the address keeps working if
+ * the actor's node goes down and another node registers the name. Messages to a local actor are delivered directly,
+ * without encoding.
  *
- * `ctx.watch` takes it: the notice comes when the actor that has the name at that moment ends, or its node goes down
- * (`"node-down"`). It may overtake messages that the actor sent before it ended.
+ * With `ctx.watch`, the notice arrives when the actor that held the name at the time of the call ends, or its node goes
+ * down (`"node-down"`). The notice may overtake messages that the actor sent before it ended.
  *
  * @typeParam M The messages that can be sent.
  */
 export interface ClusterRemoteAddr<in M extends AnyMessage> extends ActorRef<M> {
   /** The name that the actor is registered under. */
   readonly name: string;
-  /** The node that it lives on at the moment; undefined where nobody has the name. */
+  /** The id of the node that currently hosts the actor, or undefined if the name is not registered. */
   readonly node: string | undefined;
-  /** The same as `send`: the name that Cinema-rs has for it. */
+  /** An alias of `send`, under its Cinema-rs name. */
   readonly call: ActorRef<M>["send"];
 }
 
@@ -213,21 +214,21 @@ export type Whereabouts =
   | { readonly route: (messageType: string) => Route | string }
   | { readonly client: RemoteClient; readonly name: string };
 
-/** What an address needs of its node: the `NodeEngine` has it. */
+/** The node as seen by an address. Implemented by `NodeEngine`. */
 export interface ClusterHome {
   /** Where a name leads at the moment. */
   locate(name: string, key: string): Whereabouts | undefined;
-  /** While this number stays the same, names lead where they did. Without one, each message needs a look-up. */
+  /** A change counter: lookups can be cached until it changes. If undefined, each message needs a lookup. */
   readonly changes?: number | undefined;
   /** The node that has a name at the moment. */
   nodeOf(name: string, key: string): string | undefined;
   /** How an actor is watched. */
   watchable(name: string, key: string): Watchable;
-  /** Tells what happens. */
+  /** Emits a cluster event. */
   readonly emit: (event: ClusterEvent) => void;
   /** The name of the cluster. */
   readonly clusterName: string;
-  /** Whether it has left the cluster, and reaches nobody any more. */
+  /** Whether the node has left the cluster and can no longer send. */
   readonly hasLeft: boolean;
 }
 
@@ -246,7 +247,7 @@ export class FollowingAddr implements Loaded {
   readonly #sentKey: string | undefined;
   readonly #protocol: Protocol<AnyMessage>;
   readonly #table: ReadonlyMap<string, MessageCodecs>;
-  // The last look-up, which takes longer than to send a message, and the `changes` of the node at that time.
+  // The last lookup and the node's `changes` at that time. Cached because a lookup costs more than a send.
   #found: Whereabouts | undefined;
   #foundAt: number | undefined;
   // The address at the node that was used last. It encodes and sends (`remote/client/remote_addr.ts`).
@@ -265,7 +266,7 @@ export class FollowingAddr implements Loaded {
     protocol: Protocol<AnyMessage>,
   ) {
     this.#home = home;
-    // One of any length may choose.
+    // A key that is too long to send still selects the actor.
     this.#sentKey = (key?.length ?? 0) > SENT_KEY_MAX ? undefined : key;
     this.#key = key ?? chooser;
     this.#protocol = protocol;

@@ -1,5 +1,5 @@
 /**
- * A node of a cluster: what users make, start and ask.
+ * The public API of a cluster node.
  * @module
  */
 
@@ -28,14 +28,15 @@ import type { Services } from "./services.ts";
 
 // The following are assigned in the static block of `ClusterNode`, which reaches its private fields.
 
-/** The inside of a node, for the other parts of this layer. */
+/** The engine of a node, for other modules of this layer. */
 export let engineOf: (node: ClusterNode) => NodeEngine;
 
-/** Where further protocols between nodes are opened, such as that of entities. */
+/** The services of a node: additional protocols between nodes, such as that of entities. */
 export let servicesOf: (node: ClusterNode) => Services;
 
 /**
- * This process as a node of a cluster: it finds the others, notices who fails, and knows which node has which actor.
+ * Makes this process a cluster node. The node discovers other nodes, detects their failures, and tracks which node
+ * hosts which actor.
  *
  * `await using` leaves the cluster at the end of the block.
  *
@@ -66,17 +67,17 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Creates a node that is not a member of anything yet. Its id must be unique in the cluster; `addr` is where it will
-   * listen, as `"host:port"`.
+   * Creates a node that has not joined a cluster yet. `id` must be unique in the cluster; `addr` is the `"host:port"`
+   * to listen on.
    *
-   * @throws {TypeError} When the id, an address, a key, the preset or the name of the cluster is none, or nobody could
-   * reach the node.
-   * @throws {RangeError} When a key is too short, or a knob or another number is wrong.
+   * @throws {TypeError} When the id, an address, a key, the preset or the name of the cluster is invalid, or the node
+   * has no address that others could connect to.
+   * @throws {RangeError} When a key is too short, or a setting or another number is wrong.
    */
   constructor(id: string, addr: string, options?: ClusterNodeOptions) {
     const given = options ?? {};
     const { preset = "lan", clusterName } = given;
-    // As they are written properly: texts from files and forms have line ends and spaces.
+    // Normalize the addresses: text from files and forms often has stray white space.
     const address = formatAddress(parseAddress(addr));
     const advertise = given.advertise === undefined ? {} : { advertise: checkReachable(given.advertise) };
     if (given.advertise === undefined && isEveryHost(parseAddress(addr).hostname)) {
@@ -91,7 +92,7 @@ export class ClusterNode implements AsyncDisposable {
     this.#engine = new NodeEngine(id, address, { ...given, ...advertise });
   }
 
-  /** For `Entities`, which run on this node together with those of others. */
+  /** Used by `Entities` to communicate with the entities of other nodes. */
   get "~peers"(): unknown {
     return peersOf(this.#engine.services, () => this.#engine.members.map(({ id }) => id));
   }
@@ -101,7 +102,9 @@ export class ClusterNode implements AsyncDisposable {
     return this.#observers ??= new Observers(this.#engine.services);
   }
 
-  /** Where others reach it, with the port that was chosen where `0` was asked for. */
+  /**
+   * The address that other nodes connect to. If port `0` was requested, it has the assigned port once the node listens.
+   */
   get addr(): string {
     return this.#engine.core.self.addr;
   }
@@ -111,7 +114,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#engine.clusterName;
   }
 
-  /** All nodes that are known, this one included, by id; those who are gone are remembered for a while. */
+  /** All known nodes, including this one, sorted by id. Nodes that are down or have left stay listed for a while. */
   get members(): readonly ClusterMember[] {
     return this.#engine.members.sort((a, b) => a.id < b.id ? -1 : 1);
   }
@@ -122,17 +125,17 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * What happens from now on. Each read of this property is a subscription of its own, with a buffer of 1,024 events; a
-   * reader that falls behind loses the oldest and gets a `missed` event with their number. It ends when the node has
-   * left.
+   * A stream of the cluster's events from now on. Each access creates a new subscription with a buffer of 1,024 events.
+   * A reader that falls behind loses the oldest events and gets a `missed` event with their count. The stream ends when
+   * the node has left.
    */
   get events(): ReadableStream<ClusterEvent> {
     return this.#engine.events.subscribe();
   }
 
   /**
-   * Listens, on the host of the node's address: for gossip and for messages to the actors of `router` and those of
-   * {@linkcode ClusterNode.register}. {@linkcode ClusterNode.join} does it by itself where it has not been done.
+   * Starts listening on the host of the node's address, for gossip and for messages to the actors of `router` and
+   * {@linkcode ClusterNode.register}. {@linkcode ClusterNode.join} starts the server if it is not running yet.
    *
    * @throws {BindError} When the address is taken, or others can reach it and there is neither a key nor TLS.
    * @throws {TypeError} When the router has the routes of another node, or of a name that was registered with its
@@ -144,26 +147,26 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Starts to gossip and to watch the others, with the knobs of the preset, or with those that follow from the two
-   * figures that Cinema-rs has. {@linkcode ClusterNode.join} does it by itself where it has not been done.
+   * Starts gossip and failure detection. The settings come from the preset, or are derived from the two Cinema-rs
+   * parameters in `options`. {@linkcode ClusterNode.join} starts gossip if it is not running yet.
    *
    * @throws {CinemaError} When the server has not started, it gossips already, or the node has left.
-   * @throws {RangeError} When a figure is less than 1 ms.
+   * @throws {RangeError} When a value is less than 1 ms.
    */
   startPeriodicGossip(options?: GossipOptions): void {
     this.#engine.startGossip(options);
   }
 
   /**
-   * Opens a port of its own for nodes of Cinema-rs 0.1, and returns its number: they find and call the actors of this
-   * node, and this node finds and calls theirs. It goes by their silence, never by what they say of others, and they
-   * see none of the rest of this cluster. Such nodes prove nothing: who reaches the port may call what this node
-   * offers, whatever the key of the cluster.
+   * Opens a separate port for Cinema-rs 0.1 nodes, and returns the port number. Those nodes and this node can then find
+   * and call each other's actors; the rest of this cluster is invisible to them. Their failures are detected by
+   * timeout, never from their reports about each other. They do not authenticate: anyone who can reach the port can
+   * call this node's actors, regardless of the cluster key.
    *
-   * What they send is for the actor that it names, though Cinema-rs itself goes by the name of the message alone.
-   * What fails is silence over there, and a `rejected` event here.
+   * An incoming message is routed to the actor that it names, although Cinema-rs itself routes by message name alone.
+   * If a message fails, its sender gets no reply and this node emits a `rejected` event.
    *
-   * @throws {BindError} When the address is taken, or others can reach it and `insecure` is not said.
+   * @throws {BindError} When the address is taken, or others can reach it and `insecure` is not set.
    * @throws {CinemaError} When the server has not started, or there is such a port already.
    * @throws {TypeError | RangeError} When an option is wrong.
    */
@@ -172,9 +175,10 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Takes a node to talk to, without having heard of it: the others are learned from it. `join` does more.
+   * Adds a member manually; the other members are then learned from it. Unlike `join`, this neither starts the node nor
+   * waits for an answer.
    *
-   * @throws {TypeError} When the id, the address or the status is none.
+   * @throws {TypeError} When the id, the address or the status is invalid.
    */
   addMember(member: ClusterMember): void {
     const { id, addr, status } = member;
@@ -191,9 +195,9 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Forgets a member that is down or has left, on all nodes, so that nobody tries to reach it any more and `members`
-   * shows it no longer. A node that comes back is a member again. Those who are gone are forgotten by themselves after
-   * `forgetAfter`. Returns whether there was such a member.
+   * Removes a member that is down or has left from `members` on all nodes, and stops their attempts to reconnect to it.
+   * This happens automatically after `forgetAfter`. A forgotten node that comes back becomes a member again. Returns
+   * whether there was such a member.
    *
    * @throws {CinemaError} When the member is alive, as far as this node knows.
    */
@@ -202,23 +206,23 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Joins a cluster: resolves when the seeds have told which nodes there are, and the actors that those had by then are
-   * known here. One seed is enough: once it has answered, the others have half a second to do so. A node that does not
-   * answer is waited for up to 3 seconds; its actors follow when it does. Seeds that cannot be reached are tried again
-   * and again, and `events` says so; the seeds that stay away are tried later, too, so that a cluster that was parted
-   * finds itself again. With no seed but itself, the node is the first one, and that is that; with others, none of
-   * which runs yet, it waits for one of them, or until `firstAfter`.
+   * Joins a cluster. Resolves once this node has the member list from the seeds, and knows the actors that those
+   * members had at that time. One seed is enough: after the first answer, the other seeds have half a second to answer.
+   * The join waits up to 3 seconds for an unresponsive member, whose actors appear later when it answers.
    *
-   * A seed may be a name that stands for several nodes, this one included, or the address of a balancer: all addresses
-   * behind a name are tried, and looked up again from time to time.
+   * Unreachable seeds are reported in `events` and retried, even after the join, so that a partitioned cluster heals. A
+   * node with no seed other than itself starts a new cluster at once. If it has other seeds and none is running, it
+   * waits for one of them, or until `firstAfter`.
    *
-   * A join that rejects closes again what it has opened, so that a program which gives up can end. The node may join
-   * again.
+   * A seed may be a load balancer, or a host name that resolves to several nodes, including this one. The addresses of
+   * a name are all tried, and the name is resolved again periodically.
    *
-   * @throws {JoinError} When a seed turns this node away, as when nobody can connect to it, it leaves before it has
-   * joined, or another join begins.
-   * @throws {BindError} When it cannot listen.
-   * @throws {TypeError} When a seed is no address.
+   * A failed join closes whatever it opened, so that the program can exit. The node may then join again.
+   *
+   * @throws {JoinError} When a seed refuses this node (for example because it is unreachable), the node leaves before
+   * it has joined, or another join begins.
+   * @throws {BindError} When the node cannot listen.
+   * @throws {TypeError} When a seed is not a valid address.
    */
   async join(seeds: readonly string[], options?: JoinOptions): Promise<void> {
     if (typeof seeds === "string") throw new TypeError(`Cannot join "${seeds}": the seeds must be a list of addresses`);
@@ -228,12 +232,12 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Offers an actor to the whole cluster under a name, until it ends or is unregistered: others can call it from now
-   * on, and find it within a second or so.
+   * Registers an actor under a cluster-wide name, until the actor ends or is unregistered. The actor accepts remote
+   * messages at once, and other nodes learn the name within about a second.
    *
-   * With `group` the name may have any number of actors, several of one node among them.
+   * With `group`, any number of actors can share the name, including several on one node.
    *
-   * @throws {TypeError} When the name is none, or this node has an actor of that name already and no group.
+   * @throws {TypeError} When the name is invalid, or this node has an actor of that name already and no group.
    * @throws {CinemaError} When this node has `maxEntries` actors already, or has left.
    */
   register<M extends AnyMessage>(
@@ -251,37 +255,35 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Announces an actor that the router of {@linkcode ClusterNode.startServer} has under this name. It stays announced
-   * until {@linkcode ClusterNode.unregisterActor}; {@linkcode ClusterNode.register} routes, announces and cleans up at
-   * once.
+   * Publishes the name of an actor that is routed by the router passed to {@linkcode ClusterNode.startServer}. The name
+   * stays until {@linkcode ClusterNode.unregisterActor}. In contrast, {@linkcode ClusterNode.register} also adds the
+   * routes, and cleans up when the actor ends.
    *
-   * @throws {TypeError} When the name is none.
+   * @throws {TypeError} When the name is invalid.
    * @throws {CinemaError} When this node has `maxEntries` actors already, or has left.
    */
   registerActor(name: string, actorType: string, options?: Pick<RegisterOptions, "group">): void {
     this.#engine.own.announce(name, actorType, options?.group ?? false);
   }
 
-  /**
-   * Takes a name of this node out of the directory, with all actors here that have it. Returns whether it was there.
-   */
+  /** Unregisters all of this node's actors with the given name. Returns whether there were any. */
   unregisterActor(name: string): boolean {
     return this.#engine.own.withdraw(name, "stopped");
   }
 
-  /** Which node has an actor of this name, as far as this one knows. */
+  /** Looks up a name in this node's copy of the directory. */
   lookupActor(name: string): ActorLocation | undefined {
     const found = this.#engine.lookup(name, this.id);
     return found === undefined ? undefined : actorOf(found);
   }
 
   /**
-   * Resolves when so many actors have this name, by default one: at once where this node knows of them. What
-   * it resolves with is one of them.
+   * Waits until this node knows `count` actors (one by default) with the given name, and resolves with one of them.
+   * Resolves at once if they are known already.
    *
    * @throws {CinemaError} When this node leaves first.
-   * @throws {RangeError} When the count is no whole number >= 1.
-   * @throws {TypeError} When the name is none.
+   * @throws {RangeError} When the count is not a whole number >= 1.
+   * @throws {TypeError} When the name is invalid.
    */
   async waitForActor(name: string, options?: WaitOptions): Promise<ActorLocation> {
     const { count = 1, signal } = options ?? {};
@@ -294,10 +296,11 @@ export class ClusterNode implements AsyncDisposable {
   }
 
   /**
-   * Says goodbye to the others, who know at once that this is no failure, then serves what is in hand to its end; what
-   * is left after `timeout` ms is cut off. The actors are not stopped. Calling it again returns the same promise.
+   * Leaves the cluster gracefully: notifies the other nodes, so that they do not see a failure, and finishes the
+   * requests in progress. Requests still open after `timeout` ms are aborted. The actors are not stopped. Further calls
+   * return the same promise.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} At once, when the timeout is not a number >= 0.
    */
   leave(options?: CloseOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -305,7 +308,7 @@ export class ClusterNode implements AsyncDisposable {
     return this.#leaving;
   }
 
-  /** Leaves, with the default time-out. */
+  /** Leaves, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.leave();
   }

@@ -1,6 +1,6 @@
 /**
- * A node of a cluster without io: membership and directory together. Messages, wishes and the time go in; messages to
- * send and events come out. The driver of a real node and the simulator run this same code.
+ * The state machine of a cluster node: membership and directory, without I/O. It takes messages, commands and the time,
+ * and returns events and messages to send. Real nodes and the simulator run this same code.
  * @module
  */
 
@@ -15,15 +15,15 @@ import { Swim, type SwimOptions } from "../membership/swim.ts";
 import type { ClusterMessage } from "../wire/cluster_codec.ts";
 import type { DirectoryMessage } from "../wire/directory_codec.ts";
 
-/** What a node is made of. */
+/** The identity and settings of a node. */
 export interface CoreOptions extends SwimOptions {
-  /** Actors that this node may register, and entries of others that it takes. */
+  /** The limit on this node's own entries and, separately, on the entries of other nodes. */
   readonly entriesMax: number;
-  /** Ms after which a request for names that has no answer is repeated, where not the default. */
+  /** Overrides the delay before an unanswered directory request is retried. */
   readonly fetchRetryMs?: number | undefined;
 }
 
-/** See the module. Between two calls, {@linkcode Core.advance} wants to be called at {@linkcode Core.nextAt}. */
+/** The driver must call {@linkcode Core.advance} at {@linkcode Core.nextAt}, which any call may change. */
 export class Core {
   #options: CoreOptions;
   readonly #own: OwnEntries;
@@ -47,17 +47,17 @@ export class Core {
     return this.#swim.self;
   }
 
-  /** The records of all others, those who are gone included. */
+  /** The records of all other members, including those that are down or have left. */
   get members(): MemberRecord[] {
     return this.#swim.members;
   }
 
-  /** How far the node trusts itself: 0 is healthy. */
+  /** The local health score (Lifeguard): 0 is healthy. */
   get health(): number {
     return this.#swim.health;
   }
 
-  /** The same number where two nodes have the same members alive. */
+  /** A hash of the live members, equal on nodes whose views agree. */
   get digest(): number {
     return this.#swim.digest;
   }
@@ -72,7 +72,7 @@ export class Core {
     return this.#own.size;
   }
 
-  /** When {@linkcode Core.advance} wants to be called next. */
+  /** When {@linkcode Core.advance} must be called next. */
   get nextAt(): number {
     return Math.min(this.#swim.nextAt, this.#fetches.nextAt);
   }
@@ -82,17 +82,17 @@ export class Core {
     return this.#swim.member(id);
   }
 
-  /** What became of one start of a node. */
+  /** What became of one run of a node. */
   fateOf(id: string, uid: number): Fate {
     return this.#swim.fateOf(id, uid);
   }
 
-  /** Ms that the last answer of a living member to this node itself took. */
+  /** The round-trip time in ms of a live member's last direct ack. */
   roundTripOf(member: MemberRecord): number | undefined {
     return this.#swim.roundTripOf(member);
   }
 
-  /** Uses other knobs or another address; only before {@linkcode Core.start}. */
+  /** Changes the settings or the address. Only valid before {@linkcode Core.start}. */
   configure(change: Partial<Pick<SwimOptions, "config" | "addr">>, now: number): void {
     const { members } = this.#swim;
     this.#options = { ...this.#options, ...change };
@@ -101,18 +101,21 @@ export class Core {
     this.#afterSwim(this.#swim.setVersion(this.#own.version, now), now);
   }
 
-  /** Starts to probe, to gossip and to compare. */
+  /** Starts probing, gossip and anti-entropy. */
   start(now: number): CoreEffect[] {
     return this.#afterSwim(this.#swim.start(now), now);
   }
 
-  /** Asks seeds for all, now and then for good; call it again until one answers. Without any it gives up a join. */
+  /**
+   * Requests the full state from the seeds, and keeps them for periodic reconnects. Call it again until one answers. An
+   * empty list cancels the join.
+   */
   join(seeds: readonly string[], now: number): CoreEffect[] {
     this.#fetches.join(seeds.length > 0);
     return this.#afterSwim(this.#swim.join(seeds, now), now);
   }
 
-  /** Tries other seeds now and then from now on, so that a partition heals; it does not ask them for everything. */
+  /** Replaces the seeds that are retried periodically to heal partitions, without requesting their state. */
   seeds(addrs: readonly string[], now: number): CoreEffect[] {
     this.#swim.seeds(addrs);
     return this.#drainEffects(now);
@@ -123,12 +126,12 @@ export class Core {
     return this.#afterSwim(this.#swim.met(addr, id, now), now);
   }
 
-  /** Takes a member that the program named, before that has said anything itself. */
+  /** Adds a member supplied by the program, before any contact with that member. */
   add(record: MemberRecord, now: number): CoreEffect[] {
     return this.#afterSwim(this.#swim.add(record, now), now);
   }
 
-  /** It is certain that this start of a member has ended: it is down without a suspicion, unless it has left. */
+  /** Marks a run that is known to have ended as down, skipping the suspicion. A status of `"left"` is kept. */
   ended(record: MemberRecord, now: number): CoreEffect[] {
     return this.#afterSwim(this.#swim.ended(record, now), now);
   }
@@ -153,14 +156,14 @@ export class Core {
     return this.#afterSwim(this.#swim.portClosed(addr, now), now);
   }
 
-  /** Time has passed. */
+  /** Runs the timers that are due. */
   advance(now: number): CoreEffect[] {
     this.#note(this.#swim.advance(now), now);
     for (const id of this.#fetches.due(now)) this.#fetch(id, now);
     return this.#drainEffects(now);
   }
 
-  /** Takes a message. Who sends it was checked: a node speaks only for itself. */
+  /** Handles a message. The driver has checked that its sender is the peer of the connection. */
   receive(message: ClusterMessage, now: number): CoreEffect[] {
     if (message.kind === "packet") return this.#afterSwim(this.#swim.receive(message.packet, now), now);
     const { cluster, sender, body } = message.message;
@@ -182,8 +185,8 @@ export class Core {
   /**
    * Registers an actor of this node; `isGroup` says that others may have the name too.
    *
-   * @throws {TypeError} When the name is none.
-   * @throws {CinemaError} When there are too many.
+   * @throws {TypeError} When the name is invalid.
+   * @throws {CinemaError} When the node has too many entries.
    */
   register(name: string, actorType: string, isGroup: boolean, now: number): CoreEffect[] {
     const before = this.#ownLocation(name);
@@ -211,7 +214,7 @@ export class Core {
     return winner === undefined || winner.entryUid > 0 ? winner : placeOf(key, hosts);
   }
 
-  /** All who host a name, those who have lost it to another included. */
+  /** All actors registered under a name, including those that lost a name conflict. */
   hosts(name: string): Location[] {
     const own = this.#ownLocation(name);
     const others = this.#directory.lookup(name);
@@ -224,7 +227,7 @@ export class Core {
     yield* this.#directory.entries();
   }
 
-  /** Looks at what the membership wants done, and returns everything that is to be done. */
+  /** Processes the effects of the membership machine, and returns all pending effects. */
   #afterSwim(effects: readonly SwimEffect[], now: number): CoreEffect[] {
     this.#note(effects, now);
     return this.#drainEffects(now);
@@ -259,8 +262,8 @@ export class Core {
   }
 
   /**
-   * Asks a node for its entries. Where it does not answer, it is asked again over a new connection, for so little that
-   * the answer fits into a small packet; and another member is asked for what it has heard from that node.
+   * Requests a node's entries. A retry uses a new connection and asks for a page that fits into one small packet. It
+   * also asks another member to relay its copy of the entries.
    */
   #fetch(id: string, now: number): void {
     const member = this.member(id);
@@ -270,21 +273,20 @@ export class Core {
     const { uid, addr, version: until } = member;
     const request = { kind: "request", ...this.#directory.requestOf(id, uid) } as const;
     this.#send(addr, bytesMax === undefined ? request : { ...request, bytesMax }, isRepeated);
-    // A member that has passed on these entries before is asked at once: this node may be cut off from the owner for
-    // long.
+    // If a member has relayed these entries before, ask it at once: the owner may stay unreachable for a long time.
     const before = isRepeated ? undefined : this.member(this.#fetches.helperOf(id) ?? "");
     const helper = isRepeated ? this.#swim.anyBut(id) : before;
     if (helper?.status === "up") this.#send(helper.addr, { ...request, node: id, until });
   }
 
   /**
-   * Takes what `teller` says about the entries of a node: its own, or those of one that this node has asked it about.
-   * It is believed about others as in gossip, but not beyond the version that the owner has by its own record.
+   * Applies a page of the sender's own entries, or of another node's entries that the sender relays. A relayed page is
+   * trusted like gossip, but only up to the version in the owner's member record.
    */
   #takePage(teller: string, page: DirectoryPage, now: number): void {
     const { node: id = teller } = page;
     const member = this.member(id);
-    // Only what was asked for, of the start of the node that is known.
+    // Ignore pages that were not requested, or that belong to another run of the node.
     if (member === undefined || !this.#fetches.has(id) || member.uid !== page.uid) return;
     if (id !== teller && page.version > member.version) return;
     const known = this.#directory.versionOf(id, page.uid);
@@ -295,18 +297,18 @@ export class Core {
       this.#emit({ kind: "appeared", location });
       this.#checkIfNameLost(name);
     }
-    // A page without anything new is asked for again later, not at once: the answer could be the same for ever.
+    // After a page without progress, wait for the retry timer: asking again at once could loop forever.
     if (this.#directory.versionOf(id, page.uid) === known) return;
     this.#fetches.told(id, teller);
     this.#fetchIfBehind(member, now);
   }
 
-  /** The living members whose entries are not known as far as their records say. */
+  /** The live members whose directory version is ahead of the local copy. */
   #behind(): MemberRecord[] {
     return this.members.filter((member) => !this.isKnown(member));
   }
 
-  /** Whether the entries of a member are known, or nobody will tell them any more. */
+  /** Whether a member's entries have been fetched up to `version`, or that run of the member is gone. */
   isKnown({ id, uid, version }: Wanted): boolean {
     const member = this.member(id);
     const isThere = member !== undefined && isAlive(member) && member.uid === uid;
@@ -318,7 +320,7 @@ export class Core {
     this.#checkIfNameLost(location.name);
   }
 
-  /** Tells once when another node has won a name that this one has registered, too. */
+  /** Emits `name-lost` once when another node wins a name that this node has registered too. */
   #checkIfNameLost(name: string): void {
     const own = this.#ownLocation(name);
     const winner = own && winnerOf(this.#directory.lookup(name));
@@ -347,35 +349,32 @@ export class Core {
   }
 }
 
-/** What happened. */
+/** An event emitted by the core. */
 export type CoreEvent =
   | Exclude<MemberEvent, { kind: "version" }>
-  /**
-   * After a `synced` of a join, or later: the actors of the members alive then are known, or were waited for long
-   * enough.
-   */
+  /** Follows `synced` during a join: the entries of the members alive then have been fetched, or the wait timed out. */
   | { readonly kind: "caught-up" }
-  /** An actor can be found. */
+  /** An actor was added to the directory. */
   | { readonly kind: "appeared"; readonly location: Location }
-  /** It cannot any more; `reason` is what its node said, or `"node-down"`. */
+  /** An actor was removed from the directory. `reason` comes from its node, or is `"node-down"`. */
   | { readonly kind: "gone"; readonly location: Location; readonly reason: string }
-  /** Another node has the name of an actor of this node: whoever looks it up gets that one. */
+  /** Another node has won the name of a local actor, so lookups return `winner`. */
   | { readonly kind: "name-lost"; readonly name: string; readonly winner: Location };
 
-/** What the node wants done. */
+/** An action for the driver to perform. */
 export type CoreEffect =
   | {
-    /** Send this. */
+    /** Send a message. */
     readonly kind: "send";
-    /** To whom. */
+    /** The address of the recipient. */
     readonly addr: string;
-    /** What. */
+    /** The content. */
     readonly message: ClusterMessage;
-    /** It may be large, so it must not delay a probe. */
+    /** Use the bulk connection, so that a large message does not delay probes. */
     readonly isBulk: boolean;
     /**
-     * Over a new connection, which takes the place of the one that is open: that may be dead without a sign, because a
-     * firewall on the way has forgotten it or drops what is large.
+     * Send over a new connection that replaces the open one. The open one may have failed silently, because a firewall
+     * has lost its state or drops large packets.
      */
     readonly isFresh?: boolean;
   }

@@ -1,6 +1,6 @@
 /**
- * Whether a node that wants to join can be connected to. One that nobody can reach, because of a firewall or of what it
- * advertises, would be taken for dead and for alive in turn, and its actors would be of no use.
+ * Checks that a joining node accepts connections. A node that is unreachable, because of a firewall or a wrong
+ * advertised address, would flap between up and down, and its actors could not be called.
  * @module
  */
 
@@ -11,20 +11,20 @@ import type { Dial } from "./gossip_network.ts";
 import { ASK_OTHERS_MS, OTHERS_ANSWER_MS } from "./limits.ts";
 import type { MemberRecord } from "../membership/member.ts";
 
-/** The first number of a question to others. Probes count from 1, and never come so far. */
+/** The first sequence number of this module's indirect pings. Probes count from 1 and never get this high. */
 const FIRST_SEQUENCE = 2 ** 40;
 
-/** What the check needs. */
+/** The dependencies of the check. */
 export interface DialBackOptions {
-  /** The time. */
+  /** The clock. */
   readonly clock: Clock;
   /** Makes a connection. */
   readonly dial: Dial;
-  /** Asks some members whether they can reach a node, and returns how many. */
+  /** Asks some members to ping a node. Returns how many were asked. */
   readonly askOthers: AskOthers;
 }
 
-/** Members that were asked. */
+/** A pending round of indirect pings. `silent` counts the members that have not answered. */
 interface Question {
   silent: number;
   readonly answer: PromiseWithResolvers<boolean>;
@@ -38,14 +38,13 @@ export class DialBack implements JoinCheck {
   readonly #running: Set<Promise<unknown>> = new Set();
   #sequence = FIRST_SEQUENCE;
 
-  /** Checks nobody yet. */
   constructor(options: DialBackOptions) {
     this.#options = options;
   }
 
   /**
-   * Tells why a node cannot be reached; undefined where it can be, from here or from another member. One member is
-   * enough: two nodes that cannot connect are probed through others.
+   * Calls `done` with the reason why `target` is unreachable, or with undefined if this node or another member reaches
+   * it. One member is enough, because nodes that cannot connect to each other use indirect pings.
    */
   check(target: MemberRecord, done: (problem: string | undefined) => void): void {
     // It never rejects.
@@ -67,13 +66,13 @@ export class DialBack implements JoinCheck {
     return undefined;
   }
 
-  /** A member has answered: whether it can reach that node. */
+  /** Records a member's answer to an indirect ping. */
   answered(sequence: number, isReached: boolean): void {
     const question = this.#questions.get(sequence);
     if (question !== undefined && (isReached || --question.silent === 0)) question.answer.resolve(isReached);
   }
 
-  /** Ends all attempts, and resolves when nothing is left. */
+  /** Ends all attempts, and resolves when their resources are released. */
   async close(): Promise<void> {
     this.#stop.abort();
     for (const { answer } of this.#questions.values()) answer.resolve(false);
@@ -86,7 +85,7 @@ export class DialBack implements JoinCheck {
       connection.close();
       return peer.node === id ? undefined : `its address ${addr} leads to the node "${peer.node}": check \`advertise\``;
     } catch (error) {
-      // This program may not connect to that node, which says nothing about whether others can.
+      // This process lacks the permission to connect, which says nothing about whether other nodes can.
       if (isForbidden(error)) return undefined;
       return `nobody can connect to it: ${textOf(error)}; check \`advertise\`, and that firewalls let connections in`;
     }

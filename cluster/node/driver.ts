@@ -1,6 +1,6 @@
 /**
- * Drives the core of a node: performs what it wants done over connections, in the time of a clock. The simulator drives
- * its nodes with it, too.
+ * Connects the core of a node to the network and a clock: feeds it messages and timer ticks, and performs the effects
+ * that it returns. The simulator uses the same driver.
  * @module
  */
 
@@ -15,26 +15,26 @@ import { ClusterCodec, type ClusterMessage } from "../wire/cluster_codec.ts";
 
 /** Finds out whether others can connect to a node that wants to join. */
 export interface JoinCheck {
-  /** Calls `done` once with why it cannot be reached; undefined where it can. */
+  /** Calls `done` once, with the reason why `target` is unreachable, or with undefined if it is reachable. */
   check(target: MemberRecord, done: (problem: string | undefined) => void): void;
-  /** A member that was asked has answered: whether it can reach that node. */
+  /** Records a member's answer to an indirect ping. */
   answered(sequence: number, isReached: boolean): void;
-  /** Ends all checks, and resolves when nothing is left. */
+  /** Ends all checks, and resolves when their resources are released. */
   close(): Promise<void>;
 }
 
-/** Asks some members whether they can reach a node, and returns how many. */
+/** Asks some members to ping a node. Returns how many were asked. */
 export type AskOthers = (target: MemberRecord, sequence: number) => number;
 
-/** What a driver needs. */
+/** The dependencies of a driver. */
 export interface DriverOptions extends Pick<GossipConnectionsOptions, "clock" | "network" | "failed"> {
-  /** What it drives. */
+  /** The state machine to drive. */
   readonly core: Core;
-  /** Makes what checks nodes that want to join. */
+  /** Creates the reachability check for joining nodes. */
   readonly joinCheck: (askOthers: AskOthers) => JoinCheck;
   /** The hash of the name of the cluster. */
   readonly cluster: number;
-  /** Hears what happens. */
+  /** Receives the events. */
   readonly emit: (event: CoreEvent) => void;
   /** A connection to an address led to this node itself. The next one may lead elsewhere, as behind a balancer. */
   readonly metSelf: (addr: string) => void;
@@ -42,7 +42,7 @@ export interface DriverOptions extends Pick<GossipConnectionsOptions, "clock" | 
   readonly renewed: (addr: string) => void;
 }
 
-/** What has come in, and how: `addr` is where its sender was reached, when this node has connected. */
+/** A received message. `addr` is the dialled address, if the message arrived on an outgoing connection. */
 interface Incoming {
   readonly message: ClusterMessage;
   readonly peer: GossipPeer;
@@ -62,7 +62,7 @@ export class Driver {
   // The last message of each node that wants to join, while it is checked whether others can connect to it.
   readonly #applicants: Map<string, Incoming> = new Map();
   readonly #rechecks: Map<string, ClockTimer> = new Map();
-  // Each looks whether what somebody waits for has come about.
+  // The pending `until` calls, checked after each batch of effects.
   readonly #conditions: Set<() => void> = new Set();
   #timer: ClockTimer | undefined;
   #armedFor = Infinity;
@@ -104,7 +104,7 @@ export class Driver {
     this.#afterEffects();
   }
 
-  /** Resolves when something is true of the core; never where the driver is closed before. */
+  /** Resolves once `holds` returns true. Never settles if the driver is closed first. */
   until(holds: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = () => {
@@ -117,7 +117,7 @@ export class Driver {
     });
   }
 
-  /** Takes what a peer says; `addr` is where it was reached, when this node has connected. */
+  /** Handles a payload from a peer. `addr` is the dialled address, if the connection is an outgoing one. */
   receive(payload: Uint8Array, peer: GossipPeer, addr?: string): void {
     if (this.#isClosed) return;
     let message: ClusterMessage | undefined;
@@ -152,7 +152,7 @@ export class Driver {
       if (effect.kind === "event") this.#onCoreEvent(addr === undefined ? effect.event : reachedAt(addr, effect.event));
       else {
         const bytes = this.#encode(effect.message);
-        // An answer goes back the way the question came, but nothing large where probes go.
+        // Reply on the connection of the request, unless that would put a bulk message on a probe connection.
         const goesBack = effect.addr === sender.addr && !effect.isFresh && (cameAsBulk || !effect.isBulk);
         if (!goesBack || !peer.say(bytes)) this.#connections.send(effect.addr, bytes, effect.isBulk, effect.isFresh);
       }
@@ -160,19 +160,19 @@ export class Driver {
     this.#afterEffects();
   }
 
-  /** Resolves when everything that was sent has been handed over, or never will be. */
+  /** Resolves when everything that was sent has been written, or never will be. */
   drained(): Promise<void> {
     return this.#connections.drained();
   }
 
-  /** Closes all connections, and does nothing more until the core wants something; resolves when nothing is left. */
+  /** Closes all connections and cancels the core's timer. Unlike after `close`, the driver can be used again. */
   async rest(): Promise<void> {
     this.#timer?.cancel();
     this.#armedFor = Infinity;
     await this.#connections.dropAll();
   }
 
-  /** Stops, closes all connections, and resolves when nothing is left. */
+  /** Stops, closes all connections, and resolves when their resources are released. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -225,8 +225,8 @@ export class Driver {
   }
 
   /**
-   * Whether somebody is looked for at an address where no member lives, as at a seed. Each time that needs a connection
-   * of its own: behind a balancer the last one would lead to the same node for ever.
+   * Whether the effect is a reconnect attempt to an address without a live member, such as a seed. Each attempt needs a
+   * new connection: behind a load balancer, the existing one would always lead to the same node.
    */
   #isSearch({ addr, message }: CoreEffect & { readonly kind: "send" }): boolean {
     if (message.kind !== "packet" || message.packet.body.kind !== "digest" || message.packet.body.isJoin) return false;
@@ -257,7 +257,7 @@ export class Driver {
     this.#emit(event);
   }
 
-  /** Whether few enough are alive for everybody to be connected with everybody. */
+  /** Whether the cluster is small enough for a full mesh. */
   #isSmall(): boolean {
     let alive = 0;
     for (const member of this.#core.members) if (isAlive(member) && ++alive > MESH_MAX) return false;
@@ -269,7 +269,8 @@ export class Driver {
   }
 
   /**
-   * Connects to a closed port again while its member is suspected: without others to confirm it, it must stay closed.
+   * Retries a closed port while its member still counts as alive. If no other member can confirm the finding, the port
+   * must stay closed for a while before the member is declared down.
    */
   #recheck(addr: string): void {
     if (this.#isClosed || this.#rechecks.has(addr)) return;

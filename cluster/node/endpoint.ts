@@ -1,5 +1,5 @@
 /**
- * What connects a node with others: one port for everything, and the connections to theirs.
+ * The network endpoint of a node: one listening port for all traffic, and outgoing connections to other nodes.
  * @module
  */
 
@@ -18,7 +18,7 @@ import type { Destination } from "./actor_connections.ts";
 import { DIAL_TIMEOUT_MS } from "./limits.ts";
 import type { ClusterNodeOptions, EngineOptions } from "./options.ts";
 
-/** What both ends of a connection are set up with. */
+/** Options shared by the server and by outgoing connections. */
 type Shared = Pick<ClusterNodeOptions, "key" | "tls" | "transport" | "frameBytesMax" | "clock" | "random">;
 
 const NO_TIMEOUTS = {
@@ -26,14 +26,14 @@ const NO_TIMEOUTS = {
   handshakeTimeout: Infinity,
   silenceTimeout: Infinity,
   outageTimeout: Infinity,
-  // After a long computation, all who have waited connect at once.
+  // When a thread finishes a long computation, all waiting peers connect at once.
   maxHandshakes: Infinity,
 } as const;
 
-/** Who a node is, and what it takes besides messages to its actors. */
+/** The identity of a node, and its receivers for traffic other than actor messages. */
 export interface Identity {
   readonly id: string;
-  /** Which start of it. */
+  /** Identifies the run of the node. */
   readonly uid: () => number;
   /** Takes gossip. */
   readonly channel: ChannelReceiver;
@@ -41,9 +41,9 @@ export interface Identity {
   readonly services: (lane: string) => Service | undefined;
 }
 
-/** The port of a node that serves. */
+/** The endpoint of a listening node. */
 export class Endpoint {
-  /** What takes the connections of others. */
+  /** Accepts incoming connections. */
   readonly server: RemoteServer;
   readonly #node: LocalNode;
   readonly #shared: Shared;
@@ -85,7 +85,7 @@ export class Endpoint {
     return new Endpoint(server, new LocalNode(id), options, keys);
   }
 
-  /** Connects for gossip with whoever is there; `host` is the name by which that address was found. */
+  /** Opens a gossip connection to any node at `addr`. `host` is the name that resolved to `addr`, for TLS. */
   dial(addr: string, signal: AbortSignal, host?: string): Promise<Dialled> {
     const { tls } = this.#shared;
     const named = tls === undefined || host === undefined ? {} : { tls: { serverName: host, ...tls } };
@@ -99,7 +99,7 @@ export class Endpoint {
     return new Dialler(options, this.#keys).dial(signal);
   }
 
-  /** Opens the connection for messages to the actors of a node; nothing but that very start of it is taken. */
+  /** Opens a client for the actors of a node. The handshake accepts only a peer with this id and uid. */
   open({ id, uid, addr }: Destination): RemoteClient {
     const askTimeout = this.#askTimeout === undefined ? {} : { askTimeout: this.#askTimeout };
     const options = { ...this.#shared, ...parseAddress(addr), node: this.#node, ...askTimeout };
@@ -122,7 +122,7 @@ function sharedOf({ key, tls, transport, frameBytesMax, clock, random, hasTimeou
   return Object.fromEntries(given.filter(([, value]) => value !== undefined));
 }
 
-/** A uid as the handshake tells it. */
+/** Formats a uid for the handshake. */
 function textOf(uid: number): string {
   return uid.toString(16);
 }

@@ -6,8 +6,8 @@
 import { CinemaError, MessageError } from "../../mod.ts";
 
 /**
- * No node of the cluster has an actor of that name, as far as this one knows. No handler has seen the message. Names
- * spread within a second or so: `ClusterNode.waitForActor` waits for one.
+ * This node knows no actor of that name in the cluster, so no handler has seen the message. A new name takes up to
+ * about a second to spread; use `ClusterNode.waitForActor` to wait for it.
  *
  * @example
  * ```ts
@@ -35,9 +35,9 @@ export class NoActorError extends MessageError {
 }
 
 /**
- * Why a connection to a node was given up: the node is down or has left, another start of it has taken its place, or
- * this node has left the cluster. It is the `cause` of the `ConnectionLostError` that an ask in flight fails with, and
- * says nothing about the message: the `outcome` there does.
+ * The connection to a node was closed because that node is down, has left or has restarted, or because this node has
+ * left. An ask in flight fails with a `ConnectionLostError` that has this error as its `cause`. To learn what became of
+ * the message, read the `outcome` of the `ConnectionLostError`.
  *
  * @example
  * ```ts
@@ -54,7 +54,7 @@ export class NodeDownError extends CinemaError {
   /** The id of the node. */
   readonly node: string;
 
-  /** Creates the error; the cluster does. */
+  /** Called by the cluster; applications rarely need to create this error. */
   constructor(message: string, options: { readonly node: string }) {
     super(message);
     this.node = options.node;
@@ -62,18 +62,18 @@ export class NodeDownError extends CinemaError {
 }
 
 /**
- * Why a node may not join:
+ * Why a join failed:
  *
- * - `"cluster"`: the seed is of a cluster of another name, or speaks another version;
- * - `"id-taken"`: a node of that id lives at another address;
- * - `"unreachable"`: nobody can connect to the address that this node says is its own;
+ * - `"cluster"`: the seed has a different cluster name or protocol version;
+ * - `"id-taken"`: a live node at another address has the same id;
+ * - `"unreachable"`: no member can connect to this node's advertised address;
  * - `"key"`: the seed and this node have no key in common;
- * - `"closed"`: this node has left, or another join has begun, before it had joined.
+ * - `"closed"`: this node left, or another join began, before the join completed.
  */
 export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "closed";
 
 /**
- * A node was turned away. It is no member, and does not try again by itself.
+ * A join failed. The node has not become a member, and does not retry automatically.
  *
  * @example
  * ```ts
@@ -92,10 +92,10 @@ export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "cl
 export class JoinError extends CinemaError {
   /** The name of the class. */
   override name = "JoinError";
-  /** Why. */
+  /** Why the join failed. */
   readonly code: JoinErrorCode;
 
-  /** Creates the error; the cluster does. */
+  /** Called by the cluster; applications rarely need to create this error. */
   constructor(message: string, options: ErrorOptions & { readonly code: JoinErrorCode }) {
     super(message, options);
     this.code = options.code;

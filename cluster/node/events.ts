@@ -11,15 +11,15 @@ import type { CoreEvent } from "./core.ts";
 
 /** A node of the cluster. */
 export interface ClusterMember {
-  /** Its name. */
+  /** The id of the node. */
   readonly id: string;
-  /** Where others reach it, as `"host:port"`. */
+  /** The advertised address, as `"host:port"`. */
   readonly addr: string;
-  /** How it is, as far as this node knows. */
+  /** The member's status, as far as this node knows. */
   readonly status: NodeStatus;
   /**
-   * In `members` of a node: ms that the last answer to a probe of this node took. It is missing where there was none
-   * yet, for members that are gone, for this node itself, for nodes of Cinema-rs, and in events.
+   * The round-trip time of this node's last answered probe of the member, in ms. Only set in `ClusterNode.members`, not
+   * in events. Absent before the first answer, and for this node itself, members that are gone and Cinema-rs nodes.
    */
   readonly roundTripMs?: number;
 }
@@ -30,29 +30,28 @@ export interface ActorLocation {
   readonly name: string;
   /** The node that it lives on. */
   readonly node: string;
-  /** What kind of actor it is, for people. */
+  /** A descriptive label for the type of the actor. */
   readonly actorType: string;
 }
 
 /**
- * Something that happened; `kind` says what:
+ * An event of the cluster, by `kind`:
  *
- * - `"up"`, `"suspect"`, `"down"`, `"left"`: that is the status of `member` now, which was another before. `"down"`
- *   need not come after `"suspect"`: where others have made sure that a process has died, this node believes them at
- *   once;
- * - `"joined"`: this node has become a member, by way of `seed`;
- * - `"unreachable"`: the seed at `addr` cannot be reached, for `error`; it is tried again in `retryInMs` ms;
- * - `"refused"`: the node at `addr` does not talk to this one, because of `message`;
- * - `"conflict"`: two nodes at different addresses have one id: `known` is believed, `other` is not. It is told again
- *   as long as both are heard;
- * - `"rejected"`: what came from `addr` was not believed or made no sense, for `reason`; or it is a message of a
- *   Cinema-rs node that was not handled, which over there is silence;
- * - `"registered"`, `"unregistered"`: the actor `name` can be found on `node`, or cannot any more;
- * - `"name-lost"`: another node, `winner`, has the name of an actor of this node: the actor lives on, but whoever looks
- *   the name up gets the other;
- * - `"dead-letter"`: `message`, which was for the actor `target`, was not handled as far as is known: `outcome` says
- *   what is known, and `error` why;
- * - `"missed"`: this subscriber was too slow, and the oldest `count` events it had not read are lost.
+ * - `"up"`, `"suspect"`, `"down"`, `"left"`: `member` has changed to this status. `"down"` can come without `"suspect"`
+ *   if other nodes have already confirmed that the process died;
+ * - `"joined"`: this node has joined through `seed`;
+ * - `"unreachable"`: connecting to the seed at `addr` failed with `error`, and is retried in `retryInMs` ms;
+ * - `"refused"`: the node at `addr` refuses to talk to this node; `message` says why;
+ * - `"conflict"`: two nodes at different addresses have the same id. `known` is kept and `other` is ignored. The event
+ *   repeats while both are active;
+ * - `"rejected"`: data from `addr` was implausible or malformed, or a message from a Cinema-rs node was not handled
+ *   (its sender gets no reply); `reason` says why;
+ * - `"registered"`, `"unregistered"`: the actor `name` on `node` was added to or removed from the directory;
+ * - `"name-lost"`: the node `winner` has won the name of a local actor. The local actor keeps running, but lookups
+ *   return the winner's actor;
+ * - `"dead-letter"`: `message` for the actor `target` is not known to have been handled. `outcome` says what is known,
+ *   and `error` gives the cause;
+ * - `"missed"`: this subscriber was too slow, and has lost its oldest `count` unread events.
  */
 export type ClusterEvent =
   | { readonly kind: NodeStatus; readonly member: ClusterMember }
@@ -83,19 +82,19 @@ export function actorOf({ name, node, actorType }: Location): ActorLocation {
   return { name: groupNameOf(name), node, actorType };
 }
 
-/** The event for users; undefined where it is none of their business. */
+/** Converts a core event to a public one. Returns undefined for internal events. */
 export function eventOf(event: CoreEvent): ClusterEvent | undefined {
   switch (event.kind) {
     case "status": {
       const { member, before } = event;
-      // Somebody who was gone before this node came is no news.
+      // The member was already gone when this node first heard of it.
       if (before === undefined && !isAlive(member)) return undefined;
-      // It was named, and has now been heard.
+      // First contact with a member from `addMember`: only its uid has changed.
       if (before?.uid === 0 && before.status === member.status) return undefined;
       return { kind: member.status, member: memberOf(member) };
     }
     case "conflict": {
-      // The one that was known first may lose: both are records of one id, and the higher of them is kept.
+      // Report the record that wins as `known`, even if it arrived second.
       const [known, other] = overrides(event.other, event.known)
         ? [event.other, event.known]
         : [event.known, event.other];

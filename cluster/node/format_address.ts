@@ -1,5 +1,5 @@
 /**
- * Addresses as texts, for whoever needs no more of them than that.
+ * Formats addresses. Separate from `address.ts`, for modules that need no parsing.
  * @module
  */
 

@@ -1,9 +1,9 @@
 /**
- * The connections by which this node gossips: one to each address for probes and updates, one for what may be large.
- * Packets are dropped where they cannot be sent, and whoever sends them deals with that.
+ * The outgoing gossip connections of a node. Each address has one for probes and updates, and a bulk connection for
+ * large messages. A packet that cannot be sent is dropped, so senders must tolerate loss.
  *
- * This is the policy: when a connection is made, kept and given up. The {@linkcode GossipNetwork} that makes them is
- * that of the machine, or that of the simulator.
+ * This module decides when a connection is opened, kept and closed. The I/O is done by a {@linkcode GossipNetwork},
+ * real or simulated.
  * @module
  */
 
@@ -17,70 +17,72 @@ import {
   QUEUE_MAX,
 } from "./limits.ts";
 
-/** Ms between two looks for connections that nobody uses. */
+/** Interval between sweeps for idle connections. */
 const SWEEP_MS = 5_000;
 
 /**
- * A connection that was made because the one before broke must last so many ms. One that breaks sooner is not replaced,
- * or two nodes could reconnect without end.
+ * If the replacement for a broken connection breaks within this time, it is not replaced again. Otherwise two nodes
+ * could reconnect endlessly.
  */
 const LASTING_MS = 1_000;
 
-/** Somebody at the other end of a connection. */
+/** The other end of a connection. */
 export interface GossipPeer {
-  /** Its node, as the handshake says. */
+  /** The node id from the handshake. */
   readonly node: string;
-  /** Where it is. */
+  /** The remote socket address. */
   readonly remote: { readonly hostname: string; readonly port: number };
-  /** Says something; false where it was dropped. */
+  /** Sends a payload. Returns false if it was dropped. */
   say(payload: Uint8Array): boolean;
 }
 
-/** A connection that this node makes: one of the first two events comes first, then any of the others. */
+/** The events of an outgoing connection. The first is always `opened` or `failed`. */
 export interface GossipEvents {
-  /** It stands, and this node is there. */
+  /** The connection is established; `node` is the id of the peer. */
   opened(node: string): void;
-  /** It could not be made. */
+  /** The attempt to connect failed. */
   failed(error: unknown, isPortClosed: boolean): void;
-  /** Something has come in. */
+  /** A payload has arrived. */
   received(payload: Uint8Array, peer: GossipPeer): void;
-  /** It has ended; `isLeft` where the other side has said that it closes, and `error` where it broke. */
+  /**
+   * The connection has ended. `isLeft` is true if the peer announced the close; `error` is set if the connection broke.
+   */
   ended(end: { readonly isLeft: boolean; readonly error: unknown }): void;
 }
 
 /** One end of a connection. */
 export interface GossipChannel {
-  /** Says something, once it stands. */
+  /** Sends a payload. The connection must be open. */
   say(payload: Uint8Array): boolean;
-  /** Closes it, or gives the attempt up; there are no events after that. */
+  /** Closes the connection or aborts the attempt to connect. No events follow. */
   close(): void;
-  /** Resolves when everything that was said has been handed over, or never will be. */
+  /** Resolves when everything that was said has been written, or never will be. */
   drained(): Promise<void>;
 }
 
 /** Makes connections. */
 export interface GossipNetwork {
-  /** Makes one, whose events come later, never within this call. `isBulk` where it is for what may be large. */
+  /** Opens a connection, with `isBulk` one for large messages. Events never fire within this call. */
   connect(addr: string, isBulk: boolean, events: GossipEvents): GossipChannel;
-  /** Resolves when nothing is left of those that were closed. */
+  /** Resolves when all closed connections have released their resources. */
   closed(): Promise<void>;
 }
 
-/** What the connections need, and who hears of them. */
+/** Dependencies and callbacks of {@linkcode GossipConnections}. */
 export interface GossipConnectionsOptions {
-  /** The time. */
+  /** The clock. */
   readonly clock: Clock;
   /** Makes connections. */
   readonly network: GossipNetwork;
-  /** Takes what comes in, from whom, and the address at which that was reached. */
+  /** Called with each incoming payload, its sender, and the address that was dialled. */
   readonly received: (payload: Uint8Array, peer: GossipPeer, addr: string) => void;
-  /** A connection was made, and this node is there. */
+  /** A connection to `addr` is established; `node` is the id of the peer. */
   readonly opened: (addr: string, node: string) => void;
   /** A new connection has replaced one that was open but silent. */
   readonly renewed: (addr: string) => void;
-  /** A connection has broken, and nobody can be reached there now. */
+  /** A connection broke, and reconnecting failed. Called before `portClosed` if both apply. */
   readonly lost: (addr: string) => void;
-  /** Nobody listens there. */
+  /** The port at `addr` refused a connection. */
   readonly portClosed: (addr: string) => void;
   /** A connection could not be made, or has failed. */
   readonly failed: (addr: string, error: unknown) => void;
@@ -90,11 +92,11 @@ export interface GossipConnectionsOptions {
 interface GossipConnection {
   readonly addr: string;
   readonly isBulk: boolean;
-  /** It is being made in place of an open one. */
+  /** Whether this connection will replace an open one once it is established. */
   isSuccessor: boolean;
-  /** It was made because the one before broke. */
+  /** Whether this connection replaces one that broke. */
   readonly isReconnect: boolean;
-  /** Settled when it stands, or never will. */
+  /** Resolves when the connection is established or given up. */
   readonly opened: PromiseWithResolvers<void>;
   channel: GossipChannel;
   openedAt: number | undefined;
@@ -105,14 +107,13 @@ interface GossipConnection {
 /** See the module. */
 export class GossipConnections {
   readonly #options: GossipConnectionsOptions;
-  // The one that was used least lately comes first.
+  // Least recently used first.
   readonly #connections: Map<string, GossipConnection> = new Map();
   #sweeper: ClockTimer | undefined;
   // Bytes that wait for connections which are being made.
   #waiting = 0;
   #isClosed = false;
 
-  /** Creates no connections. */
   constructor(options: GossipConnectionsOptions) {
     this.#options = options;
   }
@@ -123,10 +124,9 @@ export class GossipConnections {
   }
 
   /**
-   * Sends a packet, over a new connection where there is none. With `isFresh` it never goes over one that is open: that
-   * may be dead without a sign, as behind a firewall that has forgotten it. The open one is used for other packets
-   * until the new one stands, and closed then. So there are at most two of a kind to one address, however often a
-   * new one is asked for.
+   * Sends a packet, connecting first if necessary. `isFresh` forces a new connection, because the open one may be
+   * half-open, for example after a firewall has lost its state. Other packets use the old connection until the new one
+   * replaces it. So an address has at most two connections of each kind, however often `isFresh` is used.
    */
   send(addr: string, bytes: Uint8Array, isBulk: boolean, isFresh = false): void {
     const isOpen = this.#connections.get(keyOf({ addr, isBulk, isSuccessor: false }))?.openedAt !== undefined;
@@ -140,7 +140,7 @@ export class GossipConnections {
     }
   }
 
-  /** Connects where there is no connection. If that fails, `lost` or `portClosed` tell. */
+  /** Connects unless there is a connection already. A closed port is reported through `portClosed`. */
   check(addr: string): void {
     this.#ensure(addr, false);
   }
@@ -151,8 +151,8 @@ export class GossipConnections {
   }
 
   /**
-   * Resolves when everything that was sent has been handed over. It does not wait long for connections that are still
-   * being made.
+   * Resolves when everything that was sent has been written. It does not wait long for connections that are still being
+   * made.
    */
   async drained(): Promise<void> {
     const { promise: isLate, resolve } = Promise.withResolvers<void>();
@@ -165,7 +165,7 @@ export class GossipConnections {
     timer.cancel();
   }
 
-  /** Closes all connections, and resolves when nothing is left of them. */
+  /** Closes all connections, and resolves when their resources are released. */
   async dropAll(): Promise<void> {
     this.#sweeper?.cancel();
     this.#sweeper = undefined;
@@ -195,7 +195,7 @@ export class GossipConnections {
     return connection;
   }
 
-  /** Closes now and then what has not been used for a while. */
+  /** Periodically closes idle connections. */
   #sweepLater(): void {
     const { clock } = this.#options;
     this.#sweeper ??= clock.schedule(SWEEP_MS, () => {
@@ -247,13 +247,13 @@ export class GossipConnections {
     const { addr, isBulk, isReconnect, openedAt } = connection;
     this.#end(connection);
     if (error !== undefined) this.#options.failed(addr, error);
-    // The connection broke without a goodbye, which alone proves nothing: reconnect to see whether the node is still
-    // there. Where that fails, `lost` and `portClosed` tell.
+    // An unannounced close does not prove that the node has died, so reconnect to find out. If that fails, `#failed`
+    // reports `lost`, and `portClosed` if the port refused.
     const hasLasted = !isReconnect || this.#options.clock.now() - openedAt! >= LASTING_MS;
     if (!isBulk && !isLeft && hasLasted) this.#ensure(addr, false, "reconnect");
   }
 
-  /** A connection that was made in place of an open one takes that place. */
+  /** Replaces the open connection with its newly established successor. */
   #succeed(connection: GossipConnection): void {
     if (!connection.isSuccessor) return;
     this.#connections.delete(keyOf(connection));
@@ -281,7 +281,7 @@ export class GossipConnections {
   }
 }
 
-/** Under what a connection is kept. */
+/** The map key of a connection. */
 function keyOf({ addr, isBulk, isSuccessor }: Pick<GossipConnection, "addr" | "isBulk" | "isSuccessor">): string {
   return `${addr}${isBulk ? " bulk" : ""}${isSuccessor ? " new" : ""}`;
 }

@@ -7,7 +7,7 @@ import { Channel, type Dialled, isPortClosed } from "../../remote/spi.ts";
 import type { Clock } from "../../src/spi.ts";
 import type { GossipChannel, GossipEvents, GossipNetwork } from "./gossip_connections.ts";
 
-/** Connects to an address, and shakes hands. */
+/** Connects to an address and performs the handshake. */
 export type Dial = (addr: string, signal: AbortSignal) => Promise<Dialled>;
 
 /** See the module. */
@@ -16,7 +16,6 @@ export class MachineNetwork implements GossipNetwork {
   readonly #dial: Dial;
   readonly #running: Set<Promise<void>> = new Set();
 
-  /** Creates it without connections. */
   constructor(clock: Clock, dial: Dial) {
     this.#clock = clock;
     this.#dial = dial;

@@ -12,19 +12,19 @@ import type { ClusterEvent } from "./events.ts";
 import { JOIN_RETRY_MAX_MS, JOIN_RETRY_MIN_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "./limits.ts";
 import type { Seeds } from "./seeds.ts";
 
-/** What a join needs. */
+/** The dependencies of a join. */
 export interface JoiningOptions {
-  /** Whom to ask. */
+  /** The seeds to contact. */
   readonly seeds: Seeds;
   /** Where others reach this node: it may be among its own seeds. */
   readonly ownAddress?: string;
-  /** The time. */
+  /** The clock. */
   readonly clock: Clock;
-  /** Asks whoever is at these addresses; with none, nobody is asked any more. */
+  /** Sends a join request to these addresses. An empty list cancels the join. */
   readonly ask: (addresses: readonly string[]) => void;
-  /** Hears what happens. */
+  /** Receives the events. */
   readonly emit: (event: ClusterEvent) => void;
-  /** Ms after which a node that has found no other is the first one. */
+  /** If no other node is found within this time, this node starts a new cluster. */
   readonly firstAfterMs?: number;
 }
 
@@ -42,7 +42,7 @@ export class Joining {
   readonly #unheard: Set<string> = new Set();
   readonly #asked: Set<string> = new Set();
   readonly #met: Set<string> = new Set();
-  // By address, why it could not be used; until an event has told of its seed.
+  // The last error of each address, kept until an `unreachable` event reports its seed.
   readonly #failures: Map<string, unknown> = new Map();
   #refusedAt: number | undefined;
   #isCaughtUp = false;
@@ -56,10 +56,7 @@ export class Joining {
     this.#attempt();
   }
 
-  /**
-   * Resolves when the node has caught up with a seed; rejects when this node was turned away, or the join was given up,
-   * as by `signal`.
-   */
+  /** Resolves when the node has caught up with a seed. Rejects if the join is refused or cancelled, as by `signal`. */
   async finish(signal?: AbortSignal): Promise<void> {
     const abort = () => this.giveUp(signal!.reason);
     signal?.addEventListener("abort", abort, { once: true });
@@ -70,7 +67,7 @@ export class Joining {
     }
   }
 
-  /** A node has told which members it knows. From now on no other one is asked, and none can refuse this one. */
+  /** A node has sent its member list. Retries stop, and later refusals are ignored. */
   synced(address: string): void {
     if (this.#isOver) return;
     // The names that this seed knows are still to come.
@@ -85,14 +82,14 @@ export class Joining {
     });
   }
 
-  /** A member has contacted this node, as one that has it for a seed: it is asked, too, and at once. */
+  /** A member has contacted this node, perhaps as its seed. Sends that member a join request at once. */
   metMember(address: string): void {
     if (!this.#isAsking || this.#met.has(address)) return;
     this.#met.add(address);
     this.#options.ask([...this.#options.seeds.addresses, address]);
   }
 
-  /** The names that the seed knew are known here, too. */
+  /** The directory entries of the seed's members have been fetched. */
   caughtUp(): void {
     if (this.#synced === undefined) return;
     this.#isCaughtUp = true;
@@ -100,9 +97,9 @@ export class Joining {
   }
 
   /**
-   * This node itself answers at an address. With `isAlways` nobody else ever will: the seed is passed over, and without
-   * others the node is the first one. Otherwise the address may lead to another node the next time, as that of a
-   * balancer does, or its name may: the seed is tried again.
+   * A seed address led to this node itself. With `isAlways` it always will, so the seed is dropped; if it was the last
+   * seed, this node starts a new cluster. Otherwise the seed is retried, because a load balancer or a host name may
+   * lead to another node next time.
    */
   metSelf(address: string, isAlways: boolean): void {
     this.#heard(address);
@@ -151,7 +148,7 @@ export class Joining {
     return !this.#isOver && this.#synced === undefined;
   }
 
-  /** Tells that a seed cannot be reached, once all of its addresses have failed since the last time. */
+  /** Emits `unreachable` for a seed once all its addresses have failed since the previous event. */
   #failed(address: string, error: unknown): void {
     const { seeds, clock, emit } = this.#options;
     this.#failures.set(address, error);
@@ -167,7 +164,7 @@ export class Joining {
     emit({ kind: "unreachable", addr: seed, error: reason, retryInMs });
   }
 
-  /** No answer is to be expected from an address for now. */
+  /** Stops waiting for an answer from an address. */
   #heard(address: string): void {
     if (this.#unheard.delete(address)) this.#finishIfDone();
   }
@@ -178,7 +175,7 @@ export class Joining {
     this.#done.resolve();
   }
 
-  /** There is nobody else yet. The seeds are tried later, too. */
+  /** Completes the join as the first node of a new cluster. The seeds are still retried later. */
   #beFirst(): void {
     if (this.#end()) this.#done.resolve();
   }

@@ -1,88 +1,79 @@
 /**
- * Every bound of the cluster layer that is no knob of membership, with its reason.
+ * The limits and timeouts of a node, other than the membership settings, each with its reason.
  * @module
  */
 
-/** Actors that a node registers, and entries of others that it takes: some hundred bytes each. */
+/** Default limit on a node's own entries, and on those of other nodes. An entry takes a few hundred bytes. */
 export const ENTRIES_MAX = 250_000;
 
-/** Connections for gossip and probes that a node keeps: beyond it the one that was used least lately is closed. */
+/** Maximum gossip connections of a node. Beyond this, the least recently used one is closed. */
 export const GOSSIP_CONNECTIONS_MAX = 256;
 
-/**
- * Members up to which a node connects with each at once; in a larger cluster it does so when it first has to say
- * something.
- */
+/** Up to this many members, a node connects to each one eagerly. In larger clusters it connects on first use. */
 export const MESH_MAX = 64;
 
-/** Ms without a packet after which such a connection is closed: in a small cluster they stay, in a large one few do. */
+/** Idle timeout of a gossip connection. Probes keep all of them open in a small cluster, but few in a large one. */
 export const GOSSIP_IDLE_MS = 120_000;
 
-/** The same for connections that carry whole states and directories, which are seldom needed. */
+/** Idle timeout of a bulk connection. Full states and directory pages are rarely sent. */
 export const BULK_IDLE_MS = 5_000;
 
-/** Packets that wait for a connection that is being made: what comes in a few rounds of probing, not more. */
+/** Maximum packets queued for a connection that is still opening: enough for a few probe rounds. */
 export const QUEUE_MAX = 64;
 
-/**
- * Bytes of the packets that wait for all connections that are being made: who asks for states need not be who gets
- * them.
- */
+/** Maximum bytes queued for all opening connections together. A peer can have large states sent to another address. */
 export const QUEUE_BYTES_MAX = 16_777_216;
 
-/** Ms that an attempt to connect for gossip may take: by then a probe has failed. */
+/** Connect timeout for gossip. By then the probe has failed anyway. */
 export const DIAL_TIMEOUT_MS = 3_000;
 
 /**
- * Ms that a leave waits for connections that are being made: a few round trips. One to a host that hangs would take all
- * of the above.
+ * How long a leave waits for connections that are still opening: a few round trips. A hung host would otherwise delay
+ * it for the whole connect timeout.
  */
 export const OPENING_MS = 1_000;
 
-/** Ms between two looks at the port of a member that refused a connection and is suspected. */
+/** Interval between attempts to connect to a suspected member whose port is closed. */
 export const RECHECK_MS = 210;
 
-/** The least ms between two attempts to reach a seed, doubled with each up to the most. */
+/** The first delay between attempts to reach a seed. It doubles with each attempt, up to the maximum. */
 export const JOIN_RETRY_MIN_MS = 200;
 
 /** See {@linkcode JOIN_RETRY_MIN_MS}. */
 export const JOIN_RETRY_MAX_MS = 5_000;
 
-/**
- * Ms that a join waits for the other seeds once one has answered: several round trips, with an encrypted handshake
- * among them.
- */
+/** How long a join waits for the other seeds after the first answer: several round trips, including a TLS handshake. */
 export const OTHER_SEEDS_MS = 500;
 
-/** Ms after which other members are asked whether they reach a node that wants to join: a handshake is done by then. */
+/** How long a dial-back may take before other members are asked to ping the joining node: enough for a handshake. */
 export const ASK_OTHERS_MS = 500;
 
-/** Ms that they have to answer: as long as a probe. */
+/** How long those members have to answer: the duration of a probe. */
 export const OTHERS_ANSWER_MS = 1_000;
 
 /** How many are asked, as for an indirect probe. */
 export const OTHERS_ASKED = 3;
 
-/** Nodes that are checked at the same time before they may join; the others try again by themselves. */
+/** Maximum concurrent dial-backs. Further joining nodes are ignored until they retry. */
 export const CHECKS_MAX = 64;
 
-/** Ms that the other side of a connection for messages has to answer when another to the same place was found dead. */
+/** How long an actor connection has to answer after a gossip connection to the same address was found dead. */
 export const CHECK_MS = 1_000;
 
 /** The same for connections to other places, whose nodes may only be busy. */
 export const CHECK_OTHERS_MS = 2_000;
 
-/** Ms between two looks at what the names of the seeds stand for, once the node has joined: a few cheap questions. */
+/** Interval at which seed names are resolved again after the join, at the cost of a few DNS queries. */
 export const LOOKUP_INTERVAL_MS = 30_000;
 
-/** Addresses behind one name that are tried: one member is enough, and all nodes try the same ones. */
+/** Maximum addresses tried per seed name. One member is enough, and all nodes try the same addresses. */
 export const SEED_ADDRESSES_MAX = 32;
 
 /**
- * Ms that a join goes on although all that answer say that nobody can connect to this node: names and firewall rules of
- * a host that has just started may take so long.
+ * How long a join keeps trying while the seeds report that this node is unreachable. The DNS records and firewall rules
+ * of a new host can take this long to apply.
  */
 export const UNREACHABLE_MS = 5_000;
 
-/** Ms that a leave may take, as a shutdown. */
+/** Default timeout of a leave, the same as that of a shutdown. */
 export const LEAVE_TIMEOUT_MS = 10_000;

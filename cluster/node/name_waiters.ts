@@ -1,24 +1,20 @@
 /**
- * Who waits for an actor to be registered.
+ * Waiting for actors to be registered.
  * @module
  */
 
 import { onAbort } from "../../src/spi.ts";
 
-/** Somebody who waits. */
 interface Waiter<T> extends PromiseWithResolvers<T> {
   readonly count: number;
 }
 
-/** Those who wait, by the name that they wait for. */
+/** The pending waits, by actor name. */
 export class NameWaiters<T> {
   readonly #waiters: Map<string, Set<Waiter<T>>> = new Map();
   #closed: { readonly reason: unknown } | undefined;
 
-  /**
-   * Waits until `count` nodes have a name; rejects with the reason of `signal` when that aborts first, and with that of
-   * a close.
-   */
+  /** Waits until `count` actors have a name. Rejects with the reason of `signal` or `close`, if either comes first. */
   async wait(name: string, count: number, signal: AbortSignal | undefined): Promise<T> {
     signal?.throwIfAborted();
     if (this.#closed !== undefined) throw this.#closed.reason;
@@ -35,7 +31,7 @@ export class NameWaiters<T> {
     }
   }
 
-  /** A name is there; `countOf` says on how many nodes, and is asked only where somebody waits. */
+  /** Reports a registration. `countOf` counts the actors with that name, and is only called if there are waiters. */
   found(name: string, value: T, countOf: () => number): void {
     const waiters = this.#waiters.get(name);
     if (waiters === undefined) return;
@@ -43,7 +39,7 @@ export class NameWaiters<T> {
     for (const waiter of waiters) if (waiter.count <= count) waiter.resolve(value);
   }
 
-  /** Nobody will find anything any more. */
+  /** Rejects all pending and future waits. */
   close(reason: unknown): void {
     this.#closed = { reason };
     for (const waiters of this.#waiters.values()) for (const waiter of waiters) waiter.reject(reason);

@@ -1,6 +1,6 @@
 /**
- * What a node of a cluster consists of, wired together: the core and its driver, the port, the connections to the
- * actors of others, and who waits for what. {@linkcode ClusterNode} is its face.
+ * Wires the parts of a node together: the core and its driver, the listening port, the connections to remote actors,
+ * watches and name waiters. {@linkcode ClusterNode} is the public API on top.
  * @module
  */
 
@@ -42,14 +42,14 @@ import { systemLookup } from "./system_lookup.ts";
 
 /** See the module. */
 export class NodeEngine implements ClusterHome {
-  /** What happens. */
+  /** The public events of the node. */
   readonly events: Events<ClusterEvent> = new Events<ClusterEvent>();
   readonly emit: (event: ClusterEvent) => void = (event) => this.events.emit(event);
   /** Membership and directory. */
   readonly core: Core;
   /** The actors that this node offers. */
   readonly own: OwnActors;
-  /** Who waits for a name. */
+  /** The pending `waitForActor` calls. */
   readonly waiters: NameWaiters<ActorLocation> = new NameWaiters();
   /** Further protocols between nodes. */
   readonly services: Services = new Services({
@@ -146,12 +146,12 @@ export class NodeEngine implements ClusterHome {
     this.#driver.perform(act);
   }
 
-  /** Resolves when something is true of the core; never where the node leaves before. */
+  /** Resolves once `holds` returns true of the core. Never settles if the node leaves first. */
   until(holds: () => boolean): Promise<void> {
     return this.#driver.until(holds);
   }
 
-  /** Takes a packet of another node. */
+  /** Handles a packet of another node. */
   receiveGossip(payload: Uint8Array, peer: ChannelPeer): void {
     this.#driver.receive(payload, peer);
   }
@@ -180,7 +180,7 @@ export class NodeEngine implements ClusterHome {
     this.perform((now) => this.core.start(now));
   }
 
-  /** Joins. */
+  /** Joins through the seeds, starting the server and gossip first if necessary. */
   async join(seeds: readonly string[], { signal, firstAfter }: JoinOptions): Promise<void> {
     if (this.#starting === undefined) {
       this.startServer(undefined, undefined);
@@ -210,7 +210,8 @@ export class NodeEngine implements ClusterHome {
     try {
       await joining.finish(signal);
       this.#isOpenForJoin = false;
-      // The seeds are tried now and then from here on: two halves of a partition find each other by way of them.
+      // Keep the seed addresses current: they are retried periodically, so that the sides of a partition find each
+      // other.
       found.follow(() => this.perform((now) => this.core.seeds(found.addresses, now)));
     } catch (error) {
       found.close();
@@ -222,10 +223,7 @@ export class NodeEngine implements ClusterHome {
     }
   }
 
-  /**
-   * Closes everything that a join has opened and that failed, so that a program which gives up can end. The next join
-   * opens it again.
-   */
+  /** Closes everything that a failed join opened, so that the program can exit. The next join reopens it. */
   async #close(): Promise<void> {
     const endpoint = this.#endpoint;
     this.#isOpenForJoin = false;
@@ -234,13 +232,13 @@ export class NodeEngine implements ClusterHome {
     this.#endpoint = undefined;
     this.#probe?.[Symbol.dispose]();
     this.#probe = undefined;
-    // A new core, which does not gossip yet.
+    // Resets the membership machine to its unstarted state.
     this.core.configure({}, this.#clock.now());
     this.#closing = Promise.all([this.#driver.rest(), endpoint?.server.shutdown({ timeout: 0 })]).then(() => undefined);
     await this.#closing;
   }
 
-  /** How names of seeds are looked up: the names of a transport of the user are its own. */
+  /** The resolver for seed names. A custom transport has its own namespace, so the system resolver does not apply. */
   get #lookup(): Lookup | undefined {
     const { lookup, transport } = this.#options;
     return lookup ?? (transport === undefined ? systemLookup : undefined);
@@ -308,7 +306,7 @@ export class NodeEngine implements ClusterHome {
     return [...this.#clusterActors, ...this.#peers?.actors ?? []];
   }
 
-  /** Those of this cluster, but not those of Cinema-rs peers. */
+  /** The actors of this cluster, without those of Cinema-rs peers. */
   get #clusterActors(): Location[] {
     return [...this.core.entries()].filter(({ name }) => !isOffer(name));
   }
@@ -333,12 +331,12 @@ export class NodeEngine implements ClusterHome {
     return this.#locate(this.lookup(name, key));
   }
 
-  /** The actors that have a name now: each is found where it is, as long as it is there. */
+  /** A home for each actor that is registered under `name` now, bound to that actor alone. */
   each(name: string): ClusterHome[] {
     return this.#groups.hosts(name).map((location) => this.#homeAt(location));
   }
 
-  /** Those of them that get messages, each with the name that decides which keys it gets. */
+  /** Like `each`, without the losers of a name conflict. `place` identifies the actor in rendezvous hashing. */
   receivers(name: string): { readonly place: string; readonly home: ClusterHome }[] {
     return this.#groups.receivers(name).map((host) => ({ place: placeName(name, host), home: this.#homeAt(host) }));
   }
@@ -393,7 +391,8 @@ export class NodeEngine implements ClusterHome {
     this.#joining?.giveUp(gone);
     this.#seeds?.close();
     this.waiters.close(gone);
-    // A server that is just starting is waited for, so that it is closed, too. Whoever started it hears of a failure.
+    // Wait for a server that is still starting, so that it is closed too. A failure is reported to the call that
+    // started it.
     await this.#starting?.catch(() => undefined);
     await this.#closing;
     const peers = await this.#peering?.catch(() => undefined);

@@ -1,5 +1,5 @@
 /**
- * How the observer of one node asks that of another what it shows.
+ * The service through which an observer fetches data from the observer of another node.
  * @module
  */
 
@@ -25,7 +25,6 @@ export class Observers {
   readonly #service: Service<Look>;
   readonly #shown: Set<Show> = new Set();
 
-  /** Shows nothing yet. */
   constructor(services: Services) {
     this.#service = services.open<Look>({
       name: "observer",
@@ -40,7 +39,7 @@ export class Observers {
     return { [Symbol.dispose]: () => void this.#shown.delete(show) };
   }
 
-  /** The JSON of a route of another node, or `null` where that shares no observer. It rejects as an ask does. */
+  /** Fetches the JSON of a route from another node, or `null` if that node shares no observer. Rejects like an ask. */
   async look(node: string, route: string, timeout: number): Promise<string | null> {
     try {
       return await this.#service.ask(node, { type: "look", route }, { key: route, timeout }) as string | null;

@@ -12,59 +12,61 @@ import type { GossipNetwork } from "./gossip_connections.ts";
 export interface ClusterNodeOptions
   extends Pick<BindOptions, "key" | "tls" | "transport" | "insecure" | "frameBytesMax" | "clock" | "random"> {
   /**
-   * The name of the cluster: nodes of different ones do not talk.
+   * The name of the cluster. Nodes with different cluster names refuse each other.
    *
    * @default {"default"}
    */
   readonly clusterName?: string;
   /**
-   * What others are told to reach this node at, as `"host:port"`, where that is not where it listens: in a container,
-   * or behind a translated address. A node that listens on every host (`"0.0.0.0"`) must say it.
+   * The `"host:port"` that other nodes connect to, if it differs from the listening address, as in a container or
+   * behind NAT. Required if the node listens on all interfaces (`"0.0.0.0"`).
    *
    * @default {the address of the node}
    */
   readonly advertise?: string;
   /**
-   * How fast and how patient: `"local"` for processes of one machine, `"lan"` for one data centre, `"wan"` for several.
+   * The timing of gossip and failure detection: `"local"` for processes on one machine, `"lan"` for one data centre,
+   * `"wan"` for several.
    *
    * @default {"lan"}
    */
   readonly preset?: Preset;
-  /** Single knobs in place of those of the preset. */
+  /** Overrides individual settings of the preset. */
   readonly tuning?: Partial<MembershipConfig>;
   /**
-   * Ms that an ask may take where it names no `timeout` of its own.
+   * The timeout in ms for asks that set no `timeout` of their own.
    *
    * @default {5_000}
    */
   readonly askTimeout?: number;
   /**
-   * Actors that this node may register, and entries of others that it takes.
+   * The maximum number of actors that this node may register. The same limit applies separately to the directory
+   * entries that it keeps for all other nodes.
    *
    * @default {250_000}
    */
   readonly maxEntries?: number;
   /**
-   * Ms after which a member that is down or has left is forgotten. Until then it is tried again now and then, so this
-   * is also how long a partition may last and still heal without seeds. `Infinity`: never by time.
+   * How long a member that is down or has left is remembered, in ms. Down members are retried periodically until then,
+   * so this is also the longest partition that heals without seeds. `Infinity` disables the time limit.
    *
    * @default {86_400_000}, a day
    */
   readonly forgetAfter?: number;
   /**
-   * Finds all addresses of a host name among the seeds, which may stand for many nodes: as another resolver does, or a
-   * registry of services. What it rejects with counts as nothing found, and then the name itself is connected to.
+   * Resolves the host name of a seed to all its addresses, for example through a custom resolver or a service registry.
+   * If it rejects, the node keeps the previous addresses, or connects to the name itself if there are none.
    *
    * @default {the resolver of the system; with a `transport` of your own, none}
    */
   readonly lookup?: (hostname: string) => Promise<readonly string[]>;
 }
 
-/** The same with what only the nodes of threads set. */
+/** Adds the internal options that only thread nodes set. */
 export interface EngineOptions extends ClusterNodeOptions {
   /** With `false`, a connection waits for a busy peer however long that takes. */
   readonly hasTimeouts?: boolean;
-  /** Ms after which a request for names that has no answer is repeated, where not the default. */
+  /** Overrides the delay before an unanswered directory request is retried. */
   readonly fetchRetryMs?: number;
   /** Carries gossip in place of the transport. What comes in is given to `NodeEngine.receiveGossip`. */
   readonly gossipNetwork?: GossipNetwork;
@@ -72,23 +74,23 @@ export interface EngineOptions extends ClusterNodeOptions {
 
 /** Options of {@linkcode ClusterNode.join}. */
 export interface JoinOptions {
-  /** Gives up when it aborts: the join rejects with its reason. */
+  /** Cancels the join, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ms after which a node that has found nobody but itself is the first one of its cluster: the join resolves, and the
-   * seeds are tried further on, so that it becomes one cluster with nodes that appear later. Without it the node waits
-   * for another: it cannot know whether it is the first or cut off.
+   * If no other node is found within this many ms, this node starts a new cluster and the join resolves. The seeds are
+   * still retried, so the cluster merges with nodes that appear later. By default the node keeps waiting, because it
+   * cannot tell whether it is the first node or is cut off.
    *
    * @default {Infinity}
    */
   readonly firstAfter?: number | undefined;
 }
 
-/** How often to gossip and how patient to be, in the words of Cinema-rs. */
+/** The timing of gossip and failure detection, in the parameters of Cinema-rs. */
 export interface GossipOptions {
   /** Ms between two rounds of gossip. */
   readonly interval: number;
-  /** Ms without any sign of life after which a member is suspect; after twice that it is down. */
+  /** A member becomes suspect after this many ms of silence, and down after twice as long. */
   readonly suspectTimeout: number;
 }
 
@@ -107,25 +109,25 @@ export interface CompatOptions {
    */
   readonly hostname?: string;
   /**
-   * What Cinema-rs nodes are told to reach this node at, as `"host:port"`.
+   * The `"host:port"` that Cinema-rs nodes are told to connect to.
    *
    * @default {the address where it listens}
    */
   readonly advertise?: string;
   /**
-   * Whether an address that others can reach may be used, although such nodes prove nothing.
+   * Allows listening on an address that other hosts can reach, although Cinema-rs nodes do not authenticate.
    *
    * @default {false}
    */
   readonly insecure?: boolean;
   /**
-   * Ms between two exchanges of gossip with each of them.
+   * The interval between gossip exchanges with each Cinema-rs node, in ms.
    *
    * @default {1_000}
    */
   readonly interval?: number;
   /**
-   * Ms without a sign of life after which one of them is suspect; after twice that it is down.
+   * A Cinema-rs node becomes suspect after this many ms of silence, and down after twice as long.
    *
    * @default {10_000}
    */
@@ -135,13 +137,13 @@ export interface CompatOptions {
 /** Options of a registration. */
 export interface RegisterOptions {
   /**
-   * Whether others may register the same name, on this node or on another, so that together they are a group.
+   * Lets other actors, on any node, register the same name and form a group.
    *
    * @default {false}
    */
   readonly group?: boolean;
   /**
-   * What kind of actor it is, for people.
+   * A descriptive label for the type of the actor.
    *
    * @default {"actor"}
    */
@@ -151,19 +153,19 @@ export interface RegisterOptions {
 /** Options of {@linkcode ClusterNode.waitForActor}. */
 export interface WaitOptions {
   /**
-   * So many actors must have the name: a group has several.
+   * How many actors of a group to wait for.
    *
    * @default {1}
    */
   readonly count?: number | undefined;
-  /** Ends the wait when it aborts: it rejects with its reason. */
+  /** Cancels the wait, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
  * Checks an option that may be left out.
  *
- * @throws {RangeError} When it is no number, or less than `least`.
+ * @throws {RangeError} When it is not a number, or less than `least`.
  */
 export function checkNumber(name: string, value: unknown, least = 0): void {
   if (value === undefined || (typeof value === "number" && value >= least)) return;

@@ -1,5 +1,6 @@
 /**
- * The actors that this node offers to the cluster: each is routed, found by its name, and gone when it has ended.
+ * The actors that this node offers to the cluster. Each gets routes and a directory entry, which are removed when it
+ * ends.
  * @module
  */
 
@@ -13,7 +14,7 @@ import { groupNameOf, numberedName, numberOf } from "../directory/groups.ts";
 export interface Registrar {
   /** Registers a name. */
   register(name: string, actorType: string, isGroup: boolean): void;
-  /** Takes a name away; `reason` is why. Returns whether it was there. */
+  /** Removes a name; `reason` is why. Returns whether it was there. */
   unregister(name: string, reason: string): boolean;
 }
 
@@ -39,23 +40,22 @@ export class OwnActors {
   readonly #groups: Map<string, Members> = new Map();
   #router: MessageRouter = new MessageRouter();
 
-  /** Offers nothing yet. */
   constructor(id: string, registrar: Registrar) {
     this.#node = new LocalNode(id);
     this.#registrar = registrar;
   }
 
-  /** What others can reach. */
+  /** The router for messages from other nodes. */
   get router(): MessageRouter {
     return this.#router;
   }
 
-  /** The actor that takes a message of a wire name, or why there is none. */
+  /** The route for an actor name and a message's wire name, or the reason why there is none. */
   find(name: string, messageType: string): ReturnType<Routes["find"]> {
     return routesOf(this.#router).find(name, messageType);
   }
 
-  /** Uses the router of the user from now on; what has been offered is routed there. */
+  /** Switches to the user's router, and adds the routes of the actors offered so far. */
   useRouter(router: MessageRouter): void {
     if (router === this.#router) return;
     const routes = routesOf(router);
@@ -69,8 +69,8 @@ export class OwnActors {
   }
 
   /**
-   * Offers an actor under a name, until it ends or {@linkcode OwnActors.withdraw} is called. Of a group this node may
-   * have several.
+   * Offers an actor under a name, until it ends or {@linkcode OwnActors.withdraw} is called. A node may offer several
+   * actors of one group.
    */
   offer(group: string, offer: Offer, actorType: string, isGroup: boolean): void {
     const members = this.#groups.get(group);
@@ -100,7 +100,7 @@ export class OwnActors {
     this.#registrar.register(name, actorType, isGroup);
   }
 
-  /** Takes a name away, from all actors that have it. Returns whether it was there. */
+  /** Removes a name, from all actors that have it. Returns whether it was there. */
   withdraw(name: string, reason: string): boolean {
     const members = this.#groups.get(name);
     if (members === undefined) return this.#withdrawOne(name, reason);
@@ -138,7 +138,7 @@ export class OwnActors {
   }
 }
 
-/** An actor that was routed by the user under the same name would lose its routes when the offer ends. */
+/** Throws if the name is routed already: those routes would be removed when the offer ends. */
 function checkFree(routes: Routes, name: string): void {
   if (routes.refOf(name) === undefined) return;
   throw new TypeError(`Cannot register "${name}": this node routes to an actor of that name already`);

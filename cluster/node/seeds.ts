@@ -1,6 +1,6 @@
 /**
- * The seeds of a node, with the addresses behind their names. One name may stand for many nodes, as that of a service,
- * and for others an hour later.
+ * The seeds of a node and their resolved addresses. A name, such as that of a service, may resolve to many nodes, and
+ * the result may change over time.
  * @module
  */
 
@@ -9,16 +9,16 @@ import type { Clock, ClockTimer } from "../../src/spi.ts";
 import { formatAddress, isIpAddress, parseAddress } from "./address.ts";
 import { LOOKUP_INTERVAL_MS, SEED_ADDRESSES_MAX } from "./limits.ts";
 
-/** Finds all addresses of a host name; rejects, or finds none, where there are none. */
+/** Resolves a host name to all its addresses. For an unknown name it rejects or returns an empty list. */
 export type Lookup = (hostname: string) => Promise<readonly string[]>;
 
-/** What the seeds need. */
+/** The dependencies of the seeds. */
 export interface SeedsOptions {
   /** The seeds as they were given, as `"host:port"`. */
   readonly seeds: readonly string[];
-  /** Without it every name stands for itself. */
+  /** The resolver. Without one, names are dialled as they are. */
   readonly lookup: Lookup | undefined;
-  /** The time. */
+  /** The clock. */
   readonly clock: Clock;
 }
 
@@ -26,20 +26,19 @@ export interface SeedsOptions {
 export class Seeds {
   readonly #lookup: Lookup | undefined;
   readonly #clock: Clock;
-  // What each seed stands for; undefined as long as that is not known.
+  // The addresses of each seed; undefined until it is resolved.
   readonly #found: Map<string, readonly string[] | undefined> = new Map();
   readonly #underWay: Set<string> = new Set();
   #timer: ClockTimer | undefined;
   #isClosed = false;
 
-  /** Looks nothing up yet. */
   constructor({ seeds, lookup, clock }: SeedsOptions) {
     this.#lookup = lookup;
     this.#clock = clock;
     for (const seed of seeds) this.#found.set(seed, this.#isName(seed) ? undefined : [seed]);
   }
 
-  /** Every address that is known, once. */
+  /** All known addresses, without duplicates. */
   get addresses(): string[] {
     return [...new Set([...this.#found.values()].flatMap((found) => found ?? []))];
   }
@@ -55,28 +54,28 @@ export class Seeds {
     return undefined;
   }
 
-  /** What a seed stands for. */
+  /** The addresses that a seed has resolved to. */
   addressesOf(seed: string): readonly string[] {
     return this.#found.get(seed) ?? [];
   }
 
-  /** The host name by which an address was found: the one that a certificate there is for. */
+  /** The host name that resolved to an address. The peer's certificate is checked against this name. */
   hostOf(address: string): string | undefined {
     const seed = this.seedOf(address);
     return seed === undefined || seed === address ? undefined : parseAddress(seed).hostname;
   }
 
-  /** Takes a seed away. */
+  /** Removes a seed. */
   delete(seed: string): void {
     this.#found.delete(seed);
   }
 
-  /** Looks all names up, and calls `changed` for each that stands for other addresses than before. */
+  /** Resolves all names, and calls `changed` for each name whose addresses have changed. */
   refresh(changed: () => void): void {
     for (const seed of this.#found.keys()) {
       if (!this.#isName(seed)) continue;
       if (this.#underWay.has(seed)) {
-        // The resolver is slow. Connecting by the name meanwhile fails with the reason.
+        // The resolver is slow. Dial the name itself meanwhile, so that a failure is reported with its cause.
         if (this.#found.get(seed) === undefined) this.#found.set(seed, [seed]);
         continue;
       }
@@ -90,7 +89,7 @@ export class Seeds {
     }
   }
 
-  /** Looks the names up from time to time, until it is closed. */
+  /** Resolves the names periodically, until `close`. */
   follow(changed: () => void): void {
     if (this.#isClosed || ![...this.#found.keys()].some((seed) => this.#isName(seed))) return;
     this.#timer?.cancel();
@@ -100,7 +99,7 @@ export class Seeds {
     });
   }
 
-  /** Looks nothing up any more. */
+  /** Stops resolving names. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -111,14 +110,14 @@ export class Seeds {
     return this.#lookup !== undefined && !isIpAddress(hostname) && !isLoopback(hostname);
   }
 
-  /** The addresses of a seed. A name with one address or none stands for itself: connecting looks it up anew. */
+  /** Resolves a seed. A name with fewer than two addresses is kept as it is, so that each connect resolves it again. */
   async #addressesOf(seed: string): Promise<readonly string[]> {
     const { hostname, port } = parseAddress(seed);
     try {
       const found = [...new Set(await this.#lookup!(hostname))].sort().slice(0, SEED_ADDRESSES_MAX);
       return found.length < 2 ? [seed] : found.map((address) => formatAddress({ hostname: address, port }));
     } catch {
-      // Connecting by the name fails for the same reason, and an event tells of it.
+      // No need to report this: dialling the name fails for the same reason, and emits an event.
       return this.#found.get(seed) ?? [seed];
     }
   }

@@ -1,9 +1,9 @@
 /**
- * Services: protocols that nodes speak with each other beside membership and the directory, as entities do. A service
- * sends typed messages to a node, learns which nodes offer what, and hears what becomes of them.
+ * Services are additional protocols between nodes, such as that of entities. A service sends typed messages to a node,
+ * tracks the offers of each node, and is notified when a node's status changes.
  *
- * Messages travel over the connections to the actors of other nodes. What a node offers is in the directory, under
- * names that no user can register, so that nodes of earlier versions pass it on as any other entry.
+ * Messages use the actor connections. Offers are stored in the directory under reserved names, so that nodes of earlier
+ * versions replicate them like any other entry.
  * @module
  */
 
@@ -25,41 +25,40 @@ import { fnv1a } from "../membership/messages.ts";
 import type { CoreEvent } from "./core.ts";
 import { NodeDownError } from "./errors.ts";
 
-/** One start of a node. */
+/** One run of a node. */
 export interface NodeStart {
   /** The id of the node. */
   readonly id: string;
-  /** Which start of it: a later one has a higher number. */
+  /** Identifies the run. A later run has a higher uid. */
   readonly uid: number;
 }
 
 /** What has changed for a service. */
 export type ServiceChange =
-  /** A node offers something now, or does so no longer; this node included. */
+  /** A node, possibly this one, has made or withdrawn an offer. */
   | { readonly kind: "offered" | "withdrawn"; readonly offer: string; readonly node: NodeStart }
-  /** What this node knows of another. */
+  /** The status of another node has changed. */
   | { readonly kind: "fate"; readonly node: NodeStart; readonly fate: Fate };
 
-/** What a service is made of. */
+/** The definition of a service. */
 export interface ServiceOptions<M extends AnyMessage> {
   /** Its name, the same on all nodes. */
   readonly name: string;
-  /** How its messages travel. */
+  /** The codecs of the service's messages. */
   readonly protocol: Protocol<M>;
   /**
-   * Takes a message of another node. What it returns or resolves with is the reply, and what it throws or rejects with
-   * is what the sender gets, as from an actor.
+   * Handles a message from another node. As with an actor's handler, the result or the error goes back to the sender.
    */
   readonly receive: (message: M, call: IncomingCall) => unknown;
-  /** Hears what changes. */
+  /** Called when an offer or a node's status changes. */
   readonly changed?: (change: ServiceChange) => void;
-  /** The node is about to leave: it says goodbye when this has settled, or its time is over. */
+  /** Called before the node leaves. The leave is announced once the promise settles or the leave times out. */
   readonly leaving?: () => Promise<void>;
 }
 
 /** Options of a message to a service. */
 export interface ServiceSendOptions extends KeyedSendOptions {
-  /** What it is for. Messages with one key keep their order. */
+  /** The ordering key: messages with the same key stay in order. */
   readonly key: string;
 }
 
@@ -67,7 +66,7 @@ export interface ServiceSendOptions extends KeyedSendOptions {
 export interface ServicesHome {
   /** The record of the node itself. */
   readonly self: () => MemberRecord;
-  /** The record of another. */
+  /** The record of a member. */
   readonly member: (id: string) => MemberRecord | undefined;
   /** See {@linkcode Fate}. */
   readonly fateOf: (id: string, uid: number) => Fate;
@@ -77,16 +76,16 @@ export interface ServicesHome {
   readonly hosts: (name: string) => readonly Location[];
   /** Puts a name of this node into the directory. */
   readonly register: (name: string) => void;
-  /** Takes it out again. */
+  /** Removes a name of this node from the directory. */
   readonly unregister: (name: string) => void;
 }
 
-/** Begins the names of services. The first character is an invisible one that nobody types. */
+/** The prefix of service names. It starts with an invisible character, to avoid clashes with users' names. */
 const MARK = "\u2063@";
 
 /**
- * Lanes of a service to one node. What waits for a slow receiver holds up its lane, so a share of the others; each lane
- * costs some hundred bytes once it is used.
+ * Lanes per service and node. A slow receiver blocks its lane, and so only the keys that hash to that lane. A lane in
+ * use costs a few hundred bytes.
  */
 const LANES = 64;
 
@@ -101,7 +100,6 @@ export class Services {
   readonly #services: Map<string, OpenService> = new Map();
   readonly #lanes: Map<string, Receiver> = new Map();
 
-  /** Creates none. */
   constructor(home: ServicesHome) {
     this.#home = home;
   }
@@ -124,7 +122,7 @@ export class Services {
     return service as unknown as Service<M>;
   }
 
-  /** What takes the messages of a lane. */
+  /** The receiver of a lane's messages. */
   find(lane: string): Receiver | undefined {
     return this.#lanes.get(lane);
   }
@@ -158,11 +156,11 @@ export class Services {
 
 /** A service that is open on this node. */
 export interface Service<in M extends AnyMessage> {
-  /** This start of this node. Its number may rise while the node joins, when others remember an earlier start. */
+  /** The current run of this node. The uid may rise during the join, if other nodes remember an earlier run. */
   readonly self: NodeStart;
   /**
-   * Asks another node. It fails at once where that is known to be gone; a node that does not know the service answers
-   * with a `NoRouteError`.
+   * Asks another node. Fails at once if that node is known to be gone, and with a `NoRouteError` if it does not have
+   * the service.
    */
   ask(node: string, message: M, options: ServiceSendOptions): Promise<unknown>;
   /** Tells another node, as soon as there is room for the key. */
@@ -173,11 +171,11 @@ export interface Service<in M extends AnyMessage> {
   offer(what: string): void;
   /** Takes an offer back. */
   withdraw(what: string): void;
-  /** The living nodes that offer something, this one included. All nodes know the same ones after a moment. */
+  /** The live nodes with this offer, including this node. All nodes converge on the same list shortly. */
   offeredBy(what: string): readonly NodeStart[];
-  /** What became of one start of a node. */
+  /** What became of one run of a node. */
   fateOf(node: NodeStart): Fate;
-  /** Takes all offers back, and no more messages. */
+  /** Withdraws all offers and stops receiving messages. */
   close(): void;
 }
 
@@ -189,7 +187,7 @@ class OpenService implements Service<AnyMessage>, Receiver {
   readonly #home: ServicesHome;
   readonly #closed: () => void;
   readonly #offers: Set<string> = new Set();
-  // By the connection, which is another one when the node has started anew.
+  // Keyed by client, because a restarted node gets a new client.
   readonly #addrs: WeakMap<RemoteClient, KeyedAddr[]> = new WeakMap();
 
   constructor(home: ServicesHome, options: ServiceOptions<AnyMessage>, closed: () => void) {

@@ -1,18 +1,17 @@
 /**
- * All addresses behind a host name, as the system finds them: in its hosts file and by DNS. It is an adapter of the
- * platform, as that of TCP.
+ * The platform adapter for the system resolver (hosts file and DNS).
  * @module
  */
 
 import { lookup } from "node:dns/promises";
 
 /**
- * Finds the addresses of a host name. Empty where the program may not look it up: connecting by the name, which needs
- * less of it, still works then.
+ * Resolves a host name. Returns an empty list if the process lacks the permission. Connecting by name needs a narrower
+ * permission, and can still work then.
  */
 export async function systemLookup(hostname: string): Promise<string[]> {
   if (typeof Deno !== "undefined") {
-    // Asking the permission first keeps Deno from asking the person at the terminal.
+    // Query the permission first, so that Deno does not prompt the user.
     const { state } = await Deno.permissions.query({ name: "net", host: hostname });
     if (state !== "granted") return [];
   }

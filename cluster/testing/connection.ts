@@ -1,7 +1,7 @@
 /**
- * Connections between the hosts of a simulated cluster, for the policy of a real node to make and to give up. A packet
- * is lost, delayed or overtaken on its own, as the network says, until something on the way forgets the connection or
- * swallows what is large.
+ * Gossip connections between simulated hosts, opened and closed by the real connection policy. Each packet is lost,
+ * delayed or reordered independently. The whole connection stalls if a firewall forgets it or drops an oversized
+ * packet.
  * @module
  */
 
@@ -14,24 +14,24 @@ export type Carry = (connection: Connection, sender: SimulatedHost, payload: Uin
 
 /** See the module. */
 export class Connection implements GossipChannel {
-  /** Who makes it. */
+  /** The dialling host. */
   readonly from: SimulatedHost;
-  /** Whom it leads to. */
+  /** The accepting host. */
   readonly to: SimulatedHost;
-  /** Whether it carries what may be large. */
+  /** Whether this is a bulk connection. */
   readonly isBulk: boolean;
-  /** Who hears of it at `from`. */
+  /** The callbacks of the dialling host. */
   readonly events: GossipEvents;
-  /** How many faults that end connections there had been when it was made. */
+  /** The network's epoch when the connection was opened. */
   readonly epoch: number;
-  /** Those whose words get through no more: a large packet is stuck, and all that is said later waits behind it. */
+  /** The hosts that have sent an oversized packet, which blocks all their later packets. */
   readonly stuck: Set<SimulatedHost> = new Set();
-  /** Whether it stands. */
+  /** Whether the connection was established. */
   isOpen = false;
   /** Whether it was closed, or has ended. */
   isClosed = false;
   readonly #carry: Carry;
-  // The processes at its ends: a host may have another by now.
+  // The processes at both ends. Either host may have restarted since.
   readonly #dialler: Driver;
   #accepter: Driver | undefined;
 

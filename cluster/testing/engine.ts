@@ -1,6 +1,5 @@
 /**
- * The machine of a simulation: events in the order of their time, and the processes of hosts, each driven as a real
- * one.
+ * The event loop of the cluster simulator. It runs events in time order, and gives each host a real driver.
  * @module
  */
 
@@ -22,27 +21,27 @@ interface Event {
   readonly act: () => void;
 }
 
-/** The parts that the machine moves. */
+/** The parts of the simulation that the engine uses. */
 export interface EngineParts {
   /** All hosts, by their names. */
   readonly hosts: ReadonlyMap<string, SimulatedHost>;
   /** The network. */
   readonly network: SimulatedNetwork;
-  /** What happened. */
+  /** The event log. */
   readonly trace: Trace;
-  /** Who checks it. */
+  /** Checks the invariants. */
   readonly judge: Judge;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
 }
 
-/** Time that any wake-up takes: what is due at once comes a moment later, so that time goes on. */
+/** The minimum timer delay, so that time advances even if timers keep being due at once. */
 const WAKE_MS_MIN = 0.001;
 
-/** Ms after which an attempt to connect that nobody has answered is made again, as TCP does. */
+/** Delay before an unanswered attempt to connect is repeated, as in TCP. */
 const RETRY_MS = 1_000;
 
-/** Everybody may join: the network of a simulation says who can reach whom. */
+/** Admits every node without a dial-back. The simulated network alone decides reachability. */
 const OPEN_DOOR: JoinCheck = {
   check: (_, done) => done(undefined),
   answered: () => {},
@@ -56,12 +55,11 @@ export class Engine {
   readonly #parts: EngineParts;
   readonly #events: Heap<Event> = new Heap<Event>(isDueBefore);
   readonly #connections: Set<Connection> = new Set();
-  // Only to say in the trace what travels.
+  // Only used to describe packets in the trace.
   readonly #reader = new ClusterCodec();
   #order = 0;
   #processed = 0;
 
-  /** Creates a machine that stands still. */
   constructor(parts: EngineParts) {
     this.#parts = parts;
   }
@@ -71,14 +69,12 @@ export class Engine {
     return this.#processed;
   }
 
-  /** Does something at a time. */
+  /** Schedules an action for a virtual time. */
   at(at: number, act: () => void): void {
     this.#events.push({ dueAt: Math.max(at, this.now), order: this.#order++, act });
   }
 
-  /**
-   * Runs all that is due until `end`, and stops there; earlier when `isOver` says so, which is asked after each event.
-   */
+  /** Runs all events that are due by `end`, and advances the time to `end`. */
   runTo(end: number, isOver?: () => boolean): boolean {
     for (let event = this.#events.peek(); event !== undefined && event.dueAt <= end; event = this.#events.peek()) {
       this.#events.pop();
@@ -111,7 +107,7 @@ export class Engine {
     host.driver = driver;
   }
 
-  /** Lets a node do something, and does what it wants done. */
+  /** Calls a host's core and performs the resulting effects. */
   do(host: SimulatedHost, act: (core: Core, now: number) => CoreEffect[]): void {
     host.driver.perform((now) => act(host.core, now));
     this.#look(host);
@@ -149,8 +145,8 @@ export class Engine {
   }
 
   /**
-   * A process has ended on a host that lives: whoever is connected to it notices. `isLeft` where it has said that it
-   * closes; otherwise they connect again, and find its port closed.
+   * Ends the connections to a process that has exited on a host that is still up. `isLeft` means a graceful close;
+   * otherwise the peers reconnect and find the port closed.
    */
   endConnections(ended: SimulatedHost, isLeft: boolean): void {
     const { network, trace } = this.#parts;
@@ -187,7 +183,7 @@ export class Engine {
     };
   }
 
-  /** Gives a process what comes in: at once, or when it runs again. */
+  /** Delivers input to a process, at once or when it resumes. */
   #give(host: SimulatedHost, act: () => void): void {
     if (host.state === "running") {
       act();
@@ -195,7 +191,7 @@ export class Engine {
     } else if (host.state === "paused") host.inbox.push(act);
   }
 
-  /** A node may take itself for a later start than before. */
+  /** Tells the judge if a node has raised its uid. */
   #look(host: SimulatedHost): void {
     const { self } = host.core;
     if (self.uid === host.uid) return;
@@ -214,7 +210,7 @@ export class Engine {
   #connect(from: SimulatedHost, addr: string, isBulk: boolean, events: GossipEvents): GossipChannel {
     const { hosts, network } = this.#parts;
     const to = hosts.get(hostOf(addr));
-    // Nobody has heard of that host: nothing ever answers.
+    // An unknown host never answers.
     if (to === undefined) return { say: () => false, close: () => {}, drained: () => Promise.resolve() };
     const connection = new Connection({ from, to, isBulk }, events, network.epoch, (...sent) => this.#send(...sent));
     this.#connections.add(connection);
@@ -222,7 +218,7 @@ export class Engine {
     return connection;
   }
 
-  /** Tries to connect until somebody answers, or it is given up. */
+  /** Retries until the host answers or the attempt times out. */
   #dial(connection: Connection, endsAt: number): void {
     const { network, trace } = this.#parts;
     const { from, to } = connection;
@@ -240,7 +236,7 @@ export class Engine {
         return this.#fail(connection, "Connection refused", true);
       }
       if (to.state === "paused") again(endsAt);
-      // Its process shakes hands, when it runs.
+      // The handshake waits until the accepting process runs.
       this.#give(to, () => {
         if (this.#isGone(connection)) return;
         connection.accepted();
@@ -257,7 +253,7 @@ export class Engine {
     });
   }
 
-  /** Who has made a connection hears that it has ended. */
+  /** Notifies the dialling side that a connection has ended. */
   #end(connection: Connection, isLeft: boolean): void {
     this.#give(connection.from, () => {
       if (this.#isGone(connection)) return;
@@ -267,7 +263,7 @@ export class Engine {
     });
   }
 
-  /** Whether nobody waits for anything of a connection: it was closed, or the process that has made it has ended. */
+  /** Whether a connection was closed or its dialling process has ended. If so, the connection is dropped. */
   #isGone(connection: Connection): boolean {
     if (!connection.isClosed && connection.isHeldBy(connection.from)) return false;
     this.#forget(connection);

@@ -8,23 +8,23 @@ import type { Driver } from "../node/driver.ts";
 import type { SimulatedEvent } from "./options.ts";
 
 /**
- * What a process does: it runs, it is stopped for a while (SIGSTOP), or it has died. Where the host is still there its
- * port refuses connections; where the whole host is gone nothing comes back.
+ * The state of a process: running, paused (SIGSTOP) or dead. With `"closed"` the host is still up and refuses
+ * connections; with `"dark"` the host is gone too, and nothing answers.
  */
 export type HostState = "running" | "paused" | "closed" | "dark";
 
 /** What a host has sent. */
 export interface Traffic {
-  /** Packets. */
+  /** The number of packets. */
   readonly packets: number;
-  /** Their bytes, with those of the frames around them. */
+  /** Their total size in bytes, including framing. */
   readonly bytes: number;
 }
 
 /** Bytes around each message: the length, and the envelope with the type of the message. */
 const FRAME_BYTES = 17;
 
-/** Events of one host that are kept, beside changes of status: what went on before does not matter to a test. */
+/** Maximum events kept per host, not counting status changes. Later events are dropped. */
 const EVENTS_MAX = 10_000;
 
 /** See the module. */
@@ -35,19 +35,19 @@ export class SimulatedHost {
   readonly index: number;
   /** Where its process listens. */
   readonly addr: string;
-  /** What came while the process was stopped, in its order. */
+  /** Input that arrived while the process was paused, in order. */
   readonly inbox: (() => void)[] = [];
   /** Timers that were due meanwhile. */
   readonly timers: (() => void)[] = [];
-  /** What happened here, changes of status apart. */
+  /** The node's events, except status changes. */
   readonly events: SimulatedEvent[] = [];
-  /** What the process does. */
+  /** The state of the process. */
   state: HostState = "running";
   /** The node; a restart makes a new one. */
   core: Core;
-  /** What drives it, as it does a real one. */
+  /** The node's driver, the same as in a real node. */
   driver!: Driver;
-  /** Which start the node takes itself for. */
+  /** The last uid reported to the judge. */
   uid: number;
   /** The last moment at which the process was stopped; Infinity while it is. */
   pausedAt: number;
@@ -109,7 +109,7 @@ export class SimulatedHost {
     this.#bytes += bytes + FRAME_BYTES;
   }
 
-  /** Remembers what happened. */
+  /** Records an event. */
   heard(event: CoreEvent): void {
     if (event.kind === "synced") this.seeds = [];
     const told = toldOf(event);

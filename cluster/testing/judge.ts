@@ -1,5 +1,5 @@
 /**
- * What must hold in a simulation, held against what is really the case.
+ * Checks the invariants of a simulation by comparing the nodes' views with the true state.
  * @module
  */
 
@@ -14,25 +14,25 @@ export interface JudgeOptions {
   readonly hosts: ReadonlyMap<string, SimulatedHost>;
   /** The network. */
   readonly network: SimulatedNetwork;
-  /** The time. */
+  /** The clock. */
   readonly now: () => number;
-  /** Ms after a fault in which its victims may still be taken for down. */
+  /** How long after a fault the affected nodes may still be declared down. */
   readonly graceMs: number;
   /** Whether false downs are only counted. */
   readonly countsFalseDowns: boolean;
-  /** Something is wrong. */
+  /** Fails the simulation. */
   readonly fail: (message: string) => never;
 }
 
-/** A healthy member that somebody took for down. */
+/** A false positive: a healthy member that was declared down. */
 export interface FalseDown {
   /** When, in virtual ms. */
   readonly at: number;
-  /** Who took it for down. */
+  /** The host that declared the member down. */
   readonly observer: string;
-  /** Who is healthy. */
+  /** The host of the healthy member. */
   readonly subject: string;
-  /** Whether whoever took it for down has not been stopped itself lately. */
+  /** False if the observer itself was paused recently. */
   readonly isObserverHealthy: boolean;
 }
 
@@ -43,35 +43,34 @@ export class Judge {
   readonly #options: JudgeOptions;
   // By subject, status and observer: when the observer first said so since the last fault of the subject.
   readonly #firstAt: Map<string, Map<string, number>> = new Map();
-  // When each start of each node was, and since when nobody believes in one that has died.
+  // When each run started, and since when no node has considered a dead run alive.
   readonly #starts: Map<string, number> = new Map();
   readonly #forgotten: Map<string, number> = new Map();
-  // Pairs of hosts that could not do their part of the protocol with each other: until when.
+  // For each pair of partitioned hosts, when the partition ended; Infinity while it lasts.
   readonly #partedAt: Map<string, number> = new Map();
   // When the network has last changed.
   #changedAt = -Infinity;
 
-  /** Creates a judge that has seen nothing. */
   constructor(options: JudgeOptions) {
     this.#options = options;
   }
 
-  /** A process has started, or takes itself for a later start. */
+  /** A process has started, or has raised its uid. */
   started({ id, uid }: MemberRecord): void {
     this.#starts.set(`${id} ${uid}`, this.#options.now());
   }
 
-  /** Something was done to a node: what is said of it from now on counts as the answer to that. */
+  /** A fault was injected into a node. Detection times are measured again from now. */
   faulted(id: string): void {
     for (const status of ["suspect", "down", "left", "up"]) this.#firstAt.delete(`${id} ${status}`);
   }
 
-  /** When each observer first said so of a node, since something was done to that. */
+  /** When each observer first reported this status for a node, since the node's last fault. */
   firstAt(id: string, status: NodeStatus): ReadonlyMap<string, number> {
     return this.#firstAt.get(`${id} ${status}`) ?? new Map();
   }
 
-  /** The network has changed, or those in it: who can reach whom? */
+  /** Recomputes reachability after a change of the network or its hosts. */
   looked(): void {
     const { network, now } = this.#options;
     if (network.isWhole && this.#partedAt.size === 0) return;
@@ -79,7 +78,7 @@ export class Judge {
     this.#look();
   }
 
-  /** A process is stopped, or runs again: meanwhile it helps nobody to reach others. */
+  /** Recomputes reachability after a pause or resume, because a paused process relays no indirect pings. */
   stopped(): void {
     if (!this.#options.network.isWhole || this.#partedAt.size > 0) this.#look();
   }
@@ -97,7 +96,7 @@ export class Judge {
     }
   }
 
-  /** A node says something. */
+  /** Checks an event emitted by a node. */
   heard(observer: SimulatedHost, event: CoreEvent): void {
     if (event.kind !== "status") return;
     const { member } = event;
@@ -120,8 +119,7 @@ export class Judge {
     const start = `${id} ${uid}`;
     if (!this.#starts.has(start)) fail(`${observer.name} believes in a start of ${id} that never was`);
     const forgottenAt = this.#forgotten.get(start);
-    // Whoever did not know of that start, or is new, may hear first what was said long ago; so may all after a fault of
-    // the network.
+    // Stale gossip may reach a node that is new or did not know this run, and any node after a network fault.
     const isCalm = now() - this.#changedAt >= graceMs;
     if (forgottenAt === undefined || before?.uid !== uid || !isCalm) return;
     const isNew = (this.#starts.get(`${observer.id} ${observer.uid}`) ?? 0) > forgottenAt;
@@ -135,8 +133,7 @@ export class Judge {
       isThere && self.id === id && self.uid === uid
     );
     if (subject === undefined) {
-      // Whoever is stopped has not read yet what was said before that, and whoever runs again at this moment is about
-      // to.
+      // A process that is paused, or is resuming right now, still has old gossip to read.
       const isForgotten = [...hosts.values()].every((host) => {
         if (!host.isThere) return true;
         if (host.pausedAt >= now()) return false;
@@ -146,7 +143,7 @@ export class Judge {
       if (isForgotten && !this.#forgotten.has(start)) this.#forgotten.set(start, now());
       return;
     }
-    // Whoever is new takes the word of others for what has been.
+    // A node that did not know the member only repeats the verdict of other nodes.
     if (!wasBelieved) return;
     const isLately = (at: number) => now() - at < graceMs;
     const parted = this.#partedAt.get(`${observer.name} ${subject.name}`) ?? -Infinity;
@@ -161,9 +158,8 @@ export class Judge {
   }
 
   /**
-   * Whether two hosts reach each other on fewer than half of all ways: directly, and through each other host. Who is
-   * stopped passes nothing on; that counts only where the direct way is cut too, for those who hear each other need
-   * nobody else.
+   * Whether fewer than half of the paths between two hosts work, counting the direct path and one through each other
+   * host. A paused host relays nothing, which only matters if the direct path is cut too.
    */
   #isParted(a: SimulatedHost, b: SimulatedHost, all: readonly SimulatedHost[]): boolean {
     const { network } = this.#options;

@@ -1,6 +1,6 @@
 /**
- * Tools for testing actors and clusters: time that moves when told ({@linkcode ManualClock}), an actor that records
- * what it gets ({@linkcode TestProbe}), and programs of many hosts in virtual time ({@linkcode Simulation}).
+ * Tools for testing actors and clusters: a clock that the test advances ({@linkcode ManualClock}), an actor that
+ * records its messages ({@linkcode TestProbe}), and multi-host programs in virtual time ({@linkcode Simulation}).
  *
  * @module
  */

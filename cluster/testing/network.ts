@@ -16,8 +16,8 @@ export interface SimulatedNetworkOptions {
   /** The share that may overtake others or be overtaken. All the rest arrive in order, as in a connection. */
   readonly reordered: number;
   /**
-   * Messages with more bytes vanish, and with them all that is said later over the same connection, as where packets
-   * are larger than a tunnel on the way can carry.
+   * Messages larger than this are dropped, along with all later messages on the same connection. This simulates an MTU
+   * black hole, as in a tunnel.
    *
    * @default {any size passes}
    */
@@ -29,7 +29,7 @@ export const CALM_NETWORK: SimulatedNetworkOptions = { delayMs: [0.2, 1], loss: 
 
 /** A fault of the network between some hosts and others. It ends when it is healed. */
 export interface NetworkFault {
-  /** Ends the fault: what waited in a clogged link arrives now. Does nothing the second time. */
+  /** Ends the fault, and delivers the packets that it held back. Further calls do nothing. */
   heal(): void;
 }
 
@@ -44,15 +44,15 @@ export interface NetworkEnd {
 /** Numbers of hosts are below this one, so that the number of a link is a small integer. */
 const HOSTS_MAX = 2 ** 14;
 
-/** What holds for packets from some hosts to others. */
+/** A fault that affects the packets from some hosts to others. */
 interface Rule {
   readonly from: ReadonlySet<string>;
   readonly to: ReadonlySet<string>;
-  /** Where what waits is kept; undefined where it is lost. */
+  /** The packets held back by a clog; undefined if packets are dropped. */
   readonly held: (() => void)[] | undefined;
 }
 
-/** Between two groups of hosts, in both directions. */
+/** A firewall's loss of the connections between two groups of hosts, in both directions. */
 interface Forgotten {
   readonly a: ReadonlySet<string>;
   readonly b: ReadonlySet<string>;
@@ -65,10 +65,10 @@ interface Override {
   readonly options: SimulatedNetworkOptions;
 }
 
-/** No more than this many ms pass between a packet and its duplicate, or are lost by one that is overtaken. */
+/** The maximum extra delay of a duplicated or reordered packet. */
 const DISORDER_MS_MAX = 1_000;
 
-/** See the module. It moves nothing itself: whoever sends is told when to deliver. */
+/** Computes arrival times only. The caller delivers the packets. */
 export class SimulatedNetwork {
   readonly #random: Random;
   readonly #now: () => number;
@@ -87,9 +87,7 @@ export class SimulatedNetwork {
     this.#options = options;
   }
 
-  /**
-   * Treats packets in another way from now on; with `from` and `to` only those between these hosts, in this direction.
-   */
+  /** Changes the network conditions. With `from` and `to`, only for packets between those hosts in that direction. */
   set(options: Partial<SimulatedNetworkOptions>, from?: Iterable<string>, to?: Iterable<string>): void {
     const all = { ...this.#options, ...options };
     if (from === undefined || to === undefined) {
@@ -98,10 +96,7 @@ export class SimulatedNetwork {
     } else this.#overrides.push({ from: new Set(from), to: new Set(to), options: all });
   }
 
-  /**
-   * Loses everything from some hosts to others; with `isClogged` it waits instead, and arrives when the fault is
-   * healed.
-   */
+  /** Drops all packets from some hosts to others. With `isClogged`, holds them back until the fault is healed. */
   cut(from: Iterable<string>, to: Iterable<string>, isClogged: boolean): NetworkFault {
     const rule: Rule = { from: new Set(from), to: new Set(to), held: isClogged ? [] : undefined };
     this.#rules.add(rule);
@@ -120,7 +115,7 @@ export class SimulatedNetwork {
     return { heal: () => void this.#closed.delete(rule) };
   }
 
-  /** Drops from now on what belongs to the connections that are open between two groups of hosts. */
+  /** Drops all further packets of the connections now open between two groups of hosts. */
   forget(a: Iterable<string>, b: Iterable<string>): void {
     this.#forgotten.push({ a: new Set(a), b: new Set(b), epoch: this.#forgotten.length + 1 });
   }
@@ -137,7 +132,7 @@ export class SimulatedNetwork {
     return true;
   }
 
-  /** Whether a connection that was made in an epoch still carries anything. */
+  /** Whether a connection opened in `epoch` has been forgotten since, so that its packets are dropped. */
   isForgotten(from: string, to: string, epoch: number): boolean {
     for (let i = epoch; i < this.#forgotten.length; i++) {
       const { a, b } = this.#forgotten[i]!;
@@ -156,14 +151,14 @@ export class SimulatedNetwork {
     return this.#rules.size === 0 || this.#ruleOf(from, to) === undefined;
   }
 
-  /** Whether there is any fault. */
+  /** Whether the network has no cuts and no blocked connections. */
   get isWhole(): boolean {
     return this.#rules.size === 0 && this.#closed.size === 0;
   }
 
   /**
-   * One packet: calls `arrive` with each time of arrival. Returns false where it is lost. Large ones have a connection
-   * of their own, so they and the others do not keep order.
+   * Sends one packet, and calls `arrive` with each arrival time. Returns false if the packet is lost. Bulk packets use
+   * their own connection, so they are not ordered relative to other packets.
    */
   carry(from: NetworkEnd, to: NetworkEnd, isBulk: boolean, arrive: (at: number) => void): boolean {
     const rule = this.#rules.size === 0 ? undefined : this.#ruleOf(from.name, to.name);
@@ -179,7 +174,7 @@ export class SimulatedNetwork {
     return true;
   }
 
-  /** How long something takes that no connection puts in order. */
+  /** A random one-way delay, without regard to packet order. */
   delay(from: string, to: string): number {
     const [min, max] = this.#optionsOf(from, to).delayMs;
     return min + this.#random.next() * (max - min);
@@ -189,7 +184,7 @@ export class SimulatedNetwork {
     const { reordered, delayMs } = this.#optionsOf(from.name, to.name);
     const at = this.#now() + this.delay(from.name, to.name);
     if (reordered > 0 && this.#random.next() < reordered) return at + this.#random.next() * DISORDER_MS_MAX;
-    // Where all take equally long, none overtakes another.
+    // With a constant delay, packets stay in order anyway.
     if (delayMs[0] === delayMs[1]) return at;
     const link = (from.index * HOSTS_MAX + to.index) * 2 + (isBulk ? 1 : 0);
     const inOrder = Math.max(at, this.#lastAt.get(link) ?? 0);
@@ -204,7 +199,7 @@ export class SimulatedNetwork {
 
   #optionsOf(from: string, to: string): SimulatedNetworkOptions {
     if (this.#overrides.length === 0) return this.#options;
-    // The latest counts.
+    // The latest override wins.
     for (let i = this.#overrides.length - 1; i >= 0; i--) {
       const override = this.#overrides[i]!;
       if (override.from.has(from) && override.to.has(to)) return override.options;

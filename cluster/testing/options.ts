@@ -1,5 +1,5 @@
 /**
- * What a simulation is told.
+ * The options and result types of the cluster simulator.
  * @module
  */
 
@@ -7,19 +7,19 @@ import type { MembershipConfig, Preset } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
 import type { SimulatedNetworkOptions } from "./network.ts";
 
-/** What a simulation is made of. */
+/** Options of a {@linkcode ClusterSimulator}. */
 export interface ClusterSimulatorOptions {
   /** How many nodes there are at first: `node-1` and so on. */
   readonly nodes: number;
-  /** Where all choices come from. */
+  /** The seed of all random choices. */
   readonly seed: number;
   /**
-   * The knobs of membership.
+   * The preset of the membership settings.
    *
    * @default {"lan"}
    */
   readonly preset?: Preset;
-  /** Other values of some knobs. */
+  /** Overrides individual settings of the preset. */
   readonly tuning?: Partial<MembershipConfig>;
   /**
    * How the network treats packets.
@@ -40,13 +40,13 @@ export interface ClusterSimulatorOptions {
    */
   readonly traceMax?: number;
   /**
-   * Whether healthy members that are taken for down are only counted, and do not end the simulation.
+   * If true, a healthy member that is declared down is recorded in `falseDowns` instead of failing the simulation.
    *
    * @default {false}
    */
   readonly countsFalseDowns?: boolean;
   /**
-   * Ms after a fault in which its victims may still be taken for down.
+   * How long after a fault the affected nodes may still be declared down, in ms.
    *
    * @default {60_000}
    */
@@ -56,8 +56,8 @@ export interface ClusterSimulatorOptions {
 /** How a process ends. */
 export interface CrashOptions {
   /**
-   * `true`: only the process ends, and its host says so: connections break, and the port refuses. `false`: the host is
-   * gone, too, and whoever talks to it hears nothing.
+   * If true, only the process dies: its connections break and its port refuses new ones. If false, the host disappears
+   * too, and peers get no response.
    */
   readonly isFast: boolean;
 }
@@ -74,17 +74,17 @@ export interface StartOptions {
   readonly seeds: readonly string[];
 }
 
-/** Which packets a fault of the network concerns. */
+/** Options of a partition. */
 export interface PartitionOptions {
   /**
-   * Only those from the first group to the second.
+   * Affects only the packets from the first group to the second.
    *
    * @default {false}
    */
   readonly isOneWay?: boolean;
 }
 
-/** What is registered. */
+/** Options of a simulated registration. */
 export interface RegisterActorOptions {
   /**
    * What kind of actor it is.
@@ -100,17 +100,17 @@ export interface RegisterActorOptions {
   readonly group?: boolean;
 }
 
-/** What a node believes of a member, or says of itself. */
+/** A node's record of a member or of itself. */
 export interface SimulatedMember {
   /** The name of the node. */
   readonly id: string;
-  /** Which start of it. */
+  /** Identifies the run of the node. */
   readonly uid: number;
-  /** Where it is reached. */
+  /** The advertised address. */
   readonly addr: string;
-  /** How often it has contradicted. */
+  /** Rises each time the member refutes a report about itself. */
   readonly incarnation: number;
-  /** Its health. */
+  /** The member's status. */
   readonly status: NodeStatus;
   /** How often its actors have changed. */
   readonly version: number;
@@ -122,37 +122,37 @@ export interface SimulatedEntry {
   readonly name: string;
   /** The node that hosts it. */
   readonly node: string;
-  /** Which start of that. */
+  /** Identifies the run of the node. */
   readonly uid: number;
   /** What kind of actor it is. */
   readonly actorType: string;
-  /** What decides who wins a name; 0 in a group. */
+  /** The highest value wins a name conflict. 0 for an actor of a group. */
   readonly entryUid: number;
 }
 
-/** A node, to look at it. */
+/** A read-only view of a simulated node. */
 export interface SimulatedNode {
-  /** What it says of itself. */
+  /** The node's own record. */
   readonly self: SimulatedMember;
-  /** What it believes of all others. */
+  /** The node's records of all other members. */
   readonly members: readonly SimulatedMember[];
-  /** How far it trusts itself: 0 is healthy. */
+  /** The local health score: 0 is healthy. */
   readonly health: number;
-  /** How many pieces of news it passes on. */
+  /** How many updates the node is still gossiping. */
   readonly newsSize: number;
-  /** What it believes of one. */
+  /** The node's record of one member. */
   member(id: string): SimulatedMember | undefined;
   /** Where it would send messages for a name and a key. */
   lookup(name: string, key: string): SimulatedEntry | undefined;
-  /** All who host a name. */
+  /** All entries for a name. */
   hosts(name: string): SimulatedEntry[];
   /** All entries of its directory. */
   entries(): IterableIterator<SimulatedEntry>;
 }
 
-/** What a node has told, changes of status apart. */
+/** An event emitted by a node, other than a status change. */
 export interface SimulatedEvent {
-  /** What it is. */
+  /** The type of the event. */
   readonly kind: "appeared" | "gone" | "name-lost" | "conflict" | "refused" | "rejected";
   /** The name of the actor or of the node, or an address. */
   readonly about: string;

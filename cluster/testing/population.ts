@@ -11,18 +11,18 @@ import type { ClusterMessage } from "../wire/cluster_codec.ts";
 import { SimulatedHost } from "./host.ts";
 
 const CLUSTER = "simulated";
-/** What stands for its name in each packet. */
+/** The cluster tag in each packet. */
 export const CLUSTER_TAG: number = clusterTag(CLUSTER);
 const UID_MAX = 2 ** 48;
 const ENTRIES_MAX = 1_000_000;
 
-/** What new processes are made of. */
+/** Options of a {@linkcode Population}. */
 export interface PopulationOptions {
-  /** The knobs of membership. */
+  /** The membership settings. */
   readonly config: MembershipConfig;
-  /** The choices. */
+  /** The source of randomness. */
   readonly random: Random;
-  /** The time. */
+  /** The clock. */
   readonly now: () => number;
 }
 
@@ -32,7 +32,6 @@ export class Population {
   readonly hosts: Map<string, SimulatedHost> = new Map();
   readonly #options: PopulationOptions;
 
-  /** Creates a world without hosts. */
   constructor(options: PopulationOptions) {
     this.#options = options;
   }
@@ -44,7 +43,7 @@ export class Population {
     return host;
   }
 
-  /** Those whose process runs. */
+  /** The hosts whose process is running. */
   running(): SimulatedHost[] {
     return [...this.hosts.values()].filter(({ state }) => state === "running");
   }
@@ -64,7 +63,7 @@ export class Population {
     return host;
   }
 
-  /** What tells each host all records, as if it had compared its state with another. */
+  /** A state message with all records for each host, to form the cluster without joins. */
   introductions(): [SimulatedHost, ClusterMessage][] {
     const all = [...this.hosts.values()];
     const records = all.map(({ core }) => core.self);

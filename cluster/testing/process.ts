@@ -1,6 +1,6 @@
 /**
- * A process of a simulation: its time, and whether it runs. What reaches it while it is stopped waits, and what reaches
- * it after its end is lost.
+ * A simulated process, with its clock and state. Input is queued while the process is paused, and dropped after it
+ * ends.
  * @module
  */
 
@@ -14,9 +14,9 @@ interface Event {
   isCancelled: boolean;
 }
 
-/** The time that all processes share, and what is due in it. */
+/** The virtual time and event queue shared by all processes. */
 export class Timeline {
-  // It only lets actors come to rest: what is due is kept here, so that it is known when that is.
+  // Keeps the time and lets actors settle. Timers are in `#events` instead, so that the next due time is known.
   readonly #clock: ManualClock = new ManualClock();
   readonly #events: Heap<Event> = new Heap<Event>(isDueBefore);
   #order = 0;
@@ -38,12 +38,12 @@ export class Timeline {
     return this.#clock.yield();
   }
 
-  /** Lets everybody do what there is to do at this moment. */
+  /** Waits until all work at the current time is done. */
   settle(): Promise<void> {
     return this.#clock.settle();
   }
 
-  /** Moves to what is due next, and does it; where nothing is due by `end`, moves there. Returns whether it was so. */
+  /** Advances to the next event and runs it, or to `end` if none is due by then. Returns whether an event ran. */
   async step(end: number): Promise<boolean> {
     while (this.#events.peek()?.isCancelled) this.#events.pop();
     const event = this.#events.peek();
@@ -57,7 +57,7 @@ export class Timeline {
   }
 }
 
-/** What a process does; see {@linkcode Process}. */
+/** The state of a {@linkcode Process}. */
 export type ProcessState = "running" | "paused" | "closed" | "dark";
 
 /** See the module. */
@@ -66,18 +66,16 @@ export class Process {
   readonly host: string;
   /** The number of the host, from 0 on. */
   readonly index: number;
-  /** Its time: it stands still while the process is stopped, and for ever when that has ended. */
+  /** The clock of the process. Timers do not fire while the process is paused, or after it has ended. */
   readonly clock: Clock;
-  /** Its choices. */
+  /** The seeded source of randomness. */
   readonly random: SeededRandom;
   /**
-   * Whether it runs, is stopped for a while, or has ended: `closed` where its host goes on and refuses connections,
-   * `dark` where that has gone, too.
+   * An ended process is `closed` if its host is still up and refuses connections, and `dark` if the host is gone too.
    */
   state: ProcessState = "running";
   #waiting: (() => void)[] = [];
 
-  /** Creates one that runs. */
   constructor(host: string, index: number, timeline: Timeline, random: SeededRandom) {
     this.host = host;
     this.index = index;
@@ -87,7 +85,7 @@ export class Process {
       now: () => timeline.now,
       schedule: (delayMs, callback) => {
         let isCancelled = false;
-        // One that was due while the process was stopped can still be cancelled when that runs again.
+        // A timer that became due during a pause can still be cancelled when the process resumes.
         const timer = timeline.after(delayMs, () => this.do(() => isCancelled || callback()));
         return {
           cancel: () => {
@@ -105,20 +103,20 @@ export class Process {
     return this.state === "closed" || this.state === "dark";
   }
 
-  /** Lets something reach it: now, when it runs again, or never. */
+  /** Runs `act` now, or on resume if the process is paused. Does nothing if the process has ended. */
   do(act: () => void): void {
     if (this.state === "running") act();
     else if (this.state === "paused") this.#waiting.push(act);
   }
 
-  /** It runs again. */
+  /** Resumes the process and delivers its queued input. */
   resume(): void {
     if (this.state !== "paused") return;
     this.state = "running";
     for (const act of this.#waiting.splice(0)) this.do(act);
   }
 
-  /** It ends. */
+  /** Ends the process and drops its queued input. */
   end(state: "closed" | "dark"): void {
     this.state = state;
     this.#waiting = [];

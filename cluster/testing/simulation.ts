@@ -15,13 +15,13 @@ import { Wires } from "./wires.ts";
 /** Options of a {@linkcode Simulation}. */
 export interface SimulationOptions {
   /**
-   * Where all choices come from.
+   * The seed of all random choices.
    *
    * @default {1}
    */
   readonly seed?: number;
   /**
-   * The shortest and the longest time that something is on its way between two hosts, in ms.
+   * The minimum and maximum one-way delay between two hosts, in ms.
    *
    * @default {[0.2, 1]}
    */
@@ -29,36 +29,36 @@ export interface SimulationOptions {
 }
 
 /**
- * What a program of a {@linkcode Simulation} uses in place of the clock, the randomness and the network of a machine.
- * It can be given as it is to an `ActorSystem` and to a `ClusterNode`.
+ * The clock, randomness and network of a program in a {@linkcode Simulation}. Pass it directly as the options of an
+ * `ActorSystem` or a `ClusterNode`.
  */
 export interface SimulatedProcess {
-  /** The name of its host: others reach it by that. */
+  /** The host name that other processes connect to. */
   readonly host: string;
   /** An address for a node of a cluster: port 7000 of the host. */
   readonly addr: string;
-  /** Its time, which stands still while it is stopped. */
+  /** The virtual clock. Its timers do not fire while the process is paused. */
   readonly clock: Clock;
-  /** Its choices. */
+  /** The seeded source of randomness. */
   readonly random: Random;
   /** The network. */
   readonly transport: Transport;
   /**
-   * A store as this process reaches it: over the network, on a host called `"store"` or as said. Calls of a process
-   * that dies are cut off, and may still arrive, as those to a database.
+   * Wraps a store so that calls go over the simulated network to `host` (`"store"` by default). As with a real
+   * database, calls in flight when the process dies may still take effect.
    */
   reach(store: Store, host?: string): Store;
 }
 
-/** Ms after which a store that does not answer counts as out of reach. */
+/** How long a store has to answer before it counts as unreachable. */
 const STORE_TIMEOUT_MS = 5_000;
 
 /**
- * Runs programs on several hosts as they are, with their nodes, actors, entities and stores, in virtual time and from a
- * seed. Hosts crash, hang and lose each other when the test says so. Nothing real may be waited for in it: no socket,
- * no file, no timer of the platform.
+ * Runs unmodified programs, with their nodes, actors, entities and stores, on several simulated hosts. Time is virtual
+ * and all randomness comes from a seed. The test can crash, pause and partition hosts. Programs must not wait for real
+ * sockets, files or platform timers.
  *
- * {@linkcode ClusterSimulator} is for the membership of large clusters alone, and much faster.
+ * {@linkcode ClusterSimulator} is much faster for large clusters, but simulates only membership and the directory.
  *
  * @example
  * ```ts
@@ -104,10 +104,10 @@ export class Simulation {
   readonly #processes: Map<string, Process> = new Map();
   readonly #wires: Wires;
   readonly #trace: Trace = new Trace(1_000);
-  // What waits for the network to heal.
+  // Store calls and replies held back by a partition.
   #held: (() => void)[] = [];
 
-  /** Creates a world without processes. */
+  /** Creates a simulation without processes. */
   constructor(options?: SimulationOptions) {
     const { seed = 1, delayMs = CALM_NETWORK.delayMs } = options ?? {};
     this.#seed = seed;
@@ -128,10 +128,10 @@ export class Simulation {
   }
 
   /**
-   * Starts a process on a host, a new one or one whose process has ended, and resolves with what its program returns,
-   * as a node that has joined. The program must not wait for the simulation.
+   * Starts a process on a new host, or on one whose process has ended. Resolves with the program's result, such as a
+   * node that has joined. The program must not await the simulation's own methods.
    *
-   * @throws {TypeError} When a process runs there.
+   * @throws {TypeError} When the host already has a process.
    */
   async start<T>(host: string, program: (process: SimulatedProcess) => T | Promise<T>, limitMs = 60_000): Promise<T> {
     const known = this.#processes.get(host);
@@ -162,9 +162,9 @@ export class Simulation {
   }
 
   /**
-   * Lets time pass until a promise has settled, and gives its result.
+   * Advances time until a promise settles, and returns its result.
    *
-   * @throws {SimulationError} When it has not within `limitMs`.
+   * @throws {SimulationError} When the promise does not settle within `limitMs`.
    */
   async run<T>(work: Promise<T>, limitMs = 60_000): Promise<T> {
     let isOver = false;
@@ -175,9 +175,9 @@ export class Simulation {
   }
 
   /**
-   * Lets time pass until something holds, and returns how many ms that took. It looks whenever something has happened.
+   * Advances time until `holds` returns true, checking after each event. Returns the elapsed virtual ms.
    *
-   * @throws {SimulationError} When it does not hold within `limitMs`.
+   * @throws {SimulationError} When the condition is not met within `limitMs`.
    */
   async until(holds: () => boolean, limitMs = 60_000): Promise<number> {
     const start = this.now;
@@ -189,7 +189,7 @@ export class Simulation {
     return this.now - start;
   }
 
-  /** A process ends without a word; its host goes on, and says so, unless `isFast` is false. */
+  /** Kills a process. Its connections break and its port closes; with `isFast: false`, the host goes silent instead. */
   crash(host: string, options?: CrashOptions): void {
     const isFast = options?.isFast ?? true;
     const process = this.#process(host);
@@ -199,7 +199,7 @@ export class Simulation {
     this.#wires.ended(process);
   }
 
-  /** Stops a process for `ms` virtual ms: what reaches it waits, and comes all at once. */
+  /** Pauses a process for `ms` virtual ms. Its input is queued, and delivered all at once when it resumes. */
   pause(host: string, ms: number): void {
     const process = this.#process(host);
     if (process.state !== "running") return;
@@ -212,8 +212,8 @@ export class Simulation {
   }
 
   /**
-   * Cuts the network between two groups of hosts; with `isOneWay` only from the first to the second. What is on its way
-   * waits, and arrives when the fault is healed. The host of a store can be among them.
+   * Cuts the network between two groups of hosts; with `isOneWay`, only from the first to the second. Data in transit
+   * is held back until the fault is healed. A group may include the host of a store.
    */
   partition(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
     const isOneWay = options?.isOneWay ?? false;
@@ -224,8 +224,8 @@ export class Simulation {
   }
 
   /**
-   * A firewall between two groups of hosts forgets their connections: what belongs to those is dropped without a word,
-   * and new ones are let through.
+   * Simulates a firewall between two groups of hosts losing its state: packets of existing connections are silently
+   * dropped, while new connections work.
    */
   forgetConnections(from: readonly string[], to: readonly string[]): void {
     this.#note(`the connections between ${from} and ${to} are forgotten`);
@@ -238,17 +238,17 @@ export class Simulation {
     return this.#healing(`${from} can connect to ${to} again`, [this.#network.close(from, to)]);
   }
 
-  /** Changes how long something is on its way; with `from` and `to` only between these hosts, in this direction. */
+  /** Changes the network delay. With `from` and `to`, only between those hosts in that direction. */
   setDelay(delayMs: readonly [min: number, max: number], from?: readonly string[], to?: readonly string[]): void {
     this.#network.set({ delayMs }, from, to);
   }
 
-  /** What was done to the hosts, as text, with the virtual time. */
+  /** The log of starts and injected faults, with virtual timestamps. */
   trace(): string {
     return this.#trace.text();
   }
 
-  /** Ends the simulation with what is wrong: the error names the seed. */
+  /** Throws a {@linkcode SimulationError} with this message, the seed and the trace. */
   fail(message: string): never {
     throw new SimulationError(message, this.#seed, this.trace());
   }
@@ -266,7 +266,7 @@ export class Simulation {
     return { heal };
   }
 
-  /** Calls something at a host that is no process, and brings the answer back. */
+  /** Simulates a request and its reply to a host without a process, such as that of a store. */
   #call<T>(process: Process, host: string, call: () => Promise<T>, mayBeLate: boolean): Promise<T> {
     return new Promise((resolve, reject) => {
       let isOver = false;
@@ -289,7 +289,7 @@ export class Simulation {
     });
   }
 
-  /** Brings something from one host to another: after a while, and not while the network is cut. */
+  /** Calls `arrive` after the network delay, or once the network heals if it is cut. */
   #carry(from: string, to: string, arrive: () => void): void {
     const attempt = () => {
       if (this.#network.isOpen(from, to)) arrive();

@@ -26,9 +26,9 @@ import { hasOneDirectory, hasOneView, updatesMax } from "./views.ts";
 const FIRST = "node-1";
 
 /**
- * Nodes as they really are, membership, directory and codec, with a clock, a network and choices that repeat. Nothing
- * waits: an hour of a small cluster takes a fraction of a second. What must never be (a member that is well, but taken
- * for down, one that is back though dead) ends the run with a {@linkcode SimulationError}, which names the seed.
+ * Runs the real membership, directory and codec of many nodes with a deterministic clock, network and randomness. An
+ * hour of a small cluster takes a fraction of a second. A violated invariant, such as a healthy member declared down or
+ * a dead member revived, throws a {@linkcode SimulationError} that names the seed.
  *
  * @example
  * ```ts
@@ -96,22 +96,22 @@ export class ClusterSimulator {
     return [...this.#population.hosts.keys()];
   }
 
-  /** The names of those whose process runs and is not stopped. */
+  /** The hosts whose process is running and not paused. */
   get running(): string[] {
     return this.#population.running().map(({ name }) => name);
   }
 
-  /** The names of those whose process is stopped for a while. */
+  /** The hosts whose process is paused. */
   get stopped(): string[] {
     return this.hosts.filter((name) => this.#host(name).state === "paused");
   }
 
-  /** Healthy members that were taken for down, where they are counted. */
+  /** The healthy members that were declared down. See the option `countsFalseDowns`. */
   get falseDowns(): readonly FalseDown[] {
     return this.#judge.falseDowns;
   }
 
-  /** Whether every process that runs believes exactly in all that run. */
+  /** Whether every running node sees all running nodes as up, and no other node as alive. */
   get isConverged(): boolean {
     return hasOneView(this.#population.running());
   }
@@ -121,16 +121,16 @@ export class ClusterSimulator {
     return hasOneDirectory(this.#population.running());
   }
 
-  /** Lets `ms` of virtual time pass, and then checks what must hold at any time. */
+  /** Advances virtual time by `ms`, and then checks the invariants. */
   run(ms: number): void {
     this.#engine.runTo(this.now + ms);
     this.check();
   }
 
   /**
-   * Lets time pass until something holds, and returns how many ms that took. It looks every `everyMs` virtual ms.
+   * Advances time until `condition` returns true, checking every `everyMs`. Returns the elapsed virtual ms.
    *
-   * @throws {SimulationError} When it does not hold within `limitMs`.
+   * @throws {SimulationError} When the condition is not met within `limitMs`.
    */
   runUntil(condition: () => boolean, limitMs: number, everyMs = 10): number {
     const start = this.now;
@@ -141,7 +141,7 @@ export class ClusterSimulator {
     return this.now - start;
   }
 
-  /** A process ends without a word; its host goes on, and says so, unless `isFast` is false. */
+  /** Kills a process. Its connections break and its port closes; with `isFast: false`, the host goes silent instead. */
   crash(host: string, options?: CrashOptions): void {
     const dead = this.#host(host);
     this.#fault(dead, options?.isFast === false ? "is gone with its host" : "dies");
@@ -150,7 +150,7 @@ export class ClusterSimulator {
     if (dead.state === "closed") this.#engine.endConnections(dead, false);
   }
 
-  /** A host starts: a new one, or one whose process has ended, which gets a new uid. */
+  /** Starts a node with a new uid, on a new host or on one whose process has ended. */
   start(host: string, options?: StartOptions): void {
     const started = this.#boot(host, options?.id ?? host);
     this.#fault(started, "starts");
@@ -159,7 +159,7 @@ export class ClusterSimulator {
     this.#engine.do(started, (core, now) => core.start(now));
   }
 
-  /** A node says goodbye, and its process ends. */
+  /** Makes a node leave gracefully, and ends its process. */
   leave(host: string): void {
     const leaving = this.#host(host);
     this.#fault(leaving, "leaves");
@@ -169,7 +169,7 @@ export class ClusterSimulator {
     this.#judge.looked();
   }
 
-  /** Stops a process for `ms` virtual ms: what is sent to it waits, and comes all at once. */
+  /** Pauses a process for `ms` virtual ms. Its input is queued, and delivered all at once when it resumes. */
   pause(host: string, ms: number): void {
     const paused = this.#host(host);
     const { core } = paused;
@@ -194,24 +194,24 @@ export class ClusterSimulator {
     this.#engine.at(this.now + ms, act);
   }
 
-  /** Treats packets in another way from now on; with `from` and `to` only those in this direction. */
+  /** Changes the network conditions. With `from` and `to`, only for packets between those hosts in that direction. */
   setNetwork(options: Partial<SimulatedNetworkOptions>, from?: readonly string[], to?: readonly string[]): void {
     this.#network.set(options, from, to);
   }
 
-  /** Loses everything between two groups of hosts; with `isOneWay` only from the first to the second. */
+  /** Drops all packets between two groups of hosts; with `isOneWay`, only from the first to the second. */
   partition(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
     return this.#cut(from, to, options?.isOneWay ?? false, false);
   }
 
-  /** Holds back everything between two groups of hosts; when it is healed it arrives all at once. */
+  /** Holds back all packets between two groups of hosts, and delivers them together when the fault is healed. */
   clog(from: readonly string[], to: readonly string[], options?: PartitionOptions): NetworkFault {
     return this.#cut(from, to, options?.isOneWay ?? false, true);
   }
 
   /**
-   * A firewall between two groups of hosts forgets their connections: what belongs to those is dropped without a word,
-   * and new ones are let through.
+   * Simulates a firewall between two groups of hosts losing its state: packets of existing connections are silently
+   * dropped, while new connections work.
    */
   forgetConnections(from: readonly string[], to: readonly string[]): void {
     this.#trace.add(this.now, () => `the connections between ${from} and ${to} are forgotten`);
@@ -242,12 +242,12 @@ export class ClusterSimulator {
     this.#engine.do(this.#host(host), (core, now) => core.unregister(name, reason, now));
   }
 
-  /** The node on a host, to look at it. */
+  /** A read-only view of the node on a host. */
   node(host: string): SimulatedNode {
     return this.#host(host).core;
   }
 
-  /** What happened on a host since its process started, changes of status apart. */
+  /** A host's events since its process started, except status changes. */
   eventsOf(host: string): readonly SimulatedEvent[] {
     return this.#host(host).events;
   }
@@ -257,32 +257,35 @@ export class ClusterSimulator {
     return this.#host(host).traffic;
   }
 
-  /** What a host believes of a node. */
+  /** The status of the node `id`, as seen by the host `observer`. */
   statusAt(observer: string, id: string): NodeStatus | undefined {
     return this.#host(observer).core.member(id)?.status;
   }
 
-  /** Whether all other processes that run take a node for down, or have forgotten it. */
+  /** Whether all other running nodes consider a node down, or have forgotten it. */
   isDownEverywhere(id: string): boolean {
     const others = this.#population.running().filter((host) => host.id !== id);
     return others.every(({ core }) => (core.member(id)?.status ?? "down") === "down");
   }
 
-  /** How many ms after the last fault of a node, as its crash, each host first said so of it; others are missing. */
+  /**
+   * For each host that has reported `status` for the node `id`: the ms from that node's last fault, such as a crash, to
+   * the first report.
+   */
   saidAfter(id: string, status: NodeStatus): Map<string, number> {
     const faultedAt = this.#faultedAt.get(id) ?? 0;
     return new Map([...this.#judge.firstAt(id, status)].map(([observer, at]) => [observer, at - faultedAt]));
   }
 
-  /** What happened, as text: the last lines of it. */
+  /** The most recent lines of the event log. */
   trace(): string {
     return this.#trace.text();
   }
 
   /**
-   * Checks what must hold at any time and is not checked with each event.
+   * Checks the invariants that are not checked after each event.
    *
-   * @throws {SimulationError} When it does not.
+   * @throws {SimulationError} When an invariant is violated.
    */
   check(): void {
     for (const { name, core, isThere } of this.#population.hosts.values()) {
@@ -291,7 +294,7 @@ export class ClusterSimulator {
     }
   }
 
-  /** Ends the simulation with what is wrong. */
+  /** Throws a {@linkcode SimulationError} with this message, the seed and the trace. */
   fail(message: string): never {
     throw new SimulationError(message, this.#seed, this.trace());
   }

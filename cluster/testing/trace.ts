@@ -6,10 +6,10 @@
 import { CinemaError } from "../../src/spi.ts";
 import type { ClusterMessage } from "../wire/cluster_codec.ts";
 
-/** A line that is only put into words when somebody reads it: most never are. */
+/** A lazily formatted line, since most lines are never read. */
 type Line = () => string;
 
-/** The last lines of what happened. */
+/** A ring buffer of the most recent log lines. */
 export class Trace {
   readonly #max: number;
   readonly #lines: (readonly [at: number, line: Line])[] = [];
@@ -76,8 +76,8 @@ function bodyText(body: (ClusterMessage & { kind: "packet" })["packet"]["body"])
 }
 
 /**
- * A simulation has found what must not be. Its message ends with the seed and the last lines of the trace: the same
- * seed and the same calls give the same again, byte for byte.
+ * A simulation has violated an invariant or timed out. The message ends with the seed and the last lines of the trace.
+ * The same seed and the same calls reproduce the run exactly.
  *
  * @example
  * ```ts
@@ -92,9 +92,9 @@ function bodyText(body: (ClusterMessage & { kind: "packet" })["packet"]["body"])
 export class SimulationError extends CinemaError {
   /** The name of the class. */
   override readonly name: string = "SimulationError";
-  /** The seed that shows it again. */
+  /** The seed that reproduces the failure. */
   readonly seed: number;
-  /** The last lines of what happened. */
+  /** The most recent lines of the event log. */
   readonly trace: string;
 
   /** Creates the error. */

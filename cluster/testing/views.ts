@@ -1,5 +1,5 @@
 /**
- * What the nodes of a simulation believe together.
+ * Checks on the views of all nodes of a simulation.
  * @module
  */
 
@@ -8,11 +8,11 @@ import { isAlive, type MemberRecord } from "../membership/member.ts";
 import { FOUND_CLOSED_MAX } from "../membership/view.ts";
 import type { SimulatedHost } from "./host.ts";
 
-/** Whether every process that runs believes exactly in all that run. */
+/** Whether every running node sees all running nodes as up, and no other node as alive. */
 export function hasOneView(running: readonly SimulatedHost[]): boolean {
   const truth = new Map(running.map(({ core: { self } }) => [self.id, self.uid]));
   return running.every(({ core }) => {
-    // The sums differ long before the lists are compared.
+    // Compare digests first, which is much cheaper than comparing lists.
     if (core.digest !== running[0]!.core.digest) return false;
     const alive = core.members.filter((member) => isAlive(member));
     if (alive.length !== truth.size - 1) return false;
@@ -20,7 +20,7 @@ export function hasOneView(running: readonly SimulatedHost[]): boolean {
   });
 }
 
-/** Whether all processes that run have the same directory, which is what they host. */
+/** Whether each running node's directory lists exactly the actors of the running nodes. */
 export function hasOneDirectory(running: readonly SimulatedHost[]): boolean {
   const texts = (core: SimulatedHost["core"]) =>
     [...core.entries()].map(({ name, node, uid, entryUid }) => `${name} ${node} ${uid} ${entryUid}`);
@@ -29,9 +29,8 @@ export function hasOneDirectory(running: readonly SimulatedHost[]): boolean {
 }
 
 /**
- * How many pieces of news a node may have under way: one about each member and one about itself. Of one that is
- * suspected there are more: each who confirms it or finds the port closed is a piece of its own, and so is what the
- * node itself repeats.
+ * The most updates that a node may have queued: one per member and one about itself. A suspect adds one per
+ * confirmation, one per closed-port report, and one for the node's own repeated report.
  */
 export function updatesMax(members: readonly MemberRecord[], { suspicionMult }: MembershipConfig): number {
   const suspected = members.filter(({ status }) => status === "suspect").length;

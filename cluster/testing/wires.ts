@@ -1,6 +1,6 @@
 /**
- * Connections between the processes of a simulation. They are as those of TCP: bytes arrive in order or not at all,
- * what a cut network holds back arrives when it heals, and a writer waits for a reader that is behind.
+ * TCP-like connections between simulated processes. Bytes arrive in order or not at all, data held back by a partition
+ * arrives when it heals, and a slow reader blocks the writer.
  * @module
  */
 
@@ -14,13 +14,13 @@ import type {
 import type { SimulatedNetwork } from "./network.ts";
 import type { Process, Timeline } from "./process.ts";
 
-/** Bytes that a reader may be behind before writes wait, as the buffers of a socket. */
+/** Unread bytes at which writes start to wait, like a socket buffer. */
 const BEHIND_BYTES_MAX = 65_536;
 
-/** Ms after which an attempt to connect that nobody has answered is made again, as TCP does. */
+/** Delay before an unanswered attempt to connect is repeated, as in TCP. */
 const RETRY_MS = 1_000;
 
-/** The network, and everything that is under way in it. */
+/** All listeners and connections of a simulation. */
 export class Wires {
   readonly #timeline: Timeline;
   readonly #network: SimulatedNetwork;
@@ -30,14 +30,13 @@ export class Wires {
   readonly #open: Set<Wire> = new Set();
   #nextPort = 49_152;
 
-  /** Creates a network in which nobody listens. */
   constructor(timeline: Timeline, network: SimulatedNetwork, processes: () => ReadonlyMap<string, Process>) {
     this.#timeline = timeline;
     this.#network = network;
     this.#processes = processes;
   }
 
-  /** The network, as a process uses it. */
+  /** The transport of a process. */
   of(process: Process): Transport {
     return {
       connect: (address, options) => this.#connect(process, address, options),
@@ -45,12 +44,12 @@ export class Wires {
     };
   }
 
-  /** Something has changed: what was held back may pass now. */
+  /** Retries the delivery of held data after the network has changed. */
   changed(): void {
     for (const wire of this.#open) wire.deliver();
   }
 
-  /** A process has ended: where its host goes on, its connections break, and its ports refuse new ones. */
+  /** Cleans up after a process. If its host is still up, its connections are reset and its ports refuse new ones. */
   ended(process: Process): void {
     for (const [name, listener] of this.#listeners) if (listener.process === process) this.#listeners.delete(name);
     for (const wire of this.#open) {
@@ -181,7 +180,7 @@ class WireConnection implements Connection {
   }
 }
 
-/** What is on its way: bytes, the end of what its writer says, or the end of the whole connection. */
+/** Data in transit: bytes, the end of the stream (FIN), or a reset (RST). */
 type Segment = Uint8Array | "end" | "reset";
 
 interface Parts {
@@ -216,7 +215,7 @@ class Wire {
   /** Sends bytes; resolves when the reader is not too far behind. */
   async write(bytes: Uint8Array): Promise<void> {
     if (this.#hasEnded || this.#isReset) throw new Error("Cannot write: the connection is closed");
-    // Copied: they may change as soon as the write has resolved.
+    // Copy the bytes, because the caller may reuse them once the write resolves.
     this.send(bytes.slice());
     if (this.#behind <= BEHIND_BYTES_MAX) return;
     const room = Promise.withResolvers<void>();
@@ -224,7 +223,7 @@ class Wire {
     await room.promise;
   }
 
-  /** Puts something on its way. */
+  /** Sends a segment. */
   send(segment: Segment): void {
     if (this.#hasEnded) return;
     if (typeof segment === "string") this.#hasEnded = true;
@@ -243,7 +242,7 @@ class Wire {
     this.send("reset");
   }
 
-  /** Lets arrive what has had the time to, unless the network holds it back. */
+  /** Delivers the segments that are due, unless the network holds them back. */
   deliver(): void {
     const { timeline, network, epoch } = this.#parts;
     const [from, to] = [this.from.host, this.to.host];

@@ -10,13 +10,13 @@ import { CHANGES_MAX } from "./limits.ts";
 import { Embedded, encodeRecord, fixed32, text } from "./records.ts";
 import type { Writer } from "./writer.ts";
 
-/** What one node asks another about its actors, and the answer. */
+/** A directory request or its answer. */
 export interface DirectoryMessage {
   /** Which cluster it is for. */
   readonly cluster: number;
-  /** Who sends. */
+  /** The record of the sender. */
   readonly sender: MemberRecord;
-  /** What it wants: the changes since a version, or those changes. */
+  /** A request for the changes since a version, or a page of those changes. */
   readonly body:
     | { readonly kind: "request" } & DirectoryRequest
     | { readonly kind: "page"; readonly page: DirectoryPage };
@@ -128,6 +128,6 @@ function readChange(reader: Reader, strings: StringCache): DirectoryChange {
     else reader.skip(tag);
   }
   if (name === "") throw malformed("an entry of the directory has no name");
-  // Half an answer to both questions would be read in two ways.
+  // Drop the fields that do not apply, so that a change is unambiguously a removal or a registration.
   return isRemoved ? { name, actorType: undefined, entryUid: 0, reason } : { name, actorType, entryUid, reason: "" };
 }

@@ -1,21 +1,18 @@
 /**
- * Every bound of what nodes tell each other, with its reason.
+ * The limits on cluster messages, each with its reason.
  * @module
  */
 
 import { PAGE_MAX } from "../directory/limits.ts";
 
-/**
- * Records that are taken in one packet, six times as many as a cluster has members: a frame of 16 MiB could hold a
- * million.
- */
+/** Maximum records accepted in a packet: six times the default member limit. A 16 MiB frame could hold a million. */
 export const RECORDS_MAX = 65_536;
 
-/** Changes that are taken in one page, ten times as many as are sent: a frame of 16 MiB could hold three million. */
+/** Maximum changes accepted in a page: ten times as many as are sent. A 16 MiB frame could hold three million. */
 export const CHANGES_MAX: number = 10 * PAGE_MAX;
 
-/** Longer names and addresses are refused: they travel with everything. */
+/** Maximum characters in a name or an address, since every packet carries some. */
 export const TEXT_MAX = 255;
 
-/** A line for people is cut, in characters: longer texts are refused. */
+/** Refusal messages are truncated to this many characters, because the receiver rejects longer strings. */
 export const MESSAGE_MAX = 255;

@@ -1,5 +1,5 @@
 /**
- * The records that came lately, by their bytes: every node tells the same ones again and again, most of them unchanged.
+ * A cache of decoded records, keyed by their bytes. Nodes send the same records repeatedly, mostly unchanged.
  * @module
  */
 
@@ -12,21 +12,21 @@ const SLOTS = 2_048;
 /** Records that are longer are decoded each time: most have 40 to 90 bytes. A length fits into a byte. */
 const BYTES_MAX = 128;
 
-/** What some bytes mean: a record, and the same with who says so. */
+/** A decoded record, in both forms. */
 export interface Decoded {
-  /** Without who says so. */
+  /** The plain record. */
   readonly record: MemberRecord;
-  /** With it. */
+  /** The record with `from` and `isPortClosed`. */
   readonly update: Update;
 }
 
-/** Remembers what bytes mean. Whatever comes in, it stays as small as it is: 256 KiB, and one object for each slot. */
+/** A direct-mapped cache of fixed size: 256 KiB, plus one object per slot. */
 export class RecentRecords {
   readonly #bytes: Uint8Array = new Uint8Array(SLOTS * BYTES_MAX);
   readonly #lengths: Uint8Array = new Uint8Array(SLOTS);
   readonly #decoded: (Decoded | undefined)[] = new Array(SLOTS).fill(undefined);
 
-  /** What the bytes between two places mean; `decode` finds out where that is not known, and may throw. */
+  /** The record encoded between `start` and `end`. On a cache miss it calls `decode`, which may throw. */
   get(bytes: Uint8Array, start: number, end: number, decode: () => Decoded): Decoded {
     const length = end - start;
     if (length > BYTES_MAX) return decode();
@@ -53,6 +53,6 @@ export class RecentRecords {
 function slotOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811C9DC5;
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
-  // Its low bits alone are less well mixed.
+  // Fold in the high bits, because the low bits are less well mixed.
   return (hash ^ (hash >>> 15)) & (SLOTS - 1);
 }

@@ -12,10 +12,10 @@ import { Writer } from "./writer.ts";
 
 const scratch = new Writer();
 
-// A record does not change, and is sent again and again: what it is on the wire is kept as long as it lives.
+// Records are immutable and sent repeatedly, so each one's encoding is cached for its lifetime.
 const known: WeakMap<MemberRecord, Uint8Array> = new WeakMap();
 
-/** The bytes of a record or a piece of news. They are shared: nobody may change them. */
+/** Encodes a record or an update. The returned bytes are shared and must not be modified. */
 export function encodeRecord(record: MemberRecord | Update): Uint8Array {
   let bytes = known.get(record);
   if (bytes === undefined) known.set(record, bytes = encode(record));
@@ -41,12 +41,12 @@ function encode(record: MemberRecord | Update): Uint8Array {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-// What bytes mean does not depend on who reads them, so all nodes of this process may know it.
+// Decoding does not depend on the node, so all nodes of a process share this cache.
 const recent = new RecentRecords();
 
 /**
- * Where a message lies within another. Protocol Buffers may send it in several parts, which are merged: that is what
- * their bytes mean one behind the other.
+ * The position of an embedded message. Protocol Buffers allows it to arrive in several parts, which are merged by
+ * concatenating their bytes.
  */
 export class Embedded {
   /** The number of its field; 0 where there is none. */
@@ -56,7 +56,7 @@ export class Embedded {
   // Where further parts begin and end.
   #more: number[] | undefined;
 
-  /** Takes the field that the reader is at. Of several that exclude each other the last counts. */
+  /** Consumes the field at the reader's position. Among the fields of a `oneof`, the last one wins. */
   take(reader: Reader, field: number): void {
     const start = reader.delimited();
     if (field === this.field) (this.#more ??= []).push(start, reader.at);
@@ -68,20 +68,20 @@ export class Embedded {
     }
   }
 
-  /** Forgets what was taken. */
+  /** Resets for the next message. */
   clear(): void {
     this.field = 0;
     this.#more = undefined;
   }
 
-  /** Reads it as a record of a member, in the bytes that `reader` has. */
+  /** Decodes the message as a member record, from the buffer of `reader`. */
   record(reader: Reader, strings: StringCache): MemberRecord {
     if (this.#more === undefined) return decodeRecord(reader, this.#start, this.#end, strings);
     const all = this.reader(reader.bytes);
     return decodeRecord(all, all.at, all.end, strings);
   }
 
-  /** Reads it, in the bytes that it was taken from. */
+  /** A reader over the message. `bytes` must be the buffer that `take` read from. */
   reader(bytes: Uint8Array): Reader {
     const more = this.#more;
     if (more === undefined) return new Reader(bytes, this.#start, this.#end);
@@ -101,7 +101,7 @@ export class Embedded {
 /**
  * Decodes a record of a member.
  *
- * @throws {WireError} When it is none: a part is missing or out of its bounds.
+ * @throws {WireError} When a field is missing or out of range.
  */
 export function decodeRecord(reader: Reader, start: number, end: number, strings: StringCache): MemberRecord {
   const { bytes } = reader;
@@ -109,9 +109,9 @@ export function decodeRecord(reader: Reader, start: number, end: number, strings
 }
 
 /**
- * Decodes news about a member: a record, and who says so where it is a suspicion.
+ * Decodes an update: a record and, for a suspicion, the node that reports it.
  *
- * @throws {WireError} When it is none: a part is missing or out of its bounds.
+ * @throws {WireError} When a field is missing or out of range.
  */
 export function decodeUpdate(reader: Reader, start: number, end: number, strings: StringCache): Update {
   const { bytes } = reader;
@@ -146,7 +146,7 @@ function decode(bytes: Uint8Array, start: number, end: number, strings: StringCa
 const ADDRESS = /^(?:\[[0-9a-fA-F:.]+\]|[^\s:[\]]+):(\d{1,5})$/;
 
 /**
- * Gives an address back. What nobody could connect to is refused: it would be told to every node, and each would try.
+ * Validates an address and returns it. An invalid address would be gossiped to every node, and each would dial it.
  *
  * @throws {WireError} When it is not "host:port".
  */
@@ -159,11 +159,11 @@ export function checkAddress(addr: string): string {
 /**
  * Reads a name, or another short text.
  *
- * @throws {WireError} When it is longer than one may be, or no UTF-8.
+ * @throws {WireError} When it is too long, or not valid UTF-8.
  */
 export function text(reader: Reader, strings: StringCache): string {
   const start = reader.delimited();
-  // No character takes more bytes: what is much too long is not even decoded.
+  // A UTF-16 unit takes at most three bytes, so anything longer is rejected without decoding.
   const length = reader.at - start;
   const value = length > TEXT_MAX * 3 ? undefined : strings.decode(reader.bytes, start, reader.at);
   if (value === undefined || value.length > TEXT_MAX) {
@@ -175,7 +175,7 @@ export function text(reader: Reader, strings: StringCache): string {
 /** Reads 32 bits. */
 export function fixed32(reader: Reader, tag: number): number {
   const { bytes, at } = reader;
-  // It checks that they are there.
+  // `skip` checks the bounds.
   reader.skip(tag);
   return (bytes[at]! | bytes[at + 1]! << 8 | bytes[at + 2]! << 16 | bytes[at + 3]! << 24) >>> 0;
 }

@@ -5,7 +5,7 @@
 
 const UTF8 = new TextEncoder();
 
-/** Bytes that grow. What has the default of its field is left out, as proto3 does. */
+/** A growable buffer. Fields with their default value are omitted, as in proto3. */
 export class Writer {
   #bytes: Uint8Array<ArrayBuffer> = new Uint8Array(512);
   #length = 0;
@@ -15,7 +15,7 @@ export class Writer {
     return this.#length;
   }
 
-  /** Starts again. */
+  /** Empties the buffer. */
   clear(): void {
     this.#length = 0;
   }
@@ -49,7 +49,7 @@ export class Writer {
   string(field: number, text: string): void {
     if (text === "") return;
     this.#varint(field << 3 | 2);
-    // Three bytes hold any character; most texts are short, so their length takes one.
+    // A UTF-16 unit takes at most three bytes. Most strings are short, so leave one byte for the length.
     this.#reserve(text.length * 3 + 10);
     const start = this.#length;
     const { written } = UTF8.encodeInto(text, this.#bytes.subarray(start + 1));
@@ -57,7 +57,7 @@ export class Writer {
     this.#prefix(start, written);
   }
 
-  /** Encoded bytes, as a message or as they are. */
+  /** A bytes field, or a message that is already encoded. */
   bytes(field: number, bytes: Uint8Array): void {
     this.#varint(field << 3 | 2);
     this.#varint(bytes.length);
