@@ -27,7 +27,7 @@ interface Owned {
   /** The version reached before the refetch. Entries still unconfirmed at this version are removed. */
   confirmedAt: number;
   /** The change history, relayed to members that cannot reach the owner. */
-  readonly heard: HeardChanges;
+  readonly log: RelayLog;
 }
 
 /** The local replica of all other nodes' entries. It builds requests for missing changes, but sends nothing. */
@@ -78,7 +78,7 @@ export class Directory {
   page(node: string, request: DirectoryRequest): DirectoryPage | undefined {
     const owned = this.#owners.get(node);
     if (owned === undefined || owned.uid !== request.uid || this.#partial.has(node)) return undefined;
-    const page = owned.heard.page(request, owned);
+    const page = owned.log.page(request, owned);
     return page && { ...page, node };
   }
 
@@ -113,9 +113,9 @@ export class Directory {
     } else {
       // A first page can arrive although later versions are known: the owner has compacted changes that this node
       // missed, so a full refetch begins. The check of `compacted` rules out a late duplicate of an earlier first page.
-      const isAnew = since === 0 && compacted > Math.max(owned.version, owned.compacted);
-      if (uid < owned.uid || !(isAnew || since === owned.version)) return [];
-      if (isAnew) startAnew(owned);
+      const isRefetch = since === 0 && compacted > Math.max(owned.version, owned.compacted);
+      if (uid < owned.uid || !(isRefetch || since === owned.version)) return [];
+      if (isRefetch) startRefetch(owned);
       this.#continue(owned, page, applied);
     }
     this.#refill();
@@ -144,7 +144,7 @@ export class Directory {
       compacted: 0,
       unconfirmed,
       confirmedAt: 0,
-      heard: new HeardChanges(),
+      log: new RelayLog(),
     };
     this.#owners.set(node, owned);
     return owned;
@@ -159,7 +159,7 @@ export class Directory {
     // come in a later page.
     for (const name of owned.unconfirmed) {
       this.#forget(owned, name, "stopped", applied);
-      owned.heard.add(name, owned.version, "stopped", owned.entries.size);
+      owned.log.add(name, owned.version, "stopped", owned.entries.size);
     }
     owned.unconfirmed.clear();
   }
@@ -169,14 +169,14 @@ export class Directory {
     owned.unconfirmed.delete(name);
     if (actorType === undefined) {
       this.#forget(owned, name, reason || "stopped", applied);
-      return owned.heard.add(name, owned.version, reason || "stopped", owned.entries.size);
+      return owned.log.add(name, owned.version, reason || "stopped", owned.entries.size);
     }
     if (!isRegistrable(name)) return;
     const { node, uid } = owned;
     const before = owned.entries.get(name);
     // The directory is full: nothing of this entry is kept, so that a node with endless names cannot fill the memory.
     if (before === undefined && this.#size >= this.#entriesMax) return void this.#partial.add(node);
-    owned.heard.add(name, owned.version, undefined, owned.entries.size);
+    owned.log.add(name, owned.version, undefined, owned.entries.size);
     if (before?.actorType === actorType && before.entryUid === entryUid) return;
     const location = { name, node, uid, actorType, entryUid };
     owned.entries.set(name, location);
@@ -208,16 +208,16 @@ export class Directory {
    */
   #refill(): void {
     if (this.#partial.size === 0 || this.#size > this.#entriesMax * 7 / 8) return;
-    for (const node of this.#partial) startAnew(this.#owners.get(node)!);
+    for (const node of this.#partial) startRefetch(this.#owners.get(node)!);
     this.#partial.clear();
   }
 }
 
 /** Starts a full refetch. The node's old entries stay visible until the previous version is reached. */
-function startAnew(owned: Owned): void {
+function startRefetch(owned: Owned): void {
   owned.confirmedAt = Math.max(owned.confirmedAt, owned.version);
   owned.version = 0;
-  owned.heard.clear();
+  owned.log.clear();
   owned.unconfirmed = new Set(owned.entries.keys());
 }
 
@@ -231,7 +231,7 @@ function note(applied: Map<string, AppliedChange>, name: string, before: Locatio
  * The ordered log of another node's changes, kept to relay them to members that cannot reach the owner. It holds only
  * names and versions; the entries are in the directory.
  */
-export class HeardChanges {
+export class RelayLog {
   // The changed names, and the versions of their pages. A later change to a name supersedes earlier ones.
   #names: string[] = [];
   #versions: number[] = [];

@@ -82,9 +82,9 @@ export class Fetches {
   }
 
   /** `sender` has delivered new changes to the entries of the node `id`. */
-  told(id: string, teller: string): void {
+  received(id: string, sender: string): void {
     this.#open.delete(id);
-    if (teller !== id) return void this.#helpers.set(id, teller);
+    if (sender !== id) return void this.#helpers.set(id, sender);
     this.#helpers.delete(id);
     const narrow = this.#narrow.get(id);
     // The node may only have been busy, so double the page size after each success.

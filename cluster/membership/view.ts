@@ -34,7 +34,7 @@ interface Suspected {
   timer: ClockTimer;
   /** When this node first found the port closed, and when it last said so. */
   foundClosedAt: number | undefined;
-  saidAt: number | undefined;
+  reportedAt: number | undefined;
   /** The keys of the updates by which others confirm the suspicion. */
   readonly confirmations: Set<string>;
 }
@@ -175,7 +175,7 @@ export class View {
   /** What became of one run of a member, as far as this node knows. */
   fateOf(id: string, uid: number): Fate {
     const known = this.list.get(id);
-    // A node has a higher uid with each start.
+    // A restarted node raises its random uid above that of its previous run, once it hears of that run.
     if (known === undefined || known.uid < uid) return "unknown";
     if (known.uid > uid) return "ended";
     if (known.status === "left" || this.#processEnded.has(known)) return "ended";
@@ -313,7 +313,7 @@ export class View {
       suspicion,
       timer,
       foundClosedAt: undefined,
-      saidAt: undefined,
+      reportedAt: undefined,
       confirmations: new Set(),
     });
     if (isPortClosed) this.#confirm(record, from, true);
@@ -359,8 +359,8 @@ export class View {
     const isOwnFinding = isPortClosed && from === this.#self.id;
     // While the member still counts as suspected, the closed port is reported again periodically: the update may have
     // been lost.
-    const isRepeated = isOwnFinding && time.now - (suspected.saidAt ?? time.now) >= PORT_CLOSED_MS;
-    if (isRepeated || (isOwnFinding && suspected.saidAt === undefined)) suspected.saidAt = time.now;
+    const isRepeated = isOwnFinding && time.now - (suspected.reportedAt ?? time.now) >= PORT_CLOSED_MS;
+    if (isRepeated || (isOwnFinding && suspected.reportedAt === undefined)) suspected.reportedAt = time.now;
     if (suspicion.confirm(from, isPortClosed) || isRepeated) {
       // Each confirmation is an update of its own. If they replaced each other, some would never be sent.
       const key = this.updates.about(record.id)?.from === from ? record.id : `${record.id}\n${from}`;

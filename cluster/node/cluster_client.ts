@@ -210,14 +210,14 @@ export interface ClusterRemoteAddr<in M extends AnyMessage> extends ActorRef<M> 
 }
 
 /** Where a name leads: to an actor of this node, or of another. */
-export type Whereabouts =
+export type ResolvedName =
   | { readonly route: (messageType: string) => Route | string }
   | { readonly client: RemoteClient; readonly name: string };
 
 /** The node as seen by an address. Implemented by `NodeEngine`. */
 export interface ClusterHome {
   /** Where a name leads at the moment. */
-  locate(name: string, key: string): Whereabouts | undefined;
+  locate(name: string, key: string): ResolvedName | undefined;
   /** A change counter: lookups can be cached until it changes. If undefined, each message needs a lookup. */
   readonly changes?: number | undefined;
   /** The node that has a name at the moment. */
@@ -248,7 +248,7 @@ export class FollowingAddr implements Loaded {
   readonly #protocol: Protocol<AnyMessage>;
   readonly #table: ReadonlyMap<string, MessageCodecs>;
   // The last lookup and the node's `changes` at that time. Cached because a lookup costs more than a send.
-  #found: Whereabouts | undefined;
+  #found: ResolvedName | undefined;
   #foundAt: number | undefined;
   // The address at the node that was used last. It encodes and sends (`remote/client/remote_addr.ts`).
   #client: RemoteClient | undefined;
@@ -321,7 +321,7 @@ export class FollowingAddr implements Loaded {
     return this.id;
   }
 
-  #locate(): Whereabouts | undefined {
+  #locate(): ResolvedName | undefined {
     const { changes } = this.#home;
     if (changes === undefined || changes !== this.#foundAt) {
       this.#found = this.#home.locate(this.name, this.#key);
@@ -355,7 +355,7 @@ export class FollowingAddr implements Loaded {
     return this.#addrThere(found);
   }
 
-  #addrThere(found: Extract<Whereabouts, { client: unknown }>): ActorRef<AnyMessage> {
+  #addrThere(found: Extract<ResolvedName, { client: unknown }>): ActorRef<AnyMessage> {
     if (this.#client !== found.client || this.#nameThere !== found.name) {
       this.#client = found.client;
       this.#nameThere = found.name;

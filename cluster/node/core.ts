@@ -158,7 +158,7 @@ export class Core {
 
   /** Runs the timers that are due. */
   advance(now: number): CoreEffect[] {
-    this.#note(this.#swim.advance(now), now);
+    this.#collectEffects(this.#swim.advance(now), now);
     for (const id of this.#fetches.due(now)) this.#fetch(id, now);
     return this.#drainEffects(now);
   }
@@ -168,7 +168,7 @@ export class Core {
     if (message.kind === "packet") return this.#afterSwim(this.#swim.receive(message.packet, now), now);
     const { cluster, sender, body } = message.message;
     if (cluster !== this.#options.cluster) return [];
-    if (body.kind === "page") this.#takePage(sender.id, body.page, now);
+    if (body.kind === "page") this.#applyPage(sender.id, body.page, now);
     else {
       const page = this.#pageFor(body);
       if (page !== undefined) this.#send(sender.addr, { kind: "page", page });
@@ -229,11 +229,11 @@ export class Core {
 
   /** Processes the effects of the membership machine, and returns all pending effects. */
   #afterSwim(effects: readonly SwimEffect[], now: number): CoreEffect[] {
-    this.#note(effects, now);
+    this.#collectEffects(effects, now);
     return this.#drainEffects(now);
   }
 
-  #note(effects: readonly SwimEffect[], now: number): void {
+  #collectEffects(effects: readonly SwimEffect[], now: number): void {
     for (const effect of effects) {
       if (effect.kind === "send") {
         const { packet, ...rest } = effect;
@@ -283,12 +283,12 @@ export class Core {
    * Applies a page of the sender's own entries, or of another node's entries that the sender relays. A relayed page is
    * trusted like gossip, but only up to the version in the owner's member record.
    */
-  #takePage(teller: string, page: DirectoryPage, now: number): void {
-    const { node: id = teller } = page;
+  #applyPage(sender: string, page: DirectoryPage, now: number): void {
+    const { node: id = sender } = page;
     const member = this.member(id);
     // Ignore pages that were not requested, or that belong to another run of the node.
     if (member === undefined || !this.#fetches.has(id) || member.uid !== page.uid) return;
-    if (id !== teller && page.version > member.version) return;
+    if (id !== sender && page.version > member.version) return;
     const known = this.#directory.versionOf(id, page.uid);
     for (const { name, before, reason } of this.#directory.take(id, page)) {
       if (before !== undefined) this.#gone(before, reason);
@@ -299,7 +299,7 @@ export class Core {
     }
     // After a page without progress, wait for the retry timer: asking again at once could loop forever.
     if (this.#directory.versionOf(id, page.uid) === known) return;
-    this.#fetches.told(id, teller);
+    this.#fetches.received(id, sender);
     this.#fetchIfBehind(member, now);
   }
 

@@ -25,7 +25,7 @@ export interface DialBackOptions {
 }
 
 /** A pending round of indirect pings. `silent` counts the members that have not answered. */
-interface Question {
+interface PingRound {
   silent: number;
   readonly answer: PromiseWithResolvers<boolean>;
 }
@@ -33,7 +33,7 @@ interface Question {
 /** See the module. */
 export class DialBack implements JoinCheck {
   readonly #options: DialBackOptions;
-  readonly #questions: Map<number, Question> = new Map();
+  readonly #rounds: Map<number, PingRound> = new Map();
   readonly #stop: AbortController = new AbortController();
   readonly #running: Set<Promise<unknown>> = new Set();
   #sequence = FIRST_SEQUENCE;
@@ -61,21 +61,21 @@ export class DialBack implements JoinCheck {
     const first = await Promise.race([direct, isSlow.over.then(() => "it is slow")]);
     isSlow.end();
     if (first === undefined || this.#stop.signal.aborted) return undefined;
-    if (!await this.#canOthers(target)) return await direct;
+    if (!await this.#canOthersReach(target)) return await direct;
     enough.abort();
     return undefined;
   }
 
   /** Records a member's answer to an indirect ping. */
   answered(sequence: number, isReached: boolean): void {
-    const question = this.#questions.get(sequence);
-    if (question !== undefined && (isReached || --question.silent === 0)) question.answer.resolve(isReached);
+    const round = this.#rounds.get(sequence);
+    if (round !== undefined && (isReached || --round.silent === 0)) round.answer.resolve(isReached);
   }
 
   /** Ends all attempts, and resolves when their resources are released. */
   async close(): Promise<void> {
     this.#stop.abort();
-    for (const { answer } of this.#questions.values()) answer.resolve(false);
+    for (const { answer } of this.#rounds.values()) answer.resolve(false);
     await Promise.all(this.#running);
   }
 
@@ -91,15 +91,15 @@ export class DialBack implements JoinCheck {
     }
   }
 
-  async #canOthers(target: MemberRecord): Promise<boolean> {
+  async #canOthersReach(target: MemberRecord): Promise<boolean> {
     const sequence = this.#sequence++;
-    const question: Question = { silent: 0, answer: Promise.withResolvers() };
-    this.#questions.set(sequence, question);
-    question.silent = this.#options.askOthers(target, sequence);
-    const timer = this.#options.clock.schedule(OTHERS_ANSWER_MS, () => question.answer.resolve(false));
-    const canReach = question.silent > 0 && await question.answer.promise;
+    const round: PingRound = { silent: 0, answer: Promise.withResolvers() };
+    this.#rounds.set(sequence, round);
+    round.silent = this.#options.askOthers(target, sequence);
+    const timer = this.#options.clock.schedule(OTHERS_ANSWER_MS, () => round.answer.resolve(false));
+    const canReach = round.silent > 0 && await round.answer.promise;
     timer.cancel();
-    this.#questions.delete(sequence);
+    this.#rounds.delete(sequence);
     return canReach;
   }
 }

@@ -60,7 +60,7 @@ export class Driver {
   readonly #connections: GossipConnections;
   readonly #joinCheck: JoinCheck;
   // The last message of each node that wants to join, while it is checked whether others can connect to it.
-  readonly #applicants: Map<string, Incoming> = new Map();
+  readonly #joinRequests: Map<string, Incoming> = new Map();
   readonly #rechecks: Map<string, ClockTimer> = new Map();
   // The pending `until` calls, checked after each batch of effects.
   readonly #conditions: Set<() => void> = new Set();
@@ -97,7 +97,7 @@ export class Driver {
     for (const effect of act(this.#clock.now())) {
       if (effect.kind === "event") this.#onCoreEvent(effect.event);
       else {
-        if (this.#isSearch(effect)) this.#connections.drop(effect.addr);
+        if (this.#isReconnectAttempt(effect)) this.#connections.drop(effect.addr);
         this.#connections.send(effect.addr, this.#encode(effect.message), effect.isBulk, effect.isFresh);
       }
     }
@@ -190,16 +190,16 @@ export class Driver {
       (known === undefined || !isAlive(known));
   }
 
-  #check(sender: MemberRecord, applicant: Incoming): void {
+  #check(sender: MemberRecord, request: Incoming): void {
     const key = `${sender.id}\n${sender.uid}\n${sender.addr}`;
-    const isUnderWay = this.#applicants.has(key);
+    const isUnderWay = this.#joinRequests.has(key);
     // Too many are being checked. The node asks again by itself.
-    if (!isUnderWay && this.#applicants.size >= CHECKS_MAX) return;
-    this.#applicants.set(key, applicant);
+    if (!isUnderWay && this.#joinRequests.size >= CHECKS_MAX) return;
+    this.#joinRequests.set(key, request);
     if (isUnderWay) return;
     this.#joinCheck.check(sender, (problem) => {
-      const last = this.#applicants.get(key)!;
-      this.#applicants.delete(key);
+      const last = this.#joinRequests.get(key)!;
+      this.#joinRequests.delete(key);
       if (this.#isClosed) return;
       if (problem === undefined) return this.#handleMessage(last);
       this.#emit({ kind: "rejected", addr: sender.addr, reason: `"${sender.id}" wants to join, but ${problem}` });
@@ -228,7 +228,7 @@ export class Driver {
    * Whether the effect is a reconnect attempt to an address without a live member, such as a seed. Each attempt needs a
    * new connection: behind a load balancer, the existing one would always lead to the same node.
    */
-  #isSearch({ addr, message }: CoreEffect & { readonly kind: "send" }): boolean {
+  #isReconnectAttempt({ addr, message }: CoreEffect & { readonly kind: "send" }): boolean {
     if (message.kind !== "packet" || message.packet.body.kind !== "digest" || message.packet.body.isJoin) return false;
     return !this.#core.members.some((member) => member.addr === addr && isAlive(member));
   }

@@ -24,7 +24,7 @@ const SWEEP_MS = 5_000;
  * If the replacement for a broken connection breaks within this time, it is not replaced again. Otherwise two nodes
  * could reconnect endlessly.
  */
-const LASTING_MS = 1_000;
+const STABLE_MS = 1_000;
 
 /** The other end of a connection. */
 export interface GossipPeer {
@@ -111,7 +111,7 @@ export class GossipConnections {
   readonly #connections: Map<string, GossipConnection> = new Map();
   #sweeper: ClockTimer | undefined;
   // Bytes that wait for connections which are being made.
-  #waiting = 0;
+  #queuedBytes = 0;
   #isClosed = false;
 
   constructor(options: GossipConnectionsOptions) {
@@ -133,10 +133,10 @@ export class GossipConnections {
     const connection = this.#ensure(addr, isBulk, isFresh && isOpen ? "successor" : undefined);
     if (connection === undefined) return;
     if (connection.openedAt !== undefined) connection.channel.say(bytes);
-    else if (this.#waiting + bytes.length <= QUEUE_BYTES_MAX) {
+    else if (this.#queuedBytes + bytes.length <= QUEUE_BYTES_MAX) {
       connection.queue.push(bytes);
-      this.#waiting += bytes.length;
-      if (connection.queue.length > QUEUE_MAX) this.#waiting -= connection.queue.shift()!.length;
+      this.#queuedBytes += bytes.length;
+      if (connection.queue.length > QUEUE_MAX) this.#queuedBytes -= connection.queue.shift()!.length;
     }
   }
 
@@ -236,7 +236,7 @@ export class GossipConnections {
   }
 
   #opened(connection: GossipConnection, node: string): void {
-    this.#succeed(connection);
+    this.#promoteSuccessor(connection);
     connection.openedAt = this.#options.clock.now();
     connection.opened.resolve();
     for (const bytes of this.#takeQueue(connection)) connection.channel.say(bytes);
@@ -249,12 +249,12 @@ export class GossipConnections {
     if (error !== undefined) this.#options.failed(addr, error);
     // An unannounced close does not prove that the node has died, so reconnect to find out. If that fails, `#failed`
     // reports `lost`, and `portClosed` if the port refused.
-    const hasLasted = !isReconnect || this.#options.clock.now() - openedAt! >= LASTING_MS;
+    const hasLasted = !isReconnect || this.#options.clock.now() - openedAt! >= STABLE_MS;
     if (!isBulk && !isLeft && hasLasted) this.#ensure(addr, false, "reconnect");
   }
 
   /** Replaces the open connection with its newly established successor. */
-  #succeed(connection: GossipConnection): void {
+  #promoteSuccessor(connection: GossipConnection): void {
     if (!connection.isSuccessor) return;
     this.#connections.delete(keyOf(connection));
     connection.isSuccessor = false;
@@ -268,7 +268,7 @@ export class GossipConnections {
   #takeQueue(connection: GossipConnection): Uint8Array[] {
     const { queue } = connection;
     connection.queue = [];
-    for (const { length } of queue) this.#waiting -= length;
+    for (const { length } of queue) this.#queuedBytes -= length;
     return queue;
   }
 

@@ -39,7 +39,7 @@ export class Joining {
   #synced: string | undefined;
   // Addresses that were asked, and have neither answered nor failed. The join waits for them a moment after the first
   // answer: of nodes that start together, the first to answer may know less than a node that has been running.
-  readonly #unheard: Set<string> = new Set();
+  readonly #awaited: Set<string> = new Set();
   readonly #asked: Set<string> = new Set();
   readonly #met: Set<string> = new Set();
   // The last error of each address, kept until an `unreachable` event reports its seed.
@@ -71,18 +71,18 @@ export class Joining {
   synced(address: string): void {
     if (this.#isOver) return;
     // The names that this seed knows are still to come.
-    if (this.#unheard.delete(address)) this.#isCaughtUp = false;
+    if (this.#awaited.delete(address)) this.#isCaughtUp = false;
     if (this.#synced !== undefined) return;
     this.#synced = this.#options.seeds.seedOf(address) ?? address;
     this.#firstTimer?.cancel();
     this.#timer?.cancel();
     this.#timer = this.#options.clock.schedule(OTHER_SEEDS_MS, () => {
-      this.#unheard.clear();
+      this.#awaited.clear();
       this.#finishIfDone();
     });
   }
 
-  /** A member has contacted this node, perhaps as its seed. Sends that member a join request at once. */
+  /** A member has come up, such as one that has this node as its seed. Asks that member and the seeds at once. */
   metMember(address: string): void {
     if (!this.#isAsking || this.#met.has(address)) return;
     this.#met.add(address);
@@ -102,7 +102,7 @@ export class Joining {
    * lead to another node next time.
    */
   metSelf(address: string, isAlways: boolean): void {
-    this.#heard(address);
+    this.#stopWaitingFor(address);
     const { seeds, ask } = this.#options;
     const seed = seeds.seedOf(address);
     if (!this.#isAsking || seed === undefined) return;
@@ -114,7 +114,7 @@ export class Joining {
 
   /** A node refuses to talk to this one. */
   refused(address: string, code: JoinErrorCode, message: string, cause?: unknown): void {
-    this.#heard(address);
+    this.#stopWaitingFor(address);
     const { clock, seeds } = this.#options;
     if (!this.#isAsking || seeds.seedOf(address) === undefined) return;
     if (code === "unreachable") {
@@ -126,7 +126,7 @@ export class Joining {
 
   /** A connection could not be made, or has failed. */
   failed(address: string, error: unknown): void {
-    this.#heard(address);
+    this.#stopWaitingFor(address);
     if (!this.#isAsking || this.#options.seeds.seedOf(address) === undefined) return;
     const handshake = (error as { cause?: unknown } | undefined)?.cause;
     // The next attempt would fail in the same way.
@@ -165,12 +165,12 @@ export class Joining {
   }
 
   /** Stops waiting for an answer from an address. */
-  #heard(address: string): void {
-    if (this.#unheard.delete(address)) this.#finishIfDone();
+  #stopWaitingFor(address: string): void {
+    if (this.#awaited.delete(address)) this.#finishIfDone();
   }
 
   #finishIfDone(): void {
-    if (!this.#isCaughtUp || this.#unheard.size > 0 || !this.#end()) return;
+    if (!this.#isCaughtUp || this.#awaited.size > 0 || !this.#end()) return;
     this.#options.emit({ kind: "joined", seed: this.#synced! });
     this.#done.resolve();
   }
@@ -203,7 +203,7 @@ export class Joining {
     for (const address of addresses) {
       if (this.#asked.has(address)) continue;
       this.#asked.add(address);
-      this.#unheard.add(address);
+      this.#awaited.add(address);
     }
     const { ask, ownAddress } = this.#options;
     ask(addresses);

@@ -10,7 +10,7 @@ import { type ChannelPeer, isLoopback } from "../../remote/spi.ts";
 import { type Clock, currentInstrument, Events, type Watchable } from "../../src/spi.ts";
 import { ActorWatches } from "./actor_watches.ts";
 import { formatAddress, parseAddress } from "./address.ts";
-import type { ClusterHome, Whereabouts } from "./cluster_client.ts";
+import type { ClusterHome, ResolvedName } from "./cluster_client.ts";
 import { Peering } from "../compat/peering.ts";
 import {
   checkNumber,
@@ -327,7 +327,7 @@ export class NodeEngine implements ClusterHome {
     return this.#peers === undefined ? this.#changes : undefined;
   }
 
-  locate(name: string, key: string): Whereabouts | undefined {
+  locate(name: string, key: string): ResolvedName | undefined {
     return this.#locate(this.lookup(name, key));
   }
 
@@ -364,7 +364,7 @@ export class NodeEngine implements ClusterHome {
     };
   }
 
-  #locate(found: Location | undefined): Whereabouts | undefined {
+  #locate(found: Location | undefined): ResolvedName | undefined {
     if (found === undefined || this.hasLeft) return undefined;
     const { node, uid } = found;
     if (node === this.#id) return { route: (messageType) => this.own.find(found.name, messageType) };

@@ -42,7 +42,7 @@ const WAKE_MS_MIN = 0.001;
 const RETRY_MS = 1_000;
 
 /** Admits every node without a dial-back. The simulated network alone decides reachability. */
-const OPEN_DOOR: JoinCheck = {
+const ADMIT_ALL: JoinCheck = {
   check: (_, done) => done(undefined),
   answered: () => {},
   close: () => Promise.resolve(),
@@ -75,16 +75,14 @@ export class Engine {
   }
 
   /** Runs all events that are due by `end`, and advances the time to `end`. */
-  runTo(end: number, isOver?: () => boolean): boolean {
+  runTo(end: number): void {
     for (let event = this.#events.peek(); event !== undefined && event.dueAt <= end; event = this.#events.peek()) {
       this.#events.pop();
       this.now = event.dueAt;
       this.#processed++;
       event.act();
-      if (isOver?.() === true) return true;
     }
     this.now = end;
-    return isOver?.() === true;
   }
 
   /** A process has started on a host: gives its node a driver. */
@@ -98,8 +96,8 @@ export class Engine {
         connect: (addr, isBulk, events) => this.#connect(host, addr, isBulk, events),
         closed: () => Promise.resolve(),
       },
-      joinCheck: () => OPEN_DOOR,
-      emit: (event) => this.#heard(host, event),
+      joinCheck: () => ADMIT_ALL,
+      emit: (event) => this.#onEvent(host, event),
       failed: () => {},
       metSelf: () => {},
       renewed: () => {},
@@ -110,7 +108,7 @@ export class Engine {
   /** Calls a host's core and performs the resulting effects. */
   do(host: SimulatedHost, act: (core: Core, now: number) => CoreEffect[]): void {
     host.driver.perform((now) => act(host.core, now));
-    this.#look(host);
+    this.#checkUid(host);
   }
 
   /** A process is stopped. */
@@ -128,7 +126,7 @@ export class Engine {
     // Which comes first, the timers or the sockets, is up to the system.
     const isTimerFirst = this.#parts.random.next() < 0.5;
     for (const act of isTimerFirst ? [...timers, ...packets] : [...packets, ...timers]) act();
-    this.#look(host);
+    this.#checkUid(host);
     this.#parts.judge.stopped();
   }
 
@@ -138,7 +136,7 @@ export class Engine {
     host.seeds = seeds;
     const ask = () => {
       if (host.core !== core || !host.isThere || host.seeds.length === 0) return;
-      this.#give(host, () => this.do(host, (node, now) => node.join(seeds, now)));
+      this.#deliver(host, () => this.do(host, (node, now) => node.join(seeds, now)));
       this.at(this.now + 1_000, ask);
     };
     ask();
@@ -170,7 +168,7 @@ export class Engine {
         const fire = () => {
           if (isCancelled) return;
           callback();
-          this.#look(host);
+          this.#checkUid(host);
         };
         this.at(this.now + Math.max(delayMs, WAKE_MS_MIN), () => {
           if (host.core !== core) return;
@@ -184,24 +182,24 @@ export class Engine {
   }
 
   /** Delivers input to a process, at once or when it resumes. */
-  #give(host: SimulatedHost, act: () => void): void {
+  #deliver(host: SimulatedHost, act: () => void): void {
     if (host.state === "running") {
       act();
-      this.#look(host);
+      this.#checkUid(host);
     } else if (host.state === "paused") host.inbox.push(act);
   }
 
   /** Tells the judge if a node has raised its uid. */
-  #look(host: SimulatedHost): void {
+  #checkUid(host: SimulatedHost): void {
     const { self } = host.core;
     if (self.uid === host.uid) return;
     host.uid = self.uid;
     this.#parts.judge.started(self);
   }
 
-  #heard(host: SimulatedHost, event: CoreEvent): void {
+  #onEvent(host: SimulatedHost, event: CoreEvent): void {
     const { judge, trace } = this.#parts;
-    this.#look(host);
+    this.#checkUid(host);
     host.heard(event);
     trace.add(this.now, () => `${host.name} ${eventText(event)}`);
     judge.heard(host, event);
@@ -237,16 +235,16 @@ export class Engine {
       }
       if (to.state === "paused") again(endsAt);
       // The handshake waits until the accepting process runs.
-      this.#give(to, () => {
+      this.#deliver(to, () => {
         if (this.#isGone(connection)) return;
         connection.accepted();
-        this.#give(from, () => !this.#isGone(connection) && connection.events.opened(to.id));
+        this.#deliver(from, () => !this.#isGone(connection) && connection.events.opened(to.id));
       });
     });
   }
 
   #fail(connection: Connection, why: string, isPortClosed: boolean): void {
-    this.#give(connection.from, () => {
+    this.#deliver(connection.from, () => {
       if (this.#isGone(connection)) return;
       this.#forget(connection);
       connection.events.failed(new Error(why), isPortClosed);
@@ -255,7 +253,7 @@ export class Engine {
 
   /** Notifies the dialling side that a connection has ended. */
   #end(connection: Connection, isLeft: boolean): void {
-    this.#give(connection.from, () => {
+    this.#deliver(connection.from, () => {
       if (this.#isGone(connection)) return;
       this.#forget(connection);
       if (connection.isOpen) connection.events.ended({ isLeft, error: undefined });
@@ -299,7 +297,7 @@ export class Engine {
     // The process that was connected has ended: whatever runs there now does not know the connection.
     if (!connection.isHeldBy(to)) return to === from ? this.#forget(connection) : this.#end(connection, false);
     const sender = to === from ? connection.to : from;
-    this.#give(to, () => {
+    this.#deliver(to, () => {
       this.#parts.trace.add(this.now, () => `${to.name} has from ${sender.name}: ${this.#read(bytes)}`);
       if (to !== from) to.driver.receive(bytes, connection.peerOf(to));
       else if (!connection.isClosed) connection.events.received(bytes, connection.peerOf(to));

@@ -34,6 +34,6 @@ export function hasOneDirectory(running: readonly SimulatedHost[]): boolean {
  */
 export function updatesMax(members: readonly MemberRecord[], { suspicionMult }: MembershipConfig): number {
   const suspected = members.filter(({ status }) => status === "suspect").length;
-  const words = Math.max(0, Math.ceil(suspicionMult) - 2) + FOUND_CLOSED_MAX + 1;
-  return members.length + 1 + suspected * words;
+  const perSuspect = Math.max(0, Math.ceil(suspicionMult) - 2) + FOUND_CLOSED_MAX + 1;
+  return members.length + 1 + suspected * perSuspect;
 }

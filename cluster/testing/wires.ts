@@ -196,7 +196,7 @@ class Wire {
   readonly to: Process;
   readonly #parts: Parts;
   readonly #over: (wire: Wire) => void;
-  readonly #onWay: { readonly at: number; readonly segment: Segment }[] = [];
+  readonly #inFlight: { readonly at: number; readonly segment: Segment }[] = [];
   readonly #arrived: Segment[] = [];
   readonly #writers: PromiseWithResolvers<void>[] = [];
   #reader: PromiseWithResolvers<Uint8Array | undefined> | undefined;
@@ -229,11 +229,11 @@ class Wire {
     if (typeof segment === "string") this.#hasEnded = true;
     else this.#behind += segment.length;
     const { timeline, network } = this.#parts;
-    const last = this.#onWay.at(-1)?.at ?? 0;
+    const last = this.#inFlight.at(-1)?.at ?? 0;
     const at = Math.max(last, timeline.now + network.delay(this.from.host, this.to.host));
-    this.#onWay.push({ at, segment });
+    this.#inFlight.push({ at, segment });
     timeline.after(at - timeline.now, () => this.deliver());
-    if (segment === "end") this.#turnWritersAway();
+    if (segment === "end") this.#rejectWriters();
   }
 
   /** The process at this end has died. */
@@ -247,8 +247,8 @@ class Wire {
     const { timeline, network, epoch } = this.#parts;
     const [from, to] = [this.from.host, this.to.host];
     if (from !== to && (!network.isOpen(from, to) || network.isForgotten(from, to, epoch))) return;
-    while (this.#onWay.length > 0 && this.#onWay[0]!.at <= timeline.now) {
-      this.#arrived.push(this.#onWay.shift()!.segment);
+    while (this.#inFlight.length > 0 && this.#inFlight[0]!.at <= timeline.now) {
+      this.#arrived.push(this.#inFlight.shift()!.segment);
     }
     this.to.do(() => this.#give());
   }
@@ -271,7 +271,7 @@ class Wire {
     timeline.after(network.delay(this.to.host, this.from.host), () =>
       this.from.do(() => {
         this.#isReset = true;
-        this.#turnWritersAway();
+        this.#rejectWriters();
       }));
   }
 
@@ -291,7 +291,7 @@ class Wire {
     reader.resolve(next);
   }
 
-  #turnWritersAway(): void {
+  #rejectWriters(): void {
     for (const writer of this.#writers.splice(0)) writer.reject(new Error("Cannot write: the connection is closed"));
   }
 }

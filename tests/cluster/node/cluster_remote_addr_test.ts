@@ -3,7 +3,7 @@ import {
   type ClusterHome,
   type ClusterRemoteAddr,
   FollowingAddr,
-  type Whereabouts,
+  type ResolvedName,
 } from "../../../cluster/node/cluster_client.ts";
 import { type ClusterEvent, NoActorError } from "../../../cluster/mod.ts";
 import { Actor, ActorSystem, type AnyMessage, MessageRefusedError } from "../../../mod.ts";
@@ -19,9 +19,9 @@ class House implements ClusterHome {
   readonly events: ClusterEvent[] = [];
   readonly watched = { watch: () => ({ cancel: () => {} }) };
   readonly asked: string[] = [];
-  found: (Whereabouts & { readonly node: string }) | undefined;
+  found: (ResolvedName & { readonly node: string }) | undefined;
 
-  locate(name: string, key: string): Whereabouts | undefined {
+  locate(name: string, key: string): ResolvedName | undefined {
     this.asked.push(`${name} ${key}`);
     return this.found;
   }
