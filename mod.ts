@@ -3,7 +3,7 @@
  * registry.
  *
  * An actor is a class with one method for each message, named by the `type` of the message; what the method returns is
- * the reply. {@linkcode ActorSystem.spawn} starts it and returns its address, which is all that others hold of it.
+ * the reply. {@linkcode ActorSystem.spawn} starts it and returns its address, the only way for other code to reach it.
  *
  * ```ts
  * import { Actor, ActorSystem, type Message } from "@cinema/cinema";

@@ -13,7 +13,7 @@ import type { Terminated } from "./watch.ts";
 /**
  * Names that the `type` of a message must not have, because they are methods already: the hooks (`started`, `stopped`,
  * `terminated`) and what every object has (`toString` and so on). An actor with such a message does not compile, and a
- * message that comes with such a `type` all the same counts as unhandled: it never calls the method.
+ * message that still arrives with such a `type` counts as unhandled: it never calls the method.
  *
  * @example
  * ```ts
@@ -37,10 +37,10 @@ export type ReservedType =
  * {@linkcode Context}, and returns the reply or a promise of it. The actor takes its next message when that promise has
  * settled. A handler that has to answer later than that returns a {@linkcode LateReply}.
  *
- * Where the message wants no reply, the handler may pass something on by `return next.doSend(msg)`: then the actor
- * takes no further message while the mailbox of `next` is full.
+ * If the message has no reply, the handler may forward with `return next.doSend(msg)`. The actor then takes no further
+ * message while the mailbox of `next` is full.
  *
- * A handler may ask for less than it gets: of an actor of `Greet | Reset`, a `Context<Greet>` will do.
+ * A handler may declare a narrower context: in an actor of `Greet | Reset`, a `Context<Greet>` is enough.
  *
  * @example
  * ```ts
@@ -65,7 +65,7 @@ export type Handler<K extends AnyMessage, M extends AnyMessage = K> = (
 
 /**
  * The methods that an actor with protocol `M` must have: one per message, named by its `type`. `spawn` checks them;
- * `implements Handlers<M>` shows what is missing at the class already.
+ * `implements Handlers<M>` reports a missing handler at the class itself.
  *
  * @example
  * ```ts
@@ -84,7 +84,7 @@ export type Handler<K extends AnyMessage, M extends AnyMessage = K> = (
  * ```
  */
 export type Handlers<M extends AnyMessage> = {
-  // A class whose `type = "add"` is not `readonly` has any text for its type: the name of what is missing says so.
+  // Without `readonly`, `type = "add"` in a class widens to `string`. The name of the missing key explains that.
   [
     K in M as string extends K["type"] ? "a literal `type`, not `string`: in a class, `readonly type = ...`" : K["type"]
   ]: K["type"] extends ReservedType ? `'${K["type"]}' is reserved and cannot be the type of a message`
@@ -92,9 +92,9 @@ export type Handlers<M extends AnyMessage> = {
 };
 
 /**
- * What `spawn` asks of an actor besides its handlers: the phantom from which `M` is inferred, and the hooks once more.
- * They are properties here because methods are bivariant: only this form is checked strictly. Every subclass of
- * {@linkcode Actor} is one; nobody writes it out. {@linkcode Factory} is where it is asked for.
+ * What `spawn` requires of an actor besides its handlers: the phantom from which `M` is inferred, and the hooks. The
+ * hooks are repeated as properties because methods are bivariant, and only properties are checked strictly.
+ * {@linkcode Factory} uses this type. Every subclass of {@linkcode Actor} satisfies it, so you never need to name it.
  *
  * @typeParam M The protocol of the actor.
  */
@@ -114,13 +114,14 @@ export interface Spawnable<in out M extends AnyMessage> {
  * The base class of actors. `M` is the protocol: the union of every message it handles, one method each. An actor owns
  * its state: it handles one message at a time, and an `async` handler finishes before the next one starts.
  *
- * Whatever a handler or a hook throws is a failure, which the actor's {@linkcode SupervisorStrategy} answers; only a
- * {@linkcode Rejection} from a handler is not, and the reason of {@linkcode Context.signal} when that has aborted.
- * Methods that are no handlers must be `#private`, because the types cannot tell them from handlers at run time.
+ * An error thrown by a handler or hook is a failure, and the actor's {@linkcode SupervisorStrategy} decides what
+ * happens next. There are two exceptions: a {@linkcode Rejection} from a handler, and the abort reason of
+ * {@linkcode Context.signal}. Methods other than handlers must be `#private`, because at run time they cannot be told
+ * apart from handlers.
  *
- * Handlers, hooks, timers and streams run in no async context: what an `AsyncLocalStorage` holds where a message is
- * sent is not there where it is handled, so put what the handler needs into the message. (A trace of OpenTelemetry goes
- * along, with `@cinema/cinema/telemetry`.) Only the first call of a factory runs where `spawn` is called.
+ * Handlers, hooks, timers and streams do not inherit the sender's async context. Values in an `AsyncLocalStorage` do
+ * not reach the handler, so put them into the message. (`@cinema/cinema/telemetry` does propagate OpenTelemetry
+ * traces.) Only the first call of a factory runs in the context of the `spawn` call.
  *
  * An incarnation is one instance, from its factory to its `stopped`. A restart ends it and makes a new one behind the
  * same address.
@@ -171,18 +172,19 @@ export abstract class Actor<in M extends AnyMessage = never> {
   /**
    * Runs once for each incarnation whose `started` was called, when it ends and its children have ended: the place to
    * close what the actor holds. Its `ctx` is closed already. It has `stopTimeout` ms, and it is skipped after a handler
-   * was abandoned. A failure in it is told by the events; while the actor stops, it becomes the reason of its end.
+   * was abandoned. A failure in this hook is reported as an event and, if the actor is stopping, becomes its stop
+   * reason.
    */
   stopped?(ctx: Context<M>): void | Promise<unknown>;
   /**
-   * Runs when a child or a watched actor has ended: exactly once for each, after every message it had sent here before.
-   * Children that end because this actor itself stops or restarts are not told of.
+   * Runs exactly once for each child or watched actor that ends, after all messages that it had sent to this actor.
+   * Does not run for children that end because this actor itself stops or restarts.
    */
   terminated?(notice: Terminated, ctx: Context<M>): void | Promise<unknown>;
 }
 
 /**
- * The protocol of an actor, from the type of its instances; `never` for what is no actor.
+ * The protocol of an actor, from the type of its instances; `never` for other types.
  *
  * @example
  * ```ts
@@ -205,8 +207,8 @@ export type MessagesOf<A> = A extends { readonly "~messages": (m: infer M extend
 
 /**
  * Makes the actor: once at `spawn` and once for each restart (`ctx.restarts` counts them), which is why `spawn` takes a
- * factory and not an instance. Every message must have its handler, and every handler and hook the right type. What it
- * throws is a failure of the actor, which its strategy answers.
+ * factory and not an instance. Every message must have its handler, and every handler and hook the right type. If the
+ * factory throws, the actor has failed and its strategy applies.
  *
  * @example
  * ```ts

@@ -1,5 +1,5 @@
 /**
- * What one holds of an actor: an address to send to. Addresses stay valid over restarts.
+ * Addresses, through which messages are sent to an actor. They stay valid across restarts.
  * @module
  */
 
@@ -32,8 +32,9 @@ import type { Terminated } from "./watch.ts";
  */
 export interface SendOptions {
   /**
-   * The time in ms that the whole send may take, the wait for room included. `Infinity` means no limit. It never ends
-   * early, and up to 10 ms late, or as late as the timers of a busy process are. It must be a number >= 0.
+   * The time in ms that the whole send may take, the wait for room included. `Infinity` means no limit. The time-out
+   * never fires early. It can be up to 10 ms late, or more if a busy process delays its timers. It must be a number
+   * >= 0.
    *
    * @default {5000} for `send` (see `askTimeout` of the system); no limit for `doSend`
    */
@@ -49,7 +50,7 @@ export interface SendOptions {
 /**
  * What `trySend` did:
  *
- * - `"sent"`: the mailbox has the message, which says nothing about what its handler will make of it;
+ * - `"sent"`: the message is in the mailbox, which does not mean that it will be handled successfully;
  * - `"full"`: there is no room, or others wait for room already;
  * - `"closed"`: the actor has ended or is stopping;
  * - `"refused"`: the message itself cannot be taken: it is not an object with a string `type`, or the mailbox's
@@ -87,7 +88,7 @@ export type TrySendResult = "sent" | "full" | "closed" | "refused";
  * - `"timeout"`: there was no room within `timeout` ms;
  * - `"aborted"`: the `signal` aborted before there was room.
  *
- * Whatever is not `"sent"` is also the reason of the dead letter that the message has become.
+ * With any result but `"sent"`, the message becomes a dead letter with that result as its reason.
  *
  * @example
  * ```ts
@@ -121,10 +122,10 @@ export type SendResult = TrySendResult | "timeout" | "aborted";
  * @typeParam M The messages that can be sent.
  */
 export interface Send<in M extends AnyMessage> {
-  // The compiler infers K from `{ readonly type: K }`, and then knows the message and its reply. T stands for the
-  // message until then: were its type written there, each field of a literal would be compared with every message of
-  // the actor, and to check a program with hundreds of them would take minutes. The condition in the constraint of T
-  // always holds; it keeps the compiler from looking into it before K is known.
+  // The compiler infers K from `{ readonly type: K }`, which determines the message and its reply. T is a placeholder
+  // until then. With the message type written in its place, each field of a literal would be compared with every
+  // message of the actor, and checking a program with hundreds of messages would take minutes. The condition in T's
+  // constraint always holds; it only defers evaluation until K is known.
   /** Sends a message and promises its reply. */
   <K extends M["type"], T extends ([K] extends [string] ? MessageOfType<M, K> : unknown) = MessageOfType<M, K>>(
     msg: NoInfer<T> & { readonly type: K },
@@ -133,13 +134,14 @@ export interface Send<in M extends AnyMessage> {
 }
 
 /**
- * An actor, wherever it lives: what a function asks for that sends to one. Contravariant: what takes more messages may
- * stand where fewer are sent.
+ * The address of a local or remote actor. Use it as the parameter type of functions that send messages. It is
+ * contravariant: an address that accepts more messages is assignable to one that accepts fewer.
  *
- * Messages of one sender to one actor are handled in the order sent, whichever of the three ways it sent them.
+ * Messages from one sender to one actor are handled in the order sent, even if `send`, `doSend` and `trySend` are
+ * mixed.
  *
- * Where an actor has messages that are nobody else's business, such as the ticks of its timers, hand out an
- * `ActorRef` of the others: an `Addr<Enqueue | Tick>` is an `ActorRef<Enqueue>` without a cast.
+ * To hide an actor's internal messages, such as its timer ticks, hand out an `ActorRef` of the public ones: an
+ * `Addr<Enqueue | Tick>` is an `ActorRef<Enqueue>` without a cast.
  *
  * @typeParam M The messages that can be sent.
  *
@@ -176,8 +178,8 @@ export interface ActorRef<in M extends AnyMessage> {
   /** Names the actor within its system: the labels from the top of the tree down, as in `/store-1/cache`. */
   readonly id: string;
   /**
-   * Asks: resolves with the reply of the handler, or rejects, always within its time-out. It waits for room in the
-   * mailbox first, in one line with `doSend`.
+   * Asks: resolves with the reply of the handler, or rejects, always within its time-out. If the mailbox is full, it
+   * first waits for room, in the same queue as `doSend`.
    *
    * @throws {ActorFailedError} When the handler threw; `cause` is what it threw.
    * @throws {Rejection} When the handler threw a `Rejection`: this same object.
@@ -186,8 +188,8 @@ export interface ActorRef<in M extends AnyMessage> {
    * @throws {MailboxFullError} When as many senders as `maxWaiting` allows wait for room already.
    * @throws {UnhandledMessageError} When the actor has no handler for the `type` of the message.
    * @throws {MessageRefusedError} When the message itself cannot be taken.
-   * @throws {HandlerAbandonedError} When the actor was to end and the handler gave up or did not settle in time, or it
-   * has ended before its {@linkcode LateReply} was settled.
+   * @throws {HandlerAbandonedError} When the actor was stopping and the handler aborted or did not settle in time, or
+   * the actor ended before its {@linkcode LateReply} was settled.
    * @throws {RangeError} When `timeout` is no number >= 0.
    */
   readonly send: Send<M>;
@@ -198,7 +200,7 @@ export interface ActorRef<in M extends AnyMessage> {
    * @throws {RangeError} At once, when `timeout` is no number >= 0.
    */
   doSend(msg: M, options?: SendOptions): Promise<SendResult>;
-  /** Tells without ever waiting. A message that was not sent stays the caller's: it is no dead letter. */
+  /** Tells without ever waiting. An unsent message is left to the caller, and does not become a dead letter. */
   trySend(msg: M): TrySendResult;
   /**
    * A stream whose chunks are sent to the actor, with back-pressure: `readable.pipeTo(addr.writable())`. Closing or
@@ -265,20 +267,21 @@ export interface ActorRef<in M extends AnyMessage> {
 export interface Addr<in M extends AnyMessage> extends ActorRef<M> {
   /**
    * How much room the mailbox has, in messages or in the unit of its strategy (such as bytes); `null` when the actor
-   * has ended or is stopping. Zero or less means full: what goes over the mark and what waits for room is subtracted.
+   * has ended or is stopping. Zero or less means full: messages above the high-water mark and those of waiting senders
+   * are subtracted.
    */
   readonly desiredSize: number | null;
   /**
-   * Resolves when the mailbox has room or is closed. It reserves nothing: others may be faster to fill it. Leave out
-   * what is no longer `isAlive` when you wait for the first of several: what is closed is ready always, so a loop that
-   * waits for it never ends.
+   * Resolves when the mailbox has room or is closed. No room is reserved, so other senders may fill it first. When you
+   * race several addresses, leave out those whose `isAlive` is false: a closed mailbox is always ready, so a loop that
+   * waits for it would spin forever.
    */
   readonly ready: Promise<void>;
   /** Whether it takes messages: `true` also while it restarts, `false` from the moment its stop was requested. */
   readonly isAlive: boolean;
   /**
-   * Resolves when the actor has ended, after its `stopped` hook; it never rejects. Restarts do not count. To
-   * wait for it does not count as observing a failure: `onUnobservedFailure` hears of it all the same.
+   * Resolves when the actor has ended, after its `stopped` hook; it never rejects. Restarts do not count. Awaiting this
+   * promise does not count as observing a failure: `onUnobservedFailure` is still called.
    */
   readonly closed: Promise<Terminated>;
 }

@@ -21,13 +21,13 @@ import { DEADLINE_TICK_MS, TIMER_MAX_MS } from "./limits.ts";
  * ```
  */
 export interface ClockTimer {
-  /** Takes the timer back; does nothing when it has fired or was cancelled. */
+  /** Cancels the timer; does nothing when it has fired or was cancelled. */
   cancel(): void;
 }
 
 /**
- * What a system knows of time. Everything in the runtime that waits asks its clock, so a system with a
- * `ManualClock` (from `@cinema/cinema/testing`) runs in virtual time.
+ * A system's source of time. Every wait in the runtime uses it, so a system with a `ManualClock` (from
+ * `@cinema/cinema/testing`) runs in virtual time.
  *
  * @example
  * ```ts
@@ -45,13 +45,13 @@ export interface ClockTimer {
  */
 export interface Clock {
   /**
-   * Ms between two looks at the deadlines of sends, which are met up to two looks late and never early. `0` where time
-   * stands still between timers: deadlines are then exact.
+   * Ms between checks of send deadlines, which expire up to two ticks late and never early. `0` for a virtual clock,
+   * whose time stands still between timers: deadlines are then exact.
    */
   readonly tickMs: number;
-  /** The time in ms since any fixed moment. It never goes back, so that a changed clock never expires anything. */
+  /** Ms since an arbitrary fixed moment. Monotonic, so that changing the wall clock never expires anything. */
   now(): number;
-  /** Calls back once, after at least `delayMs` ms, never before it returns. `delayMs` is finite and >= 0. */
+  /** Calls back once, after at least `delayMs` ms, never synchronously. `delayMs` is finite and >= 0. */
   schedule(delayMs: number, callback: () => void): ClockTimer;
   /** Resolves in a later macrotask, so that timers and sockets get their turn. */
   yield(): Promise<void>;
@@ -75,7 +75,7 @@ class SystemTimer implements ClockTimer {
   #wait(): void {
     const part = Math.min(this.#leftMs, TIMER_MAX_MS);
     this.#leftMs -= part;
-    // The platform cuts fractions off, and would call back early. One of less than a nanosecond is a rounding error.
+    // The platform truncates fractions and would fire early. A fraction below a nanosecond is a rounding error.
     this.#id = setTimeout(() => this.#leftMs > 0 ? this.#wait() : this.#callback(), Math.ceil(part - 1e-6));
   }
 
@@ -85,15 +85,15 @@ class SystemTimer implements ClockTimer {
 }
 
 // Test libraries replace `Date` and the timers, and some of them (`FakeTime` of `@std/testing` is one) leave
-// `performance.now()` alone. Timers would then be set by one time and fire by another, so the time is that of `Date`
-// for as long as this lasts.
+// `performance.now()` alone. Timers would then be set by one clock and fired by another, so `now()` follows `Date`
+// while it is faked.
 const { Date: PlatformDate, setTimeout: platformSetTimeout } = globalThis;
 const platformNow = performance.now;
 let FakeDate: DateConstructor | undefined;
-/** The last time that was told, and what the clock behind it showed: its time goes on from there. */
+/** The last result of `now()`, and the underlying clock's reading at that moment. Time advances from there. */
 let told = 0;
 let shown = 0;
-/** The time in a test when actors last let the event loop have its turn. */
+/** The fake time at which actors last yielded to the event loop. */
 let yieldedAt = 0;
 
 function now(): number {
@@ -105,14 +105,14 @@ function nowInTest(): number {
   const source = isFake ? Date : undefined;
   const time = isFake ? Date.now() : performance.now();
   if (told === 0) told = performance.now();
-  // Where another clock takes over, or this one was set back, the time stands still for that moment.
+  // When the underlying clock is swapped or set back, this call does not advance the time.
   else if (source === FakeDate && time > shown) told += time - shown;
   FakeDate = source;
   shown = time;
   return told;
 }
 
-/** The time of day, for people to read: it may go back, so nothing is measured by it. */
+/** Wall-clock time, for display. It can go backwards, so it is not used to measure durations. */
 export function unixMs(): number {
   return Date.now();
 }
@@ -121,8 +121,8 @@ export function unixMs(): number {
  * The real clock, which a system has unless told otherwise: `performance.now()`, `setTimeout` (of any length, and never
  * early) and a macrotask to yield. It looks at deadlines every 5 ms.
  *
- * Where a test has replaced `Date` and `setTimeout`, it follows them. A `ManualClock` (from `@cinema/cinema/testing`)
- * does more: it also waits until the actors have done what a moment gives them to do.
+ * If a test has replaced `Date` and `setTimeout`, this clock follows the fakes. A `ManualClock` (from
+ * `@cinema/cinema/testing`) does more: at each step it also waits for the actors to finish their work.
  *
  * @example
  * ```ts
@@ -141,7 +141,7 @@ export const systemClock: Clock = {
   yield: (): Promise<void> =>
     new Promise((resolve) => {
       if (FakeDate !== undefined && now() > yieldedAt) {
-        // The test has moved its time since, so the event loop had its turn; and it may look for results at once.
+        // The test has advanced its time, so the event loop has run, and the test may check results immediately.
         yieldedAt = now();
         return resolve();
       }

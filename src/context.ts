@@ -13,7 +13,7 @@ import type { TimerHandle } from "./timers.ts";
 
 /**
  * What an actor with protocol `M` sees of the runtime: the second argument of every handler and the last of every hook.
- * It belongs to one incarnation. Once that has ended, what would change something for the actor throws
+ * It belongs to one incarnation. Once that has ended, the methods that would change the actor throw
  * {@linkcode ContextClosedError}: `spawnChild`, `stopChild`, `runLater`, `runInterval`, `addStream`, `watch` and
  * `unwatch`. `stop` then does nothing.
  *
@@ -55,13 +55,13 @@ export interface Context<in M extends AnyMessage> {
   /** The system it lives in. */
   readonly system: ActorSystem;
   /**
-   * Aborts as soon as a stop or a restart is requested, so that a handler can cancel its own io; with `drain`, when the
-   * queue has been handled. The reason is a {@linkcode ContextClosedError}.
+   * Aborts as soon as a stop or a restart is requested, so that a handler can cancel its own I/O; with `drain`, when
+   * the queue has been handled. The reason is a {@linkcode ContextClosedError}.
    *
-   * A handler, a `started` or `terminated` hook or a callback of a stream that ends by throwing this very reason, as
-   * `fetch` does, has not failed: the actor ends as it was asked to. The message is a dead letter (`"abandoned"`), and
-   * its asker gets a {@linkcode HandlerAbandonedError}. In `stopped` it is a failure as any other, because the signal
-   * has aborted before that begins: what it was to close is not closed.
+   * A handler, a `started` or `terminated` hook, or a stream callback that throws this same reason, as `fetch` does,
+   * has not failed: the actor ends as requested. The message becomes a dead letter (`"abandoned"`), and its asker gets
+   * a {@linkcode HandlerAbandonedError}. In `stopped`, throwing the reason is an ordinary failure: the signal aborts
+   * before that hook starts, so the cleanup did not happen.
    *
    * @example A request that ends with the actor
    * ```ts
@@ -119,9 +119,9 @@ export interface Context<in M extends AnyMessage> {
    */
   stopChild(addr: AnyAddr): void;
   /**
-   * Waits for `ms` ms within a handler, on the clock of the system, which may be virtual. The actor takes no other
-   * message meanwhile: where it should, {@linkcode Context.runLater} is the one to use. Await it: it rejects with the
-   * reason of `signal` when this incarnation is to end, so a handler that waits gives up at once, which is no failure.
+   * Waits `ms` ms inside a handler, on the system's clock, which may be virtual. The actor takes no other message
+   * meanwhile; use {@linkcode Context.runLater} if it should. Always await the result. It rejects with the reason of
+   * `signal` when this incarnation is asked to end, so a sleeping handler exits at once, which is not a failure.
    *
    * @throws {RangeError} At once, when `ms` is no finite number >= 0.
    *
@@ -151,9 +151,8 @@ export interface Context<in M extends AnyMessage> {
   sleep(ms: number): Promise<void>;
   /**
    * Sends `msg` to the actor itself once, after `ms` ms. Such a message is taken even when the mailbox is full. The
-   * timer ends with this incarnation. A drain does not wait for it: what has not been sent yet is no message, and no
-   * dead letter either. What must be done before the actor ends, a handler does, with {@linkcode Context.sleep} where
-   * it has to wait.
+   * timer ends with this incarnation. A drain does not wait for a pending timer, and its message does not become a dead
+   * letter. Do work that must finish before the actor ends in a handler, with {@linkcode Context.sleep} for any waits.
    *
    * @throws {RangeError} When `ms` is no finite number >= 0.
    * @throws {ContextClosedError} When this incarnation has ended.
@@ -161,8 +160,7 @@ export interface Context<in M extends AnyMessage> {
   runLater(ms: number, msg: M): TimerHandle;
   /**
    * Sends `msg` to the actor itself every `ms` ms, the first time after `ms` ms. While one is unhandled no second one
-   * is queued: ticks that are missed are left out, not made up for. The beat does not drift. The timer ends with this
-   * incarnation.
+   * is queued: missed ticks are skipped. The interval does not drift. The timer ends with this incarnation.
    *
    * @throws {RangeError} When `ms` is no finite number > 0.
    * @throws {ContextClosedError} When this incarnation has ended.
@@ -203,9 +201,9 @@ export interface Context<in M extends AnyMessage> {
    */
   addStream<T>(readable: ReadableStream<T>, handler: StreamHandler<NoInfer<T>>): Disposable;
   /**
-   * Asks for one `terminated` when the actor behind `ref` ends; at once when it has ended already. Watching twice is
-   * watching once, and watching oneself does nothing. A watch survives restarts of both sides. Children are watched
-   * without asking. An actor of a cluster has ended, too, when its node cannot be reached any more: `"node-down"`.
+   * Requests one call of `terminated` when the actor behind `ref` ends, or at once if it has already ended. Watching an
+   * actor again, or watching oneself, has no effect. A watch survives restarts of both sides. Children are watched
+   * automatically. An actor in a cluster also counts as ended when its node becomes unreachable (`"node-down"`).
    *
    * @throws {TypeError} When `ref` is no address of this process or of a cluster.
    * @throws {ContextClosedError} When this incarnation has ended.
@@ -240,7 +238,7 @@ export interface Context<in M extends AnyMessage> {
    */
   watch(ref: ActorRef<never>): void;
   /**
-   * Takes a watch back, also that of a child: no notice comes any more, not even one that is queued already.
+   * Stops watching an actor, which may be a child. No notice is delivered afterwards, even if one is already queued.
    *
    * @throws {TypeError} When `ref` is no address of this process or of a cluster.
    * @throws {ContextClosedError} When this incarnation has ended: the watch may be of use to the next one.

@@ -30,8 +30,8 @@ export class CinemaError extends Error {
 }
 
 /**
- * An actor that has not ended holds the name already, also one that is stopping; for the name of a service, a living
- * one. Nothing was registered or spawned.
+ * The name is already in use, so nothing was spawned or registered. An actor holds its spawn name until it has ended,
+ * and a registered name until it begins to stop.
  *
  * @example
  * ```ts
@@ -112,9 +112,9 @@ export class ContextClosedError extends CinemaError {
 }
 
 /**
- * An answer that is an error but not a failure: a handler throws it, the asker's promise rejects with this same object,
- * and the actor lives on with its state. From a message without an asker it is a dead letter. From a hook or a callback
- * of a stream it is a failure as any other error.
+ * An error reply that does not fail the actor. When a handler throws it, the asker's promise rejects with this same
+ * object, and the actor keeps running with its state. If the message was a tell, it becomes a dead letter. Thrown from
+ * a hook or a stream callback, a rejection is a failure like any other error.
  *
  * @typeParam T The type of `detail`.
  *
@@ -159,7 +159,7 @@ export class Rejection<out T = undefined> extends CinemaError {
   }
 }
 
-/** Whether what was thrown is a `Rejection`. It may be anything, also a proxy that throws when it is looked at. */
+/** Whether a thrown value is a `Rejection`. Safe for any value, even a proxy that throws on access. */
 export function isRejection(error: unknown): error is Rejection<unknown> {
   try {
     return error instanceof Rejection;
@@ -168,11 +168,11 @@ export function isRejection(error: unknown): error is Rejection<unknown> {
   }
 }
 
-/** The text of the first cause of an error: the errors that came of it only say what they have kept from happening. */
+/** The message of an error's root cause. The errors that wrap it only say which operation failed. */
 export function firstCauseOf(error: unknown): string {
   try {
     let first = error;
-    // A limit, because causes may go round in a circle.
+    // Bounded, because causes may form a cycle.
     for (let depth = 0; depth < 16 && first instanceof Error && first.cause !== undefined; depth++) first = first.cause;
     return first instanceof Error ? first.message : String(first);
   } catch {

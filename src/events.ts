@@ -21,8 +21,8 @@ import type { StopReason } from "./watch.ts";
  * - `"abandoned"`: the actor was to end, and the handler gave up because `ctx.signal` had aborted, or it did not settle
  *   within the stop time-out; `error` says which.
  *
- * What `trySend` did not send is no dead letter, and neither is an ask that rejects before its handler has started,
- * except as `"unhandled"`: its sender knows.
+ * A message that `trySend` did not send is not a dead letter, because its sender knows. Neither is an ask that rejects
+ * before its handler starts, unless it is `"unhandled"`.
  *
  * @example
  * ```ts
@@ -65,20 +65,21 @@ export type DeadLetterReason =
  *
  * - `"started"`: an actor's `started` has settled, and it takes its first message;
  * - `"restarted"`: the same, after a restart;
- * - `"failed"`: the factory, a handler, a hook or a stream of an actor threw `error`, or a child escalated it; what
- *   becomes of the actor, the next events tell. Also: an ask of the actor failed, and nobody looked at its promise;
+ * - `"failed"`: the factory, a handler, a hook or a stream of an actor threw `error`, or a child escalated it. Later
+ *   events show what becomes of the actor. Also emitted when an ask sent by the actor fails and its rejection is never
+ *   handled;
  * - `"stopped"`: an actor has ended, for `reason`; one that ended before its `started` had settled was never
  *   `"started"`;
  * - `"blocked"`: a sender has waited for room in the mailbox of `to` for `waitedMs` ms (5,000) and still waits. `from`
- *   is the actor that sends, and `undefined` when none does. With a `cycle`, it is a deadlock, told of as soon as the
- *   event loop has had its turn: the handler of each actor in `cycle` waits for the next one, and that of the last for
- *   the first. If one of them waits for room, the mailbox of `to` takes messages over its bound, and they go on; that
- *   is told once for each such mailbox. If all of them wait for replies, they go on when an ask ends by its time-out. A
- *   handler that does not await what it has sent may be in a cycle, too, and goes on by itself;
+ *   is the sending actor, or `undefined` if the sender is not an actor. With `cycle`, the event reports a deadlock
+ *   after one turn of the event loop: the handler of each actor in `cycle` waits for the next actor, and the last for
+ *   the first. If one of them waits for room, the mailbox of `to` exceeds its bound so that they can continue; this is
+ *   reported once per mailbox. If all wait for replies, they continue when an ask times out. A handler that does not
+ *   await its send can also appear in a cycle, and continues by itself;
  * - `"dead-letter"`: `message`, which was for `addr`, was not handled, for `reason`; `error` is what was thrown, where
  *   something was;
- * - `"missed"`: this subscriber was too slow, and `count` events that come here in the order are lost. A `"failed"` is
- *   lost only where there is nothing else to lose.
+ * - `"missed"`: this subscriber was too slow, and `count` events were dropped at this point in the stream. `"failed"`
+ *   events are dropped last.
  *
  * @example
  * ```ts
@@ -126,8 +127,8 @@ export type SystemEvent =
 type Missed = Extract<SystemEvent, { kind: "missed" }>;
 
 /**
- * What comes in thousands when many actors start, end or are written to. Everything else, such as a failure or the loss
- * of a node, is rare and matters more: it is not pushed out by these.
+ * Events that come in thousands when many actors start, end or are sent messages. A full buffer drops these first, so
+ * that they do not evict rare, important ones such as a failure or the loss of a node.
  */
 const BULK: ReadonlySet<string> = new Set([
   "started",
@@ -138,7 +139,7 @@ const BULK: ReadonlySet<string> = new Set([
   "stray-reply",
 ]);
 
-/** An event that waits for its reader, with its number in the order of all. */
+/** A buffered event with its sequence number. */
 interface Numbered<E> {
   readonly event: E;
   readonly number: number;
@@ -148,7 +149,7 @@ interface Numbered<E> {
 class Subscription<E extends { readonly kind: string }> {
   readonly #rare: Queue<Numbered<E>> = new Queue();
   readonly #bulk: Queue<Numbered<E>> = new Queue();
-  /** How many events there were, and how many of them were read or told of as missed. */
+  /** How many events were emitted, and how many of them were read or reported as missed. */
   #total = 0;
   #passed = 0;
   #controller!: ReadableStreamDefaultController<E | Missed>;
@@ -190,7 +191,7 @@ class Subscription<E extends { readonly kind: string }> {
     this.#controller.enqueue(next);
   }
 
-  /** What comes next: where events before it were lost, their number first. */
+  /** The next event, or first a `missed` event if earlier ones were dropped. */
   #take(): E | Missed | undefined {
     const [rare, bulk] = [this.#rare.first, this.#bulk.first];
     const isRare = bulk === undefined || (rare !== undefined && rare.number < bulk.number);
@@ -204,37 +205,37 @@ class Subscription<E extends { readonly kind: string }> {
   }
 }
 
-/** What went wrong, or had to be put right: what is worth keeping also while nobody reads. */
+/** The events that report problems. They are worth recording even without a subscriber. */
 export type Trouble = Extract<SystemEvent, { kind: "failed" | "restarted" | "dead-letter" | "blocked" }>;
 
-/** Who listens for troubles. Its methods are called in the turn of whoever is in trouble, so they must not throw. */
+/** Receives trouble events. Its methods run in the turn of the affected actor, so they must not throw. */
 export interface TroubleListener<E> {
   /** Something went wrong. */
   heard(trouble: E): void;
-  /** Nothing more will. */
+  /** No more events will come. */
   closed(): void;
 }
 
 /** The events of a system, or of a part of one, and who reads them. */
 export class Events<E extends { readonly kind: string } = SystemEvent> {
   readonly #subscriptions: Set<Subscription<E>> = new Set();
-  // Made with the first of them.
+  // Created with the first listener.
   #listeners: Set<TroubleListener<E>> | undefined;
   #isClosed = false;
 
-  /** Whether anybody reads: where nobody does, an event need not even be made. */
+  /** Whether there is a subscriber. Without one, callers can skip creating the event. */
   get isObserved(): boolean {
     return this.#subscriptions.size > 0;
   }
 
-  /** Whether anybody hears of troubles: who reads, or who only listens for them. */
+  /** Whether there is a subscriber or a trouble listener. */
   get isTroubleHeard(): boolean {
     return this.#subscriptions.size > 0 || this.#listeners !== undefined;
   }
 
   /**
-   * Calls `listener` with each trouble, at once. It is no reader: the other events are not even made for it, and a
-   * failure that only it hears of is unobserved all the same. Returns how to end that.
+   * Calls `listener` synchronously with each trouble event, until the result is disposed of. A listener is not a
+   * subscriber: other events are not created for it, and it does not make a failure observed.
    */
   listenForTroubles(listener: TroubleListener<E>): Disposable {
     if (this.#isClosed) listener.closed();
@@ -259,7 +260,7 @@ export class Events<E extends { readonly kind: string } = SystemEvent> {
     for (const subscription of this.#subscriptions) subscription.push(event);
   }
 
-  /** Tells every reader, and everybody who listens for troubles, of one. */
+  /** Emits an event to both trouble listeners and subscribers. */
   emitTrouble(trouble: E & Trouble): void {
     for (const listener of this.#listeners ?? []) listener.heard(trouble);
     this.emit(trouble);

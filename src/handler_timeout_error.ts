@@ -7,7 +7,7 @@ import { CinemaError } from "./errors.ts";
 
 /**
  * A handler, or a hook, did not settle within the `handlerTimeout` of its actor, which counts as a failure of the
- * actor: its strategy answers it, and an asker gets an {@linkcode ActorFailedError} with this as its `cause`.
+ * actor: its strategy applies, and an asker gets an {@linkcode ActorFailedError} with this as its `cause`.
  *
  * @example
  * ```ts
@@ -36,7 +36,7 @@ export class HandlerTimeoutError extends CinemaError {
   readonly target: string;
   /** The `type` of the message that it handled. */
   readonly messageType: string;
-  /** Ms that it had. */
+  /** The time-out in ms. */
   readonly timeoutMs: number;
 
   /** Creates the error; the runtime does. */

@@ -1,30 +1,28 @@
 /**
- * What JSON would change of a value or leave out of it, found before it is sent.
+ * Finds the parts of a value that JSON would change or drop, before the value is sent.
  * @module
  */
 
-/** How deep a value may be: no message needs more, and a circle is found to be one. */
+/** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
 const LEVELS_MAX = 1_000;
 
-/** What is known of a value when it has been looked at. */
+/** Facts that are collected while a value is checked. */
 export interface JsonLook {
-  /** Whether there is a -0 in it, which JSON can say but `JSON.stringify` does not. */
+  /** Whether the value contains -0, which JSON can represent but `JSON.stringify` writes as 0. */
   hasNegativeZero: boolean;
-  /**
-   * Characters that it has in JSON at the least: those of its texts. What is far too large need not be written first.
-   */
+  /** The total length of its strings: a lower bound of the JSON's length, to refuse a huge value before encoding it. */
   length: number;
-  /** The object of a class that cannot be carried, where that is what is lost. */
+  /** The class instance that cannot be encoded, if that is the loss. */
   instance?: object;
 }
 
 /**
- * Says where a value would arrive as something else, and why, as `items[2].when is a Date`; `undefined` where it would
- * not. A field that is `undefined` arrives as none, which reads the same. Not looked for: properties of an array
- * besides its items, and those that are not enumerable.
+ * Describes where and why JSON would change a value, as in `items[2].when is a Date`; `undefined` if nothing changes.
+ * An `undefined` field is allowed, because a missing field reads the same. Extra properties of arrays and
+ * non-enumerable properties are not checked.
  *
- * @param look Where to say what else was seen.
- * @param isMadeWhole Whether the receiver makes whole again what says in `toJSON()` how it is written.
+ * @param look Receives the other facts that were found.
+ * @param isRevived Whether the receiver restores values that have a `toJSON()`.
  */
 export function jsonLoss(value: unknown, look: JsonLook, isMadeWhole: boolean): string | undefined {
   if (value === undefined) return undefined;
@@ -35,7 +33,7 @@ export function jsonLoss(value: unknown, look: JsonLook, isMadeWhole: boolean): 
   return loss.startsWith(" ") ? `it${loss}` : loss.startsWith(".") ? loss.slice(1) : loss;
 }
 
-/** The loss, with the path from this value on; nothing is kept of the path until there is one. */
+/** The loss, with its path from this value. The path is only built once a loss is found. */
 function lossOf(value: unknown, look: JsonLook, isMadeWhole: boolean, level: number): string | undefined {
   if (typeof value === "boolean" || value === null) return undefined;
   if (typeof value === "string") {
@@ -65,8 +63,8 @@ function itemLoss(items: readonly unknown[], look: JsonLook, isMadeWhole: boolea
 }
 
 function fieldLoss(value: object, look: JsonLook, isMadeWhole: boolean, level: number): string | undefined {
-  // In such a loop V8 reads fields by their place and knows that they are own ones; with Object.keys(), or
-  // Object.hasOwn(), it searches each by its name, and the whole look takes a third longer.
+  // In a for-in loop V8 reads fields by index and knows that they are own properties. With Object.keys() or
+  // Object.hasOwn() it looks each one up by name, and the check takes a third longer.
   for (const key in value) {
     if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
     const field = (value as Record<string, unknown>)[key];
@@ -89,7 +87,7 @@ function classLoss(message: object): string | undefined {
   return undefined;
 }
 
-/** Whether it is what an actor handles: the codec is given that itself, not only its fields. */
+/** Whether the value is a message. The codec gets the message object itself, not only its fields. */
 function isMessage(value: object): boolean {
   return !Array.isArray(value) && typeof (value as { type?: unknown }).type === "string";
 }

@@ -1,18 +1,17 @@
 /**
- * What the compiler knows of what JSON can carry.
+ * Compile-time checks that JSON can represent a type.
  * @module
  */
 
 import type { ActorRef } from "./addr.ts";
 
 /**
- * What the compiler can see in a `T` that JSON cannot carry, as texts that begin with the path: `.items[].when is a
- * Date`. It is `never` where there is nothing, and where only the values will show it: in `unknown`, in a type
- * parameter, in an object of a class that has fields and nothing else. In a tuple `undefined` may stand for an item
- * that is left out.
+ * The parts of `T` that JSON cannot represent, as strings that begin with the path: `.items[].when is a Date`. It is
+ * `never` if there are none, or if only a run-time check can tell: for `unknown`, a type parameter, or a class that has
+ * only fields. In a tuple, `undefined` may stand for an omitted item.
  *
- * @typeParam T What is to travel.
- * @typeParam N How deep to look: seven levels, unless told otherwise, since a type may be without end.
+ * @typeParam T The type to encode.
+ * @typeParam N How deep to check: seven levels by default, because a type may be recursive.
  */
 export type JsonLoss<T, N extends readonly 1[] = [1, 1, 1, 1, 1, 1, 1]> = unknown extends T ? never
   : N extends readonly [1, ...infer B extends readonly 1[]]
@@ -40,12 +39,12 @@ export type JsonLoss<T, N extends readonly 1[] = [1, 1, 1, 1, 1, 1, 1]> = unknow
   : never;
 
 /**
- * What `json()` would have to say of itself in order to carry a `T`: `"JSON"`, which it does, or a text that it does
- * not and that the compiler shows, `JSON cannot carry this: items[].when is a Date`.
+ * The tag that `json()` must have to encode a `T`. If JSON can represent `T`, this is `"JSON"`, which matches.
+ * Otherwise it is a text that shows up in the compiler's error: `JSON cannot carry this: items[].when is a Date`.
  *
- * @typeParam T What is to travel.
+ * @typeParam T The type to encode.
  */
-// Whether something is lost is asked first: of a type parameter the compiler then assumes that nothing is.
+// Testing for a loss first makes the compiler assume that a type parameter has none.
 export type JsonCarries<T> = [[JsonLoss<T>] extends [never] ? false : true] extends [true]
   ? JsonLoss<T> extends infer L extends string
     ? `JSON cannot carry this: ${L extends `.${infer P}` ? P : L extends `[${string}` ? L : `it${L}`}`

@@ -1,5 +1,5 @@
 /**
- * An answer that is given in a later turn than the one that was asked in.
+ * A reply that is given after the handler has returned.
  * @module
  */
 
@@ -7,10 +7,10 @@ import { type Ask, holdOpen } from "./internal/ask.ts";
 import type { Cell } from "./internal/cell.ts";
 import { isThenable } from "./internal/thenable.ts";
 
-/** What a late reply was settled with, when that came before it was returned. */
+/** The result of a late reply, kept because it may be settled before the handler returns it. */
 type Settlement = { readonly value: unknown } | { readonly error: unknown };
 
-/** Whoever waits for a late reply: an ask, or the late reply of another copy of this library. */
+/** The receiver of a late reply: an ask, or the late reply of another copy of this library. */
 interface Asker {
   readonly isDone: boolean;
   succeed(value: unknown): void;
@@ -18,32 +18,32 @@ interface Asker {
 }
 
 // A program has several copies of this library when its packages need different versions, and a handler may return the
-// late reply of another one. That one has this method, which hands its settlement on; its name and parameters must
-// stay.
+// late reply of another copy. This method forwards the result between copies, so its name and parameters must not
+// change.
 const HAND_ON: symbol = Symbol.for("@cinema/cinema LateReply.handOn");
 
-/** What the method does: settles `asker` as the reply is settled, and takes note when `gaveUp` aborts. */
+/** Settles `asker` with the reply's result, and aborts the reply's signal when `gaveUp` aborts. */
 type HandOn = (asker: Asker, gaveUp: AbortSignal) => void;
 
 /** Whether a handler has returned a late reply. */
 export let isLateReply: (result: unknown) => result is LateReply<unknown>;
 
-/** Gives a late reply to whoever asked; without an ask nobody waits for it. Throws when it was returned before. */
+/** Connects a late reply to its ask, if there is one. Throws if the reply was returned before. */
 export let promiseReply: (reply: LateReply<unknown>, cell: Cell, ask: Ask | undefined) => void;
 
 /**
- * A reply that is not known yet: the handler of an ask makes one, keeps it and returns it, and the actor goes on with
- * its next message. Some later turn settles it, and the asker has its answer. Locks, pools, rate limits and queues are
- * made of it; in other systems it is a `reply` or a `replyTo`.
+ * A reply that is not known yet. The handler of an ask creates one, stores it and returns it, and the actor continues
+ * with its next message. A later turn settles it, which answers the asker. Use it to build locks, pools, rate limiters
+ * and queues. Other systems call it `reply` or `replyTo`.
  *
- * - The time-out of the ask holds as ever. Who gave up does not want the reply any more: `isWanted` is then `false`, so
- *   that a queue can pass it over, and `signal` aborts, for what is under way. Settling it does nothing.
+ * - The ask's time-out still applies. Once the asker gives up, `isWanted` is `false`, so that a queue can skip the
+ *   reply, and `signal` aborts, to cancel work in progress. Settling the reply then has no effect.
  * - When the incarnation ends first, after its children and its `stopped`, the asker gets a
  *   {@linkcode HandlerAbandonedError}. A drain does not wait for late replies, but children that end and `stopped` may
  *   still settle them. A child that waits for one itself gets that error before it ends.
  * - The first settlement counts. It may come before the handler returns, and from anywhere.
- * - Returned from a message without an asker, it is wanted by nobody.
- * - It is for one ask: to return it twice is a failure of the actor, a `TypeError`.
+ * - If the message was a tell, nobody waits for the reply, and `isWanted` is `false`.
+ * - It belongs to one ask: returning it twice fails the actor with a `TypeError`.
  *
  * @typeParam R The reply of the message, exactly as its `Message<R>` says.
  *
@@ -99,7 +99,7 @@ export class LateReply<in out R = void> {
     Object.defineProperty(this.prototype, HAND_ON, { value: handOn });
   }
 
-  /** One of this copy that is settled as `foreign` is. */
+  /** Wraps a late reply from another copy of the library. */
   static #of(foreign: object): LateReply<unknown> {
     const reply = new LateReply<unknown>();
     const asker: Asker = {
@@ -114,9 +114,9 @@ export class LateReply<in out R = void> {
   }
 
   /**
-   * Whether anybody may still wait for it: false once it is settled, or its asker has its answer or has given up. One
-   * that no handler has returned counts as wanted, also when its handler has failed: so keep it just before you return
-   * it.
+   * Whether an asker may still be waiting. False once the reply is settled, or the asker has its answer or has given
+   * up. A reply that was never returned counts as wanted, even if its handler failed, so store it just before you
+   * return it.
    */
   get isWanted(): boolean {
     if (this.#settled !== undefined) return false;
@@ -124,8 +124,8 @@ export class LateReply<in out R = void> {
   }
 
   /**
-   * Aborts when the asker has given up, or the actor has ended before it was settled; never where nobody asked. It is
-   * for what is done only for this reply: `bank.send(msg, { signal: reply.signal })` is taken back with the ask.
+   * Aborts when the asker gives up, or the actor ends before the reply is settled; never for a tell. Pass it to work
+   * that only serves this reply: `bank.send(msg, { signal: reply.signal })` is cancelled with the ask.
    */
   get signal(): AbortSignal {
     if (this.#giveUp === undefined) {
@@ -135,7 +135,9 @@ export class LateReply<in out R = void> {
     return this.#giveUp.signal;
   }
 
-  /** Answers the asker. A promise, which passes where `R` is `unknown`, is waited for; one that rejects is an error. */
+  /**
+   * Answers the asker. A promise (allowed if `R` is `unknown`) is awaited first, and its rejection rejects the reply.
+   */
   resolve(value: R): void {
     if (this.#isDecided) return;
     this.#isDecided = true;
@@ -145,9 +147,9 @@ export class LateReply<in out R = void> {
 
   /**
    * Answers with an error: a {@linkcode Rejection} reaches the asker as it is, anything else as the `cause` of an
-   * {@linkcode ActorFailedError}. It is an answer only: the actor does not fail. The reason of its own
-   * {@linkcode Context.signal} is none: what the reply waited for gave up because the actor is to end, and the asker
-   * gets a {@linkcode HandlerAbandonedError}.
+   * {@linkcode ActorFailedError}. The actor itself does not fail. If `error` is the abort reason of the actor's own
+   * {@linkcode Context.signal}, the work was cancelled because the actor is ending, and the asker gets a
+   * {@linkcode HandlerAbandonedError}.
    */
   reject(error: unknown): void {
     if (this.#isDecided) return;

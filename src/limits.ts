@@ -36,10 +36,10 @@ export const TURNS_PER_YIELD = 2_048;
 /** Ms of turns after which actors let timers and sockets run. A quarter of a 60 Hz frame. */
 export const YIELD_AFTER_MS = 4;
 
-/** The most turns between two looks at the clock: a look costs about 0.14 us, so this keeps it below 5 ns a turn. */
+/** The most turns between two clock reads. A read costs about 0.14 us, so this keeps it below 5 ns a turn. */
 export const TURNS_PER_LOOK = 32;
 
-/** Ms between two looks at the deadlines of asks. A deadline is met up to two ticks late and never early. */
+/** Ms between two checks of ask deadlines. A deadline expires up to two ticks late and never early. */
 export const DEADLINE_TICK_MS = 5;
 
 /** Ms that the deadline timer may sleep while nothing new comes in: how long it may keep an idle process alive. */

@@ -19,8 +19,8 @@ import { BLOCKED_AFTER_MS, MAILBOX_CAPACITY, WAITING_MAX } from "./limits.ts";
 import type { AnyMessage } from "./message.ts";
 
 /**
- * How large a mailbox is. A message counts from the moment it is taken until its handler starts. Stop requests, notices
- * and timers are never refused and never counted.
+ * How large a mailbox is. A message counts from the moment it is accepted until its handler starts. Stop requests,
+ * notices and timers are never refused and never counted.
  *
  * @typeParam M The messages of the actor.
  *
@@ -55,23 +55,23 @@ export interface MailboxOptions<in M extends AnyMessage> {
    */
   readonly capacity?: number;
   /**
-   * Any queuing strategy, so that a mailbox can be bounded in bytes. Its `size` is asked once for each message and must
-   * give a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its `highWaterMark`
-   * is the bound; without it, that is 256. A message is taken while there is any room, so the bound is passed by at
-   * most one message.
+   * Any queuing strategy, so that a mailbox can be bounded in bytes. Its `size` is called once for each message and
+   * must give a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its
+   * `highWaterMark` is the bound; without it, that is 256. A message is accepted while there is any room, so the bound
+   * is exceeded by at most one message.
    */
   readonly mailbox?: QueuingStrategy<M>;
   /**
-   * How many senders may wait for room; to further ones the mailbox is `"full"`. It must be >= 0; with `0` nobody
-   * waits. As many messages may be taken over the bound where actors would wait for each other for ever otherwise. With
-   * the default, an actor whose handler waits for nothing else is never one sender too many.
+   * How many senders may wait for room; further senders get `"full"`. It must be >= 0; with `0` nobody waits. It also
+   * limits how many messages are accepted above the bound to break a deadlock. With the default, an actor whose handler
+   * waits for nothing else may always wait, even beyond the limit.
    *
    * @default {10_000}
    */
   readonly maxWaiting?: number;
 }
 
-/** Checks the options, so that a wrong one is an error of whoever spawns. */
+/** Validates the options, so that `spawn` throws on an invalid one. */
 export function checkMailboxOptions(options: MailboxOptions<never>): void {
   const { capacity, mailbox, maxWaiting } = options;
   if (capacity !== undefined && mailbox !== undefined) {
@@ -92,7 +92,7 @@ export function markOf({ capacity, mailbox }: MailboxOptions<never>): number {
   return capacity ?? mailbox?.highWaterMark ?? MAILBOX_CAPACITY;
 }
 
-/** The type of what may be no message at all, or whose `type` may not be readable: only to name it in an error. */
+/** A message's type, for error texts. Safe for values that are not messages, or whose `type` getter throws. */
 export function typeOf(message: unknown): string {
   try {
     return String((message as AnyMessage | null | undefined)?.type);
@@ -107,20 +107,20 @@ export interface Turn {
   run(incarnation: Incarnation): unknown;
   /** Whether there is nothing to do any more: the tick of a timer that was cancelled. */
   readonly isVoid?: boolean;
-  /** It will never run: its actor has ended. */
+  /** Called instead of `run` if the actor ends first. */
   readonly discarded?: (() => void) | undefined;
 }
 
 /**
- * What the runtime puts into a mailbox: a message with what is known of it, or a turn. Everything else in there is a
- * message as it was sent. No fields here: an object whose base class has some takes twice as long to make.
+ * A mailbox entry other than a bare message: a message with metadata, or a runtime turn. The fields are abstract
+ * because an object takes twice as long to create if its base class has fields.
  */
 export abstract class Wrapper {
   /** The message, where there is one. */
   abstract readonly message: AnyMessage | undefined;
   /** How much of the mailbox it takes; 0 for a turn. */
   abstract readonly size: number;
-  /** Who waits for the reply. */
+  /** The ask to answer; undefined for tells and turns. */
   abstract readonly ask: Ask | undefined;
   /** What to run instead of a handler. */
   abstract readonly turn: Turn | undefined;
@@ -147,9 +147,9 @@ export class LocalEnvelope extends Wrapper {
   }
 }
 
-/** An envelope of a message that somebody hears of: a class of its own, so that no other envelope is larger for it. */
+/** The envelope of a traced message. A subclass, so that other envelopes do not pay for the field. */
 export class TracedEnvelope extends LocalEnvelope {
-  /** When the message was sent, and as a part of what. */
+  /** The message's send time and trace. */
   readonly ticket: Ticket;
 
   /** Puts a message and its ticket into an envelope. */
@@ -165,27 +165,27 @@ export function ticketIn(envelope: Wrapper): Ticket | undefined {
 }
 
 /**
- * What a mailbox holds. A tell of size 1, the commonest message of all, lies in it without an envelope: in a burst,
- * where every object more is work for the collector, that takes a third off the cost of a message.
+ * A mailbox entry. A tell of size 1, the most common case, is stored without an envelope. In a burst this saves garbage
+ * collection, and a third of the cost of a message.
  */
 export type Queued = Wrapper | AnyMessage;
 
-/** Whether it is no message as it was sent. */
+/** Whether an entry is a wrapper rather than a bare message. */
 export function isWrapped(queued: Queued): queued is Wrapper {
   try {
     return queued instanceof Wrapper;
   } catch {
-    // A message that is a proxy may throw at any touch, and an envelope never does.
+    // Only a message can throw here, if it is a proxy.
     return false;
   }
 }
 
-/** How much of the mailbox it takes. */
+/** How much room an entry takes. */
 export function weightOf(queued: Queued): number {
   return isWrapped(queued) ? queued.size : 1;
 }
 
-/** Puts it into an envelope where it is in none. */
+/** Wraps a bare message in an envelope. */
 export function enveloped(queued: Queued): Wrapper {
   return isWrapped(queued) ? queued : new LocalEnvelope(queued, 1, undefined, undefined);
 }
@@ -193,13 +193,13 @@ export function enveloped(queued: Queued): Wrapper {
 /** How a wait for room can end. */
 export type WaitResult = Extract<SendResult, "sent" | "closed" | "timeout" | "aborted">;
 
-/** One waiting sender and what it wants to send. Of one that has waited for long, the `blocked` event tells. */
+/** A sender that waits for room, with its message. A long wait emits a `blocked` event. */
 export class Waiter implements Abortable, Deadline, Wait {
   /** What it wants to send. */
   readonly queued: Queued;
   /** How much of the mailbox that takes. */
   readonly size: number;
-  /** Whether it is a turn of the runtime, which waits for nobody but keeps its place. */
+  /** Whether this is a runtime turn, which needs no room and only queues here to keep the order. */
   readonly isTurn: boolean;
   /** Whether it is no longer waiting. */
   isDone = false;
@@ -211,11 +211,11 @@ export class Waiter implements Abortable, Deadline, Wait {
   previous: Waiter | undefined;
   /** The actor that sends, where one does and is known. */
   from: Cell | undefined;
-  /** Is told how its wait ended. */
+  /** Called with the result of the wait. */
   onLeave: ((result: WaitResult) => void) | undefined;
-  /** Whether the message becomes a dead letter when it is not sent: where nobody else sees to it. */
+  /** Whether this waiter reports an unsent message as a dead letter. For other sends, the caller reports the result. */
   isTell = false;
-  /** Ends the wait. */
+  /** Ends the wait when the sender's signal aborts. */
   listener: AbortListener | undefined;
   /** See {@linkcode Deadline}. */
   readonly timeoutMs: number;
@@ -226,10 +226,10 @@ export class Waiter implements Abortable, Deadline, Wait {
   /** See {@linkcode Deadline}. */
   freshAt = 0;
   readonly #to: Cell | undefined;
-  /** Ms left when a `blocked` event has told of it; `Infinity` where there is no end, 0 where it ends before. */
+  /** Ms of the time-out left after the `blocked` event: `Infinity` without a time-out, 0 if it expires first. */
   readonly #restMs: number;
 
-  /** Creates a waiter for room in the mailbox of `to` that gives up after `timeoutMs`. A turn waits for nobody. */
+  /** Creates a waiter for room in the mailbox of `to` that gives up after `timeoutMs`. A turn has no `to`. */
   constructor(queued: Queued, to?: Cell, timeoutMs: number = Infinity) {
     const isPlain = !isWrapped(queued);
     this.queued = queued;
@@ -240,7 +240,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     this.#restMs = timeoutMs - this.timeoutMs;
   }
 
-  /** Whether it is all that its actor waits for: there are no more of those than there are actors. */
+  /** Whether the sending actor waits for nothing else. Such waiters are bounded by the number of actors. */
   get isOnlyWait(): boolean {
     return this.from !== undefined && !isWaiting(this.from);
   }
@@ -250,7 +250,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     return this.#to!;
   }
 
-  /** Whether its sender goes on when there is room: who asks waits for the reply, too. */
+  /** Whether the sender only waits for room. An asker also waits for the reply. */
   get isForRoom(): boolean {
     return !isWrapped(this.queued) || this.queued.ask === undefined;
   }
@@ -271,7 +271,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     this.leave("aborted", reason);
   }
 
-  /** Its time is over, or so much of it that this is told. */
+  /** Times out, or emits the `blocked` event and waits for the rest of the time-out. */
   expire(): void {
     if (this.#restMs === 0) return this.leave("timeout");
     const { runtime: { deadlines, events }, addr } = this.to;
@@ -281,11 +281,11 @@ export class Waiter implements Abortable, Deadline, Wait {
     if (this.#restMs !== Infinity) deadlines.add(new Rest(this, this.#restMs));
   }
 
-  /** The system is shut down: the end of the actor ends the wait. */
+  /** Nothing to do at shutdown: stopping the actor ends the wait. */
   closed(): void {}
 }
 
-/** What is left of the time of a waiter that was told of. */
+/** The remainder of a waiter's time-out after its `blocked` event. */
 class Rest extends Deadline {
   readonly #waiter: Waiter;
 
@@ -348,21 +348,21 @@ interface OpenStream {
 }
 
 /**
- * The mailbox of one actor. The run loop takes what is there. An actor that has nothing to do for long reads the
- * stream, whose chunk is the queue with whatever has arrived when it wakes. A read takes about 0.4 us, so an actor that
- * is woken again and again does without (`internal/run_loop.ts`).
+ * The mailbox of one actor. The run loop takes entries directly from the queue. An actor that is often idle waits by
+ * reading the stream, whose chunk is the queue itself. A read takes about 0.4 us, so an actor that is woken in quick
+ * succession skips the stream (`internal/run_loop.ts`).
  *
  * A message counts from acceptance until it is taken for its turn. Turns of the runtime (notices, timers, stream items)
  * are never refused and never counted, but keep the order of arrival: when senders wait, they join the same line.
  */
 export class Mailbox implements Resumable {
-  /** What the handler of its actor waits for itself; made with the first of it. */
+  /** The sends that this actor's own handler waits for, for deadlock detection. Created on first use. */
   waits: Waits | undefined;
   /** How many messages and turns were taken since the mailbox was made. */
   taken = 0;
-  /** Whether what was taken last is a message as it was sent. */
+  /** Whether the last entry taken was a bare message. */
   isPlain = false;
-  /** Whether it will be told to {@linkcode resume}. */
+  /** Whether a call of {@linkcode resume} is scheduled. */
   isDue = false;
   readonly #mark: number;
   readonly #size: ((message: never) => unknown) | undefined;
@@ -404,7 +404,7 @@ export class Mailbox implements Resumable {
     return this.#line === undefined || this.#line.first === undefined || this.#hasRoomForMore();
   }
 
-  /** Whether there is room for who waits: they are let in when half of the mailbox is free, many at a time. */
+  /** Whether senders wait although there is room. They are admitted in batches, when half of the mailbox is free. */
   get owesRoom(): boolean {
     return this.#used < this.#mark && this.#first !== undefined;
   }
@@ -429,22 +429,22 @@ export class Mailbox implements Resumable {
     throw new RangeError(`Cannot count a message of size ${size}: size() must give a finite number >= 0`);
   }
 
-  /** Takes a message; the caller has asked {@linkcode hasRoom}. */
+  /** Enqueues a message; the caller has checked {@linkcode hasRoom}. */
   accept(queued: Queued, size: number = weightOf(queued)): void {
     this.#used += size;
     this.#queue.push(queued);
     if (this.#isWanted) this.#flush();
   }
 
-  /** Takes a turn of the runtime: at once, or behind those who wait. */
+  /** Enqueues a runtime turn, behind any waiting senders. */
   push(envelope: LocalEnvelope): void {
     if (this.#first === undefined) this.#enqueue(envelope);
     else this.#line!.add(new Waiter(envelope));
   }
 
   /**
-   * Lets a sender wait for room; false when too many do. An actor that waits for nothing else is never one too many,
-   * unless the options say how many may wait.
+   * Queues a sender to wait for room; false if too many are waiting. With the default `maxWaiting`, an actor that waits
+   * for nothing else is always queued.
    */
   wait(waiter: Waiter): boolean {
     const isFull = this.waiting >= this.#waitingMax;
@@ -453,29 +453,29 @@ export class Mailbox implements Resumable {
     return true;
   }
 
-  /** Whether messages are taken over the bound, because the handler of its actor waits for who sends them. */
+  /** Whether the bound is lifted to break a deadlock between this actor and its senders. */
   get isOpen(): boolean {
     return this.waits?.openedIn === this.taken;
   }
 
-  /** Takes messages over the bound until its actor takes the next one; false when there are too many already. */
+  /** Lifts the bound until the actor takes its next message; false if the overflow is already at its limit. */
   open(): boolean {
     this.waits!.openedIn = this.taken;
     return this.makeRoom();
   }
 
-  /** Lets in all who wait, over the bound; whether one more may come after them. */
+  /** Admits waiting senders above the bound. Returns whether one more message fits after them. */
   makeRoom(): boolean {
     while (this.#first !== undefined && this.#hasSpareRoom) this.#admitFirst(this.#first);
     return this.#first === undefined && this.#hasSpareRoom;
   }
 
-  /** Whether less lies over the bound than may wait in line: that many messages, where each counts 1. */
+  /** Whether fewer than `maxWaiting` messages are above the bound, estimated from their average size. */
   get #hasSpareRoom(): boolean {
     return this.queued * (1 - this.#mark / this.#used) < this.#waitingMax;
   }
 
-  /** Takes what is next for its turn. */
+  /** Dequeues the next entry. */
   take(): Queued | undefined {
     const queue = this.#queue;
     const queued = queue.shift();
@@ -490,7 +490,7 @@ export class Mailbox implements Resumable {
     return queued;
   }
 
-  /** Lets in who waits, as far as there is room: the event loop has had its turn. */
+  /** Admits as many waiting senders as fit, without waiting until half of the mailbox is free. */
   resume(): void {
     this.isDue = false;
     this.#admit();
@@ -518,7 +518,7 @@ export class Mailbox implements Resumable {
     this.#tellReady();
   }
 
-  /** What is queued, in order; waiting senders are not. */
+  /** The queued entries in order, without those of waiting senders. */
   list(): Queued[] {
     return this.#queue.list();
   }
@@ -532,7 +532,7 @@ export class Mailbox implements Resumable {
     return left;
   }
 
-  /** Who waits, and is admitted next. */
+  /** The waiter that is admitted next. */
   get #first(): Waiter | undefined {
     return this.#line === undefined ? undefined : this.#line.first;
   }
@@ -542,7 +542,7 @@ export class Mailbox implements Resumable {
     if (this.#isWanted) this.#flush();
   }
 
-  /** They wait for more room, but nobody may come before them. */
+  /** Admits the waiting senders first, so that a new message cannot overtake them. Returns whether room is left. */
   #hasRoomForMore(): boolean {
     this.#admit();
     return this.#used < this.#mark && this.#first === undefined;
@@ -583,7 +583,7 @@ export class Mailbox implements Resumable {
     return { reader: readable.getReader(), controller };
   }
 
-  /** Answers the read with the queue itself: what still arrives before the reader wakes is in it, too. */
+  /** Resolves the read with the queue itself, so the reader also sees entries that arrive before it wakes. */
   #flush(): void {
     this.#isWanted = this.#isWoken = false;
     this.#stream!.controller.enqueue(this.#queue);

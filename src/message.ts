@@ -7,7 +7,7 @@
  * What every message has: a `type` to dispatch on and, for the compiler alone, the type of its reply. Usable as an
  * interface and as a base class; a message without a reply is a `Message<void>`, which is the default.
  *
- * The handler gets the very object that was sent, not a copy: who has sent one should not change it any more.
+ * The handler gets the same object that was sent, not a copy, so do not change a message after sending it.
  *
  * @typeParam R The type of the reply.
  *
@@ -45,8 +45,8 @@ export abstract class Message<in R = void> {
   // A string key, not a unique symbol: `isolatedDeclarations` refuses a computed name in a class and `deno doc --lint`
   // a private symbol. `~` sorts last in completions.
   /**
-   * Phantom: never present at run time. It takes the reply, as whoever asks does: who can do with more replies may ask
-   * an actor that gives fewer, not the other way round.
+   * Phantom: never present at run time. The reply is a parameter because the asker consumes it: a caller that accepts a
+   * wider reply type may ask an actor that returns a narrower one, but not the reverse.
    */
   declare readonly "~reply"?: ((reply: R) => void) | undefined;
 }
@@ -103,8 +103,8 @@ export type Reply<M> = M extends Message<infer R> ? string extends M["type"] ? u
  * ```
  */
 export type MessageOfType<M extends AnyMessage, K extends M["type"]> =
-  // Looked up in an object, because to compare each message with `K` takes the compiler seconds where there are many.
-  // Where it cannot look (`K` is `any`, or `M` a type parameter, whose `Partial` may be empty) it has to compare.
+  // A mapped-type lookup, because comparing each of many messages with `K` takes the compiler seconds. The first two
+  // branches cover cases where a lookup fails: `K` is `any`, or `M` is a type parameter, whose `Partial` may be empty.
   unknown extends K ? M
     : Record<never, never> extends Partial<M["type"]> ? Extract<M, { readonly type: K }>
     : { readonly [T in M as T["type"]]: T }[K];

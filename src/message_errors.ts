@@ -16,8 +16,8 @@ export interface MessageErrorOptions extends ErrorOptions {
 }
 
 /**
- * An error about one message: what `send` rejects with, but for a {@linkcode Rejection}, the reason of a `signal` and
- * the `RangeError` about a wrong time-out.
+ * An error about one message. `send` always rejects with one, except for a {@linkcode Rejection}, the reason of a
+ * `signal`, and the `RangeError` for an invalid time-out.
  *
  * @example
  * ```ts
@@ -64,8 +64,8 @@ export abstract class MessageError extends CinemaError {
  * before it threw stays done, unless the actor's strategy restarts it with fresh state. Whether the actor lives on is
  * for its strategy to say: without one, it ends.
  *
- * It is also what a {@linkcode LateReply} was rejected with, as `cause`: that is an answer, and the actor has not
- * failed.
+ * An asker also gets this error when a {@linkcode LateReply} is rejected, with the reason as `cause`. In that case the
+ * actor has not failed.
  *
  * @example
  * ```ts
@@ -205,7 +205,7 @@ export class MessageRefusedError extends MessageError {
 
 /**
  * The actor has no handler for the `type` of the message. It was not handled, and the actor lives on. The compiler
- * finds this first, unless a message comes from outside of its sight.
+ * catches this mistake, unless the message bypasses type checking.
  *
  * @example
  * ```ts
@@ -240,7 +240,7 @@ export class UnhandledMessageError extends MessageError {
 }
 
 /**
- * The actor was to end or to restart, and so there is no reply. What the handler did until then stays done. One of
+ * There is no reply because the actor was stopping or restarting. What the handler did until then stays done. One of
  * three things has happened, and the text says which:
  *
  * - its handler gave up when it was told to, by throwing the reason of {@linkcode Context.signal};

@@ -10,7 +10,7 @@ import type { ChildrenPolicy, SupervisorStrategy } from "./supervision.ts";
 import type { Terminated } from "./watch.ts";
 
 /**
- * In which order several actors end, those below an actor or the top-level ones of a system:
+ * The order in which an actor's children, or a system's top-level actors, are stopped:
  *
  * - `"last-first"`: one after the other, the one spawned last first, so that each may still use those spawned before
  *   it;
@@ -44,7 +44,7 @@ import type { Terminated } from "./watch.ts";
 export type StopOrder = "last-first" | "together";
 
 /**
- * Options of `spawn` and `spawnChild`. A wrong one is an error of whoever spawns.
+ * Options of `spawn` and `spawnChild`, which throw if an option is invalid.
  *
  * @typeParam M The messages of the actor.
  *
@@ -69,7 +69,8 @@ export type StopOrder = "last-first" | "together";
 export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M> {
   /**
    * A label, unique among the siblings that have not ended; it is part of the `id`. It must not be empty or contain
-   * `/`. Leave names such as `Worker-3` to the default: that one may be given to another, and two have the same `id`.
+   * `/`. Avoid names such as `Worker-3`: another actor may get the same name by default, and both would have the same
+   * `id`.
    *
    * @default {the name of the class and a number}
    */
@@ -87,26 +88,26 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    */
   readonly children?: ChildrenPolicy;
   /**
-   * Ms that a handler or the `stopped` hook may go on when the actor is to end or to restart with its siblings; then it
-   * is abandoned: the actor goes on without it. It must be >= 0; `Infinity` waits for ever.
+   * Ms that a handler or the `stopped` hook may keep running once the actor is asked to stop, or to restart with its
+   * siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0; `Infinity` waits forever.
    *
    * @default {5_000}
    */
   readonly stopTimeout?: number;
   /**
-   * Ms that a promise of a handler, of a hook but `stopped`, or of a callback of a stream may take. One that takes
-   * longer is a failure of the actor, a {@linkcode HandlerTimeoutError}, of which an asker hears at once. `ctx.signal`
-   * aborts, and when the handler has settled, or `stopTimeout` has passed, the strategy of the actor is carried out;
-   * because of the aborted signal, `resume` ends it. It must be > 0.
+   * Ms that the promise of a handler, a stream callback or a hook other than `stopped` may take. After that the actor
+   * fails with a {@linkcode HandlerTimeoutError}, the ask is rejected at once, and `ctx.signal` aborts. The actor's
+   * strategy is applied when the handler has settled or `stopTimeout` has passed. Because the signal has aborted,
+   * `resume` stops the actor. It must be > 0.
    *
    * @default {Infinity}
    */
   readonly handlerTimeout?: number;
   /**
-   * Ms without a message after which the actor ends, and its children with it, as if it had called `ctx.stop()`: for
-   * actors that are made when somebody needs them. The items of its streams and the notices that it gets count as
-   * messages; ticks of its own timers do not. While it handles something, or owes a {@linkcode LateReply}, it is not
-   * idle. A message that comes later is not lost without a word: its sender hears `"closed"`. It must be > 0.
+   * Ms without a message after which the actor and its children stop, as if it had called `ctx.stop()`. Useful for
+   * actors that are created on demand. Stream items and termination notices count as messages; the actor's own timer
+   * ticks do not. An actor with a running handler or an unsettled {@linkcode LateReply} is not idle. A later message is
+   * not lost silently: its sender gets `"closed"`. It must be > 0.
    *
    * @default {Infinity}
    */
@@ -120,8 +121,8 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
 }
 
 /**
- * What {@linkcode ActorSystemOptions.onUnobservedFailure} hears of: an actor that ended by a failure, or a failure that
- * did not end its actor.
+ * The argument of {@linkcode ActorSystemOptions.onUnobservedFailure}: a failure, which may or may not have ended its
+ * actor.
  *
  * @example
  * ```ts
@@ -147,8 +148,8 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
  */
 export interface UnobservedFailure extends Terminated {
   /**
-   * `false` where the actor did not end by this failure: it goes on or restarts, as its strategy says, or was ending
-   * anyway. The `reason` is `"failed"` then. Missing where it did.
+   * `false` if this failure did not end the actor, because it resumed, restarted or was ending anyway; `reason` is then
+   * `"failed"`. Absent if the failure ended the actor.
    */
   readonly isFatal?: false;
 }
@@ -176,7 +177,7 @@ export interface UnobservedFailure extends Terminated {
  */
 export interface ActorSystemOptions {
   /**
-   * Ms that an ask may take where it does not say so itself. It must be >= 0; `Infinity` means no limit.
+   * The default time-out of an ask, in ms. It must be >= 0; `Infinity` means no limit.
    *
    * @default {5_000}
    */
@@ -188,10 +189,10 @@ export interface ActorSystemOptions {
    */
   readonly clock?: Clock;
   /**
-   * Hears of each failure which nobody observed: no asker got it, nobody had subscribed to the events, and, where the
-   * actor ended by it, no `terminated` hook of a parent or of another watcher is told of it. A parent that is handed
-   * the failure by `escalate` observes it, too. To wait for the actor's `closed` does not count: many do only to wait.
-   * This is the only thing that is ever logged.
+   * Called for each failure that nobody observed. A failure is observed if an asker gets it, the events have a
+   * subscriber, it is escalated to a parent, or it ends the actor and reaches the `terminated` hook of a parent or
+   * watcher. Awaiting the actor's `closed` does not count, because callers often ignore its result. The system logs
+   * nothing else.
    *
    * @default {one line of `console.error`, in which control characters are visible and long texts are cut}
    */
@@ -231,15 +232,14 @@ export interface ActorSystemOptions {
  */
 export interface SystemStopOptions {
   /**
-   * Whether what is queued is handled first. Otherwise queued asks reject with `MailboxClosedError`, and other queued
+   * Whether queued messages are handled first. Otherwise queued asks reject with `MailboxClosedError`, and other queued
    * messages become dead letters. Senders that wait for room are turned away in both cases. A later stop without
-   * `drain` overrules it. A failure that the strategy does not answer with `resume` ends the drain: an actor that is to
-   * stop does not restart for it.
+   * `drain` overrules it. A failure ends the drain unless the strategy is `resume`: a stopping actor does not restart.
    *
-   * Then its children drain, too, the one spawned last first, and last of all `stopped` runs. The actor itself takes
-   * nothing any more by then: what children send to it is a dead letter (`"closed"`), so results that matter go to
-   * another actor. A timer that has not fired is not waited for: it is no message yet, and no dead letter. Neither is a
-   * {@linkcode LateReply} that is still open, nor the rest of a stream, which is cancelled.
+   * Then its children drain, the one spawned last first, and finally `stopped` runs. By then the actor accepts nothing,
+   * so messages from its children become dead letters (`"closed"`); send results that matter to another actor. A drain
+   * does not wait for pending timers (which leave no dead letter), for an unsettled {@linkcode LateReply}, or for the
+   * rest of a stream, which is cancelled.
    *
    * @default {false}
    */
@@ -247,7 +247,7 @@ export interface SystemStopOptions {
   /**
    * Ms from now until a handler that has not settled is abandoned, and with `drain` the rest of the queue too. It must
    * be >= 0; `Infinity` waits for ever. Children do not drain after that. They and the `stopped` hook have their own
-   * `stopTimeout`; each child drains within that, from when it is its turn.
+   * `stopTimeout`; a child's starts when it begins to drain.
    *
    * @default {the `stopTimeout` of the actor}
    */
@@ -279,17 +279,17 @@ export interface SystemStopOptions {
  */
 export interface ShutdownOptions {
   /**
-   * Whether each top-level actor handles what is queued before it ends, the one spawned last first: what it sends to
-   * one spawned earlier is then handled too. Then its children do the same, as {@linkcode SystemStopOptions.drain}
-   * says, which also tells what is not waited for. Each actor has its own `stopTimeout` for that, and all of them
-   * together have `timeout`. Otherwise what is queued becomes dead letters.
+   * Whether each top-level actor handles its queued messages before it ends; otherwise they become dead letters. The
+   * actor spawned last drains first, so its messages to earlier actors are handled too. Its children drain after it;
+   * see {@linkcode SystemStopOptions.drain}, which also lists what a drain does not wait for. Each actor is limited by
+   * its own `stopTimeout`, and the whole shutdown by `timeout`.
    *
    * @default {false}
    */
   readonly drain?: boolean;
   /**
-   * Ms for everything. When they are over, nobody is waited for any more: handlers that still run are abandoned. It
-   * must be >= 0; `Infinity` means no limit but each actor's own `stopTimeout`.
+   * Ms for the whole shutdown. After that, handlers that are still running are abandoned. It must be >= 0; `Infinity`
+   * means no limit but each actor's own `stopTimeout`.
    *
    * @default {10_000}
    */

@@ -8,8 +8,8 @@
  *
  * - `"not-delivered"`: no handler has seen it, and none will;
  * - `"handled"`: a handler has run, at least in part;
- * - `"unknown"`: it may have been handled, or may still be. Only who handles it can tell, so ask again only where doing
- *   it twice does no harm.
+ * - `"unknown"`: it may have been handled, or may still be. Only the receiver knows, so retry only if handling the
+ *   message twice is harmless.
  *
  * @example
  * ```ts

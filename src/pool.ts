@@ -1,5 +1,5 @@
 /**
- * A pool: several workers behind one address. It is no actor and has no mailbox: the sender chooses the worker, and
+ * A pool: several workers behind one address. It is not an actor and has no mailbox: the sender chooses the worker, and
  * sends to that directly.
  * @module
  */
@@ -46,7 +46,7 @@ export interface PoolOptions<in M extends AnyMessage> {
  * that worker, and messages to different workers keep no order. Workers of this process that have ended are left out.
  * The pool does not own its workers: supervise, watch and stop them as other actors.
  *
- * @throws {TypeError} When there is no worker, one is no address, or the routing is unknown.
+ * @throws {TypeError} When there is no worker, a worker is not an address, or the routing is unknown.
  *
  * @example
  * ```ts

@@ -1,5 +1,5 @@
 /**
- * Randomness: what everything else is handed, so that tests can repeat it.
+ * The source of randomness, which is injected everywhere so that tests are repeatable.
  * @module
  */
 
@@ -18,7 +18,7 @@
 export interface Random {
   /** The next number, >= 0 and < 1; good enough for choice and jitter, not for secrets. */
   next(): number;
-  /** So many random bytes, which nobody can foresee where the source is the system's. */
+  /** Returns `length` random bytes. Those of {@linkcode systemRandom} are cryptographically secure. */
   bytes(length: number): Uint8Array<ArrayBuffer>;
 }
 

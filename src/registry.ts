@@ -11,7 +11,7 @@ export class Registry {
   readonly #cells: Map<string, Cell> = new Map();
   readonly #names: Map<Cell, Set<string>> = new Map();
 
-  /** Gives `cell` a name; throws when a living other one holds it. */
+  /** Gives `cell` a name; throws when another living actor holds it. */
   register(name: string, cell: Cell): void {
     const holder = this.lookup(name);
     if (holder === cell) return;
@@ -41,7 +41,7 @@ export class Registry {
     return true;
   }
 
-  /** Frees the names of an actor that ended, and never those that another one holds by now. */
+  /** Frees the names of an ended actor, except those that another actor has taken since. */
   forget(cell: Cell): void {
     if (this.#names.size === 0) return;
     for (const name of this.#names.get(cell) ?? []) this.#cells.delete(name);

@@ -1,5 +1,5 @@
 /**
- * The door of the local runtime for the layers above it: the seams, and the parts that they share. The package does not
+ * The local runtime's interface for the layers above: extension points and shared utilities. The package does not
  * export it.
  * @module
  */

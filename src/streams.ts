@@ -9,9 +9,9 @@ import { LocalEnvelope, type Turn } from "./mailbox.ts";
 /**
  * What an actor does with a stream it attached with `ctx.addStream`. The callbacks run as turns of the actor, one at a
  * time; the next item is read only when the last one was handled. A promise that a callback returns is waited for,
- * whatever it resolves with, so that `item: (line) => room.doSend({ type: "line", line })` slows the stream down to the
- * room. What a callback throws is a failure of the actor. When the stream is cancelled, by the end of the incarnation
- * for one, no callback runs any more.
+ * whatever it resolves with, so that `item: (line) => room.doSend({ type: "line", line })` slows the stream to the pace
+ * of `room`. What a callback throws is a failure of the actor. When the stream is cancelled, for example because the
+ * incarnation ends, no callback runs any more.
  *
  * @typeParam T The type of the items.
  *
@@ -42,17 +42,17 @@ export interface StreamHandler<in T> {
   readonly item: (item: T) => unknown;
   /** The stream has ended: nothing comes after this. */
   readonly finished?: () => unknown;
-  /** The stream broke: nothing comes after this. Where it is missing, the actor fails with the stream's error. */
+  /** The stream errored: nothing comes after this. Without this callback, the actor fails with the stream's error. */
   readonly failed?: (error: unknown) => unknown;
 }
 
-/** Where attached streams live: the incarnation. */
+/** The part of the incarnation that an attached stream uses. */
 export interface StreamHome {
   /** Queues a turn. */
   push(envelope: LocalEnvelope): void;
   /** The stream is over. */
   forget(pump: Disposable): void;
-  /** Tells of an error that has no turn to fail: the source threw while it was cancelled. */
+  /** Reports an error outside of any turn: the source threw while it was being cancelled. */
   report(error: unknown): void;
 }
 

@@ -34,7 +34,7 @@ import { checkNumber } from "./internal/check_number.ts";
  */
 export interface RestartOptions {
   /**
-   * How long in ms the actor rests before it restarts, or a function of the attempt: 1 for the first restart within the
+   * How long in ms the actor waits before it restarts, or a function of the attempt: 1 for the first restart within the
    * window, and so on. It is a finite number >= 0. Messages queue meanwhile. When the function throws or returns
    * anything else, the actor ends with reason `"failed"`.
    *
@@ -51,8 +51,8 @@ export interface RestartOptions {
  * - `"rest-for-one"`: the one that failed and those spawned after it.
  *
  * They end in reverse order of spawning and start again in order of spawning, whatever their own strategies are. Only
- * the restarts of the one that failed are counted. It is an option of the parent; a child that stops takes nobody
- * along.
+ * the restarts of the one that failed are counted. The policy is an option of the parent. A child that stops does not
+ * affect its siblings.
  *
  * @example
  * ```ts
@@ -108,7 +108,7 @@ export let decide: (strategy: SupervisorStrategy, failure: Failure, history: Res
 /** What a strategy does about a failure. */
 type Decide = (failure: Failure, history: RestartHistory) => Directive;
 
-/** Where a strategy keeps it. No private field: the strategy may be one of another copy of this library. */
+/** The key of a strategy's `Decide`. Not a private field: the strategy may come from another copy of this library. */
 const DECIDE: unique symbol = Symbol.for("@cinema/cinema SupervisorStrategy.decide");
 
 const STOP: Directive = { kind: "stop", reason: "failed" };
@@ -149,8 +149,8 @@ export class SupervisorStrategy {
   /** The actor ends with reason `"failed"`; its parent and its watchers are told. */
   static readonly stop: SupervisorStrategy = new SupervisorStrategy(() => STOP);
   /**
-   * The actor ends with reason `"escalated"`, and its parent fails with the same error, which the parent's own strategy
-   * answers. A top-level actor has no parent: it just ends. A parent that is ending already is handed nothing.
+   * The actor ends with reason `"escalated"`, and its parent fails with the same error, to which the parent's own
+   * strategy applies. A top-level actor just ends. Nothing is escalated to a parent that is already ending.
    */
   static readonly escalate: SupervisorStrategy = new SupervisorStrategy(() => ({ kind: "escalate" }));
   /**
@@ -170,15 +170,15 @@ export class SupervisorStrategy {
 
   /**
    * The actor restarts with fresh state: its children, timers and streams end, its `stopped` runs, and the factory
-   * makes a new one behind the same address and mailbox. One restart more than `maxRestarts` within the last `withinMs`
-   * ms, and it ends with reason `"restart-limit"` instead. The rests of the back-off count: choose `withinMs` longer
-   * than all of them together. `restart(Infinity, Infinity)` restarts for ever.
+   * makes a new one behind the same address and mailbox. If that would exceed `maxRestarts` within the last `withinMs`
+   * ms, the actor ends with reason `"restart-limit"` instead. Back-off delays count towards the window, so choose
+   * `withinMs` longer than their sum. `restart(Infinity, Infinity)` restarts for ever.
    *
-   * The message that failed is not tried again. To try a job again, with its back-off, give it to an actor of its own
-   * through the constructor and begin it in `started`: each restart does it anew.
+   * The message that failed is not retried. To retry a job with back-off, pass it to the constructor of a dedicated
+   * actor and run it in `started`, which each restart calls again.
    *
    * @throws {RangeError} When `maxRestarts` is no whole number >= 0 (or `Infinity`), `withinMs` is no number > 0, or
-   * `backoff` is neither a function nor a finite number >= 0; text with a number in it is none.
+   * `backoff` is neither a function nor a finite number >= 0. Numeric strings are refused.
    *
    * @example
    * ```ts
@@ -220,7 +220,7 @@ export class SupervisorStrategy {
     });
   }
 
-  // What it decides is the runtime's concern, not part of the public class.
+  // Gives the runtime access to `decide` without making it a public member.
   static {
     brand(this, "SupervisorStrategy");
     decide = (strategy, failure, history) =>

@@ -31,7 +31,7 @@ import type {
 import { Registry } from "./registry.ts";
 import { checkRuntime } from "./internal/requirements.ts";
 
-// When the library is loaded, so that it comes before any error that an old runtime would cause.
+// Runs at load time, ahead of any obscure error that an old runtime would cause.
 checkRuntime();
 
 /** The inside of a system, for the layers above. */
@@ -62,10 +62,7 @@ export let runtimeOf: (system: ActorSystem) => Runtime;
  * ```
  */
 export class ActorSystem implements AsyncDisposable {
-  /**
-   * The clock that this system was given: its `now()` tells an actor (`ctx.system.clock`) how long something took or
-   * lasts, and is virtual where the time is.
-   */
+  /** This system's clock. Actors measure durations with `ctx.system.clock.now()`, which also works in virtual time. */
   readonly clock: Clock;
   readonly #runtime: Runtime;
   readonly #stopOrder: StopOrder;
@@ -79,7 +76,7 @@ export class ActorSystem implements AsyncDisposable {
    * Creates a system without actors. It holds no resource until an actor does.
    *
    * @throws {RangeError} When `askTimeout` is no number >= 0.
-   * @throws {TypeError} When `stopOrder` is none.
+   * @throws {TypeError} When `stopOrder` is invalid.
    */
   constructor(options?: ActorSystemOptions) {
     const { askTimeout = ASK_TIMEOUT_MS, clock = systemClock, onUnobservedFailure = logFailure } = options ?? {};
@@ -91,7 +88,7 @@ export class ActorSystem implements AsyncDisposable {
     this.#runtime = {
       system: this,
       clock,
-      // Where time stands still between timers, each of them is one that it can stop at.
+      // A virtual clock gets every timer directly, so that it can stop at each one.
       timers: clock.tickMs === 0 ? clock : new SharedClock(clock),
       deadlines: new Deadlines(clock),
       scheduler: new Scheduler(clock),
@@ -108,10 +105,11 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * What happens from now on. Each read of this property is a subscription of its own, with a buffer of 1,024 events; a
-   * reader that falls behind loses the oldest, failures last of all, and gets a `missed` event with their number. It
-   * ends with the system; what it has buffered by then can still be read. Cancel a stream that nobody reads any more:
-   * until then it keeps its buffer, and failures count as observed. {@linkcode SystemEvent} has an example.
+   * A stream of the system's events from now on. Each read of this property is a subscription of its own, with a buffer
+   * of 1,024 events; a reader that falls behind loses the oldest, failures last of all, and gets a `missed` event with
+   * their number. It ends with the system; what it has buffered by then can still be read. Cancel a stream that nobody
+   * reads any more: until then it keeps its buffer, and failures count as observed. {@linkcode SystemEvent} has an
+   * example.
    */
   get events(): ReadableStream<SystemEvent> {
     return this.#runtime.events.subscribe();
@@ -141,7 +139,7 @@ export class ActorSystem implements AsyncDisposable {
    * Gives an actor of this system a name that {@linkcode ActorSystem.lookup} finds; it may have several. The entry
    * vanishes with the actor; a restart keeps it. It has nothing to do with the `name` an actor was spawned with.
    *
-   * @throws {NameTakenError} When a living other actor holds the name.
+   * @throws {NameTakenError} When another living actor holds the name.
    * @throws {TypeError} When the actor has ended or is stopping, is not of this system, or the name is empty.
    *
    * @example
@@ -189,8 +187,8 @@ export class ActorSystem implements AsyncDisposable {
 
   /**
    * Stops an actor after its current message, its children first, and resolves when it has ended; at once when it has
-   * ended already. From now on it takes no messages. A handler must not await this for its own actor or for one above
-   * it: it would wait for itself until it is abandoned. It calls `ctx.stop()` instead.
+   * ended already. From now on it takes no messages. A handler must not await this for its own actor or for an
+   * ancestor: it would wait for itself until it is abandoned. Call `ctx.stop()` instead.
    *
    * @throws {TypeError} When the address is not of this system.
    * @throws {RangeError} When the time-out is no number >= 0.
@@ -245,7 +243,7 @@ export class ActorSystem implements AsyncDisposable {
   }
 }
 
-/** One line, also where names and errors hold what others have sent: who wants more is given the failure itself. */
+/** Logs one line, even if names and errors contain untrusted text. `onUnobservedFailure` gets the full failure. */
 function logFailure({ addr, reason, error, isFatal }: UnobservedFailure): void {
   const what = isFatal === false ? "failed" : `ended (${reason})`;
   const text = textOf(error);
@@ -256,7 +254,7 @@ function logFailure({ addr, reason, error, isFatal }: UnobservedFailure): void {
   );
 }
 
-/** Anything may have been thrown. */
+/** Converts any thrown value to text, without throwing. */
 function textOf(error: unknown): string {
   try {
     return String(error);

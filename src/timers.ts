@@ -41,11 +41,11 @@ import type { AnyMessage } from "./message.ts";
  * ```
  */
 export interface TimerHandle extends Disposable {
-  /** Takes the timer back, also a tick that has fired and is still queued; does nothing when it is over. */
+  /** Cancels the timer, including a tick that is already queued. Does nothing if the timer has finished. */
   cancel(): void;
 }
 
-/** Where timers live: the incarnation gives them its clock and its queue, and forgets them when they are over. */
+/** The part of the incarnation that a timer uses. */
 export interface TimerHome {
   /** The clock of the system. */
   readonly clock: Clock;
@@ -81,7 +81,7 @@ export class Timer implements TimerHandle, Turn {
     return this.#isOver;
   }
 
-  /** Takes the timer back. */
+  /** Cancels the timer. */
   cancel(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -46,8 +46,8 @@ export type StopReason =
   | "node-down";
 
 /**
- * A notice that an actor ended: what the `terminated` hooks of its parent and its watchers get, what `addr.closed`
- * resolves with, and what `onUnobservedFailure` hears of.
+ * A notice that an actor ended. It is passed to the `terminated` hooks of its parent and watchers and to
+ * `onUnobservedFailure`, and `addr.closed` resolves with it.
  *
  * @example
  * ```ts
