@@ -5,7 +5,7 @@
 
 import { systemClock } from "../clock.ts";
 
-/** What ends when a signal aborts. */
+/** A wait that ends when a signal aborts. */
 export interface Abortable {
   /** The signal has aborted; must not throw. */
   aborted(reason: unknown): void;
@@ -13,7 +13,7 @@ export interface Abortable {
 
 /** One wait for a signal. */
 export class AbortListener {
-  /** Who waits. */
+  /** Notified when the signal aborts. */
   readonly target: Abortable;
   /** The one that came before it, and still waits. */
   previous: AbortListener | undefined;
@@ -21,7 +21,7 @@ export class AbortListener {
   next: AbortListener | undefined;
   #all: AbortListeners | undefined;
 
-  /** Puts it among the others of its signal. */
+  /** Joins the signal's list of listeners. */
   constructor(target: Abortable, all: AbortListeners) {
     this.target = target;
     this.#all = all;
@@ -38,13 +38,13 @@ export class AbortListener {
 }
 
 /**
- * Everybody who waits for one signal. Adding a listener to an `EventTarget`, and taking it off again, takes time in
- * proportion to the listeners that it has, so 40,000 waits with one signal would cost the square of that. Here the
- * signal has one listener, which calls all of them.
+ * All waits for one signal. Adding a listener to an `EventTarget`, and taking it off again, takes time in proportion to
+ * the listeners that it has, so 40,000 waits with one signal would cost the square of that. Here the signal has one
+ * listener, which calls all of them.
  */
 class AbortListeners {
   readonly #signal: AbortSignal;
-  // A list, because a `Set` in which one item comes and goes is made anew every few times.
+  // A linked list, because a `Set` is reallocated every few times that a single item is added and removed.
   #first: AbortListener | undefined;
   #last: AbortListener | undefined;
   #isListening = false;
@@ -84,7 +84,7 @@ class AbortListeners {
     if (leaving.push(this) === 1) systemClock.yield().then(leaveAll);
   }
 
-  /** An `AbortSignal.timeout` keeps the process alive for as long as it has a listener, so none stays for nothing. */
+  /** Removes the listener if unused, because an `AbortSignal.timeout` keeps the process alive while it has one. */
   leave(): void {
     this.#isLeaving = false;
     if (this.#first !== undefined) return;
@@ -94,8 +94,8 @@ class AbortListeners {
 }
 
 /**
- * Those for which nobody waits. They leave their signals when the event loop has had its turn: a program that asks one
- * thing after the other with the same signal would spend half of its time on coming and going.
+ * Lists that have become empty. They detach from their signals only in the next macrotask; otherwise sequential asks
+ * with one signal would spend half of their time adding and removing the listener.
  */
 let leaving: AbortListeners[] = [];
 
@@ -108,14 +108,14 @@ function leaveAll(): void {
 // On the signal itself: with a `WeakMap` a wait with a signal of its own takes 1 us more, most of it in the collector.
 const LISTENERS: unique symbol = Symbol("abort listeners");
 
-/** Tells `target` once when `signal` aborts, which it has not yet. */
+/** Notifies `target` once when `signal` aborts. The signal must not have aborted yet. */
 export function listenTo(signal: AbortSignal & { [LISTENERS]?: AbortListeners }, target: Abortable): AbortListener {
   return new AbortListener(target, signal[LISTENERS] ??= new AbortListeners(signal));
 }
 
 /**
  * Calls `callback` once when `signal` aborts, at once where it has aborted already; `callback` must not throw. Returns
- * how to take that back.
+ * a function that unsubscribes.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   if (signal.aborted) {

@@ -1,5 +1,5 @@
 /**
- * The context that handlers get: a thin face of the cell and its incarnation.
+ * The context that handlers get: a thin facade over the cell and its incarnation.
  * @module
  */
 

@@ -1,5 +1,5 @@
 /**
- * An ask: one message, one promised reply, one deadline; and the asks whose answer comes later than their handler ends.
+ * An ask: one message, one promised reply, one deadline. Also tracks the asks that wait for a `LateReply`.
  * @module
  */
 
@@ -16,7 +16,7 @@ import type { Answer } from "./instrument.ts";
 import { currentSender } from "./sender.ts";
 import { failUnheard } from "./unheard.ts";
 
-// Functions for a new promise leave what settles it here: a closure for each ask would be more to make and to collect.
+// A shared promise executor stores the resolvers here, to avoid allocating a closure per ask.
 let resolveNew!: (value: unknown) => void;
 let rejectNew!: (error: unknown) => void;
 
@@ -25,12 +25,9 @@ function keepSettlers(resolve: (value: unknown) => void, reject: (error: unknown
   rejectNew = reject;
 }
 
-/**
- * A reply that somebody waits for. Settles once; whatever comes later is dropped. It lies in the mailbox itself, as the
- * envelope of its message.
- */
+/** A pending reply. It settles once and ignores later results. It also serves as its message's mailbox envelope. */
 export class Ask extends Wrapper implements Abortable, Deadline, Wait {
-  /** The message; undefined when nobody needs it any more. */
+  /** The message; undefined once the ask is settled. */
   message: AnyMessage | undefined;
   /** See {@linkcode Wrapper}. */
   size = 1;
@@ -46,7 +43,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   freshIn: Deadlines | undefined;
   /** See {@linkcode Deadline}. */
   freshAt = 0;
-  /** Where it waits, and what it leaves when it is settled: the line for room, or the asks that are answered later. */
+  /** Its entry among the waiting senders or the open late replies, which is removed when the ask settles. */
   place: { leave(result: "aborted"): void } | undefined;
   #resolve: ((value: unknown) => void) | undefined;
   #reject: ((error: unknown) => unknown) | undefined;
@@ -73,7 +70,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return undefined;
   }
 
-  /** Who asks waits for the reply, and not only for room. */
+  /** False, because an asker also waits for the reply. */
   get isForRoom(): boolean {
     return false;
   }
@@ -83,12 +80,12 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return this.#asker;
   }
 
-  /** The reply; to be called once, before anything can settle it. `answer` is told of it first. */
+  /** Creates the reply promise. Call it once, before the ask can settle. `answer` is notified before the promise. */
   promise(answer?: Answer): Promise<unknown> {
     return this.promiseTo(currentSender(), answer);
   }
 
-  /** The same where it is known which actor asks, or that none does. */
+  /** Like {@linkcode promise}, for callers that have already looked up the asking actor. */
   promiseTo(asker: Cell | undefined, answer?: Answer): Promise<unknown> {
     this.#asker = asker;
     const promise = new Promise(keepSettlers);
@@ -105,8 +102,8 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   }
 
   /**
-   * Gives the reply, or the error, to one of two functions; to be called once, before anything can settle it. `reject`
-   * returns false where it can tell nobody.
+   * Delivers the result to callbacks. Call it once, before the ask can settle. `reject` returns false if it cannot pass
+   * the error on.
    */
   answerTo(resolve: (value: unknown) => void, reject: (error: unknown) => unknown): void {
     this.#resolve = resolve;
@@ -118,19 +115,19 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     this.#listener = listenTo(signal, this);
   }
 
-  /** Whoever asked does not want the reply any more. */
+  /** The asker's signal has aborted. */
   aborted(reason: unknown): void {
     this.fail(reason);
   }
 
-  /** The handler is about to start; false when nobody waits any more, so that it need not. */
+  /** Marks the handler as started. Returns false if the ask is already settled, so the handler can be skipped. */
   begin(): boolean {
     if (this.isDone) return false;
     this.#isStarted = true;
     return true;
   }
 
-  /** Answers. */
+  /** Resolves the ask with the reply. */
   succeed(value: unknown): void {
     if (this.isDone) return;
     const resolve = this.#resolve!;
@@ -138,7 +135,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     resolve(value);
   }
 
-  /** Answers with an error; false when nobody waits any more, or who waits cannot be told. */
+  /** Rejects the ask. Returns false if it was already settled, or the error cannot reach the asker. */
   fail(error: unknown): boolean {
     if (this.isDone) return false;
     const reject = this.#reject!;
@@ -147,7 +144,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return reject(error) !== false;
   }
 
-  /** Answers with what an actor gave for an error; `by` is that actor. */
+  /** Fails the ask because the actor `by` has rejected its late reply. */
   reject(error: unknown, by?: Cell): void {
     if (isRejection(error)) return void this.fail(error);
     const { messageType } = this;
@@ -162,7 +159,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return typeOf(this.message);
   }
 
-  /** Its time is over. */
+  /** Fails the ask with a time-out. */
   expire(): void {
     const { id: target, queued, busyMs } = this.to;
     const { messageType } = this;
@@ -178,17 +175,17 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     );
   }
 
-  /** The system is shut down: whoever ends the actor settles it. */
+  /** Nothing to do at shutdown: stopping the actor settles the ask. */
   closed(): void {}
 
-  /** Tells of the error as a failure of the asker, or of the actor where that is not known, if nobody looks at it. */
+  /** If the rejection stays unhandled, reports it as a failure of the asker, or of the target if no asker is known. */
   #mayBeUnheard(promise: Promise<unknown>, error: unknown): void {
     const cell = this.#asker ?? this.to;
     const tell = (error: unknown) => cell.survive({ error, isKnown: false });
     failUnheard(promise, error, { deadlines: cell.runtime.deadlines, tell }, this.#asker !== undefined);
   }
 
-  /** Lets go of everything: the ask itself may stay in the mailbox, or in the queue of deadlines, for a while. */
+  /** Drops all references: the ask itself may stay in the mailbox, or in the queue of deadlines, for a while. */
   #close(): void {
     this.isDone = true;
     this.message =
@@ -204,7 +201,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   }
 }
 
-/** The error of a message to an actor that takes none any more. */
+/** The error for a message to an actor that has ended or is stopping. */
 export function closedError(target: string, messageType: string): MailboxClosedError {
   return new MailboxClosedError(`Cannot deliver "${messageType}": ${target} has ended or is stopping`, {
     target,
@@ -212,7 +209,7 @@ export function closedError(target: string, messageType: string): MailboxClosedE
   });
 }
 
-/** An ask whose handler has returned a late reply: one of a list, from which it goes when it is settled. */
+/** A list node for an ask whose handler has returned a late reply. It is unlinked when the ask settles. */
 class OpenAsk {
   readonly ask: Ask;
   before: OpenAsk | undefined;
@@ -233,7 +230,7 @@ class OpenAsk {
   }
 }
 
-/** All of an actor, in their order. A set would cost each actor that ever answers late three times as much for good. */
+/** One actor's open asks, in order. A `Set` would permanently cost each such actor three times as much. */
 class OpenAsks {
   size = 0;
   #first: OpenAsk | undefined;
@@ -247,7 +244,7 @@ class OpenAsks {
     this.#last = open;
   }
 
-  /** What is taken out still knows what comes after it, for those who go through all. */
+  /** A removed node keeps its `after` link, so that an iteration in progress can continue. */
   remove({ before, after }: OpenAsk): void {
     this.size--;
     if (before === undefined) this.#first = after;
@@ -261,13 +258,12 @@ class OpenAsks {
   }
 }
 
-// Not a field of a cell: few actors answer late, and no other must be larger for it. An ask leaves when it is settled,
-// whoever settles it, so that only those are kept for which somebody waits.
+// Not a field of `Cell`, because few actors answer late and the others should not grow. Only unsettled asks are kept.
 const openAsks = new WeakMap<Cell, OpenAsks>();
-/** Whether there ever were any: each actor that ends looks for its own. */
+/** Whether any actor has answered late. Until then, ending actors skip the lookup. */
 let isUsed = false;
 
-/** Keeps an ask until it is settled, or the incarnation ends, and says so. */
+/** Tracks an ask until it is settled or the incarnation ends, and then calls `settled`. */
 export function holdOpen(cell: Cell, ask: Ask, settled: () => void): void {
   let asks = openAsks.get(cell);
   if (asks === undefined) openAsks.set(cell, asks = new OpenAsks());
@@ -275,7 +271,7 @@ export function holdOpen(cell: Cell, ask: Ask, settled: () => void): void {
   ask.place = new OpenAsk(asks, ask, settled);
 }
 
-/** The incarnation has ended: nobody is left to answer. */
+/** Fails the open asks of an incarnation that has ended. */
 export function failOpenAsks(cell: Cell): void {
   if (!isUsed) return;
   const asks = openAsks.get(cell);
@@ -291,9 +287,9 @@ function failOpen({ id: target }: Cell, ask: Ask): void {
 }
 
 /**
- * The actor is to end, or to end its children because it restarts, and it waits for them first. A child that waits for
- * an answer of this actor would hold that up until its stop time-out, so those asks fail now: of what is `queued`, all
- * where the actor is to end, because it handles nothing more, and otherwise those of the actors below it.
+ * A stopping or restarting actor waits for its children to end. A child that awaits a reply from that actor would block
+ * it until the stop time-out, so asks from descendants fail now. If the actor is stopping, all other `queued` asks fail
+ * too, because it will handle no more messages.
  */
 export function failDeadAsks(cell: Cell, queued: readonly Queued[]): void {
   for (const each of queued) {
@@ -304,7 +300,7 @@ export function failDeadAsks(cell: Cell, queued: readonly Queued[]): void {
   for (const ask of openAsks.get(cell) ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
 }
 
-/** Whether an ask is dead from the start: its asker is one of the children that the actor is ending, or below them. */
+/** Whether an ask can never be answered, because it comes from a descendant while the actor is ending its children. */
 export function isDead(cell: Cell, ask: Ask): boolean {
   return cell.childrenIfAny?.ending !== undefined && isBelow(ask.asker, cell);
 }

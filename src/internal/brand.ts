@@ -1,5 +1,5 @@
 /**
- * Classes that know each other's instances over copies of this library.
+ * Makes `instanceof` work across copies of this library.
  *
  * A program has two copies when its packages need different versions. Each has classes of its own then, and a
  * `Rejection` that a handler throws from one of them would be an unknown error, and so a failure, to the other.
@@ -14,7 +14,7 @@ export function brand(type: { readonly prototype: object }, name: string): void 
   Object.defineProperty(type.prototype, mark, { value: true });
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
-      // A class that extends this one inherits the method, and has no other copies.
+      // Subclasses inherit this method, but need the ordinary check.
       if (this !== type) return isInstance.call(this as () => void, value);
       return typeof value === "object" && value !== null && mark in value;
     },

@@ -26,7 +26,7 @@ import type { Runtime } from "./runtime.ts";
 import { LocalAddr } from "./sending.ts";
 import { isHandedUp, isUnobserved, tellEnd, Watches } from "./watches.ts";
 
-/** What actors that are spawned without options share, rather than have an empty object of 56 bytes each. */
+/** Shared by actors that are spawned without options, to save an empty object of 56 bytes each. */
 export const DEFAULT_OPTIONS: SpawnOptions<AnyMessage> = Object.freeze({});
 
 /** Creates a cell among its siblings. */
@@ -68,21 +68,21 @@ function checkLifeOptions(options: SpawnOptions<never>): void {
   if (idleTimeout !== undefined) checkNumber("idleTimeout", idleTimeout, { above: 0, orInfinity: true });
 }
 
-/** Throws unless it is one, or missing. */
+/** Throws if the stop order is invalid. */
 export function checkStopOrder(order: StopOrder | undefined): void {
   if (order === undefined || order === "last-first" || order === "together") return;
   throw new TypeError(`Cannot stop actors in the order "${order}": stopOrder must be "last-first" or "together"`);
 }
 
-/** The factory of what has ended. */
+/** Replaces the factory of an ended actor. */
 function noFactory(): never {
   throw new TypeError("Cannot make an actor: it has ended");
 }
 
-/** Hears that an actor has ended. Mostly one does, if any, and it costs the actor nothing where many share it. */
+/** Called when an actor has ended. Most actors have at most one, so a single callback is stored without a set. */
 type OnClosed = (notice: Terminated) => void;
 
-/** One actor: its place in the tree and what belongs to it. What it does is its {@linkcode RunLoop}. */
+/** One actor's place in the tree, mailbox and other data. Its {@linkcode RunLoop} runs it. */
 export class Cell {
   /** What it shares with the other cells. */
   readonly runtime: Runtime;
@@ -90,17 +90,17 @@ export class Cell {
   readonly parent: Cell | undefined;
   /** Makes its actor. */
   factory: Factory<AnyMessage>;
-  /** How it was spawned; of one that has ended, only what it is called. */
+  /** Its spawn options. Only the name or label is kept after it has ended. */
   options: SpawnOptions<never> & Described;
   /** Its address. */
   readonly addr: Addr<AnyMessage>;
-  /** What it does. */
+  /** Runs its handlers and hooks. */
   readonly loop: RunLoop;
   /** Whether it takes messages. */
   isAlive = true;
   /** How it ended, when it has. */
   terminated: Terminated | undefined;
-  /** Whether its parent does not want to hear of its end, or has heard. */
+  /** Whether its parent has unwatched it, or has already received its termination notice. */
   isUnwatched = false;
   readonly #serial: number;
   #className = "Actor";
@@ -112,7 +112,6 @@ export class Cell {
   #closed: PromiseWithResolvers<Terminated> | undefined;
   #onClosed: OnClosed | Set<OnClosed> | undefined;
 
-  /** Creates the cell. */
   constructor(runtime: Runtime, parent: Cell | undefined, factory: Factory<AnyMessage>, options: SpawnOptions<never>) {
     this.runtime = runtime;
     this.parent = parent;
@@ -124,7 +123,7 @@ export class Cell {
     this.loop = new RunLoop(this);
   }
 
-  /** Makes the first actor; the cell has its place among its siblings by then, because the factory may look at it. */
+  /** Creates the first instance. The cell must already be among its siblings, because the factory may list them. */
   begin(): void {
     this.loop.begin();
     // Kept, because a later factory call may make an actor of another class, and an id must not change.
@@ -154,7 +153,7 @@ export class Cell {
     return actorClass && (actorClass === expected || actorClass.prototype instanceof expected);
   }
 
-  /** Whether somebody who asked heard of the failure by which it ends. */
+  /** Whether an asker has received the failure that ends this actor. */
   get isFailureKnown(): boolean {
     return this.loop.stop?.isKnown ?? false;
   }
@@ -189,7 +188,7 @@ export class Cell {
     return this.#handlerWait?.isBusy ?? false;
   }
 
-  /** Ms that a handler or hook may go on when it is to end: none when a shutdown ran out of time. */
+  /** Ms that a handler or hook may keep running after a stop request; 0 once a shutdown has timed out. */
   get stopTimeoutMs(): number {
     return this.runtime.isForced ? 0 : this.options.stopTimeout ?? STOP_TIMEOUT_MS;
   }
@@ -199,7 +198,7 @@ export class Cell {
     return this.#children?.list() ?? [];
   }
 
-  /** The same, without a list of them; undefined where it never had any. */
+  /** Its children, without copying them into an array; undefined if it never had any. */
   get childrenIfAny(): Children | undefined {
     return this.#children;
   }
@@ -243,7 +242,7 @@ export class Cell {
     return (this.#closed ??= Promise.withResolvers()).promise;
   }
 
-  /** Calls back when it has ended, which does not count as observing its failure; returns how to take it back. */
+  /** Calls back when the actor has ended, without observing its failure. Returns a function that unsubscribes. */
   onClosed(callback: OnClosed): () => void {
     if (this.terminated !== undefined) callback(this.terminated);
     else if (this.#onClosed === undefined) this.#onClosed = callback;
@@ -271,7 +270,7 @@ export class Cell {
   requestStop(reason: StopReason, { drain = false, timeout }: SystemStopOptions = {}): void {
     this.#close(reason, drain, timeout);
     if (drain || this.#children?.ending === undefined) return;
-    // A drain has gone on to a child, and from there down: that must not go on either.
+    // An earlier drain has already reached the descendants, so cancel it there too.
     const below = reason === "shutdown" ? reason : "parent";
     const ending = [...this.#children.ending];
     for (const cell of ending) {
@@ -288,14 +287,12 @@ export class Cell {
     if (!drain) failDeadAsks(this, this.#mailbox?.list() ?? []);
   }
 
-  /** Ends its incarnation and rests until `revive()`; resolves when it rests or has ended. */
+  /** See {@linkcode RunLoop.suspend}. */
   suspend(): Promise<void> {
     return this.terminated === undefined ? this.loop.suspend() : Promise.resolve();
   }
 
-  /**
-   * A shutdown ran out of time: waits for nobody any more, and neither does who is below it. No recursion, as above.
-   */
+  /** Stops this actor and its descendants without waiting for handlers. Iterative, because the tree may be deep. */
   giveUp(): void {
     const all: Cell[] = [this];
     for (const cell of all) {
@@ -304,12 +301,12 @@ export class Cell {
     }
   }
 
-  /** A handler or hook failed, or a child hands up its failure (not `isOwn`); `isKnown` when an asker heard of it. */
+  /** A handler or hook failed, or a child escalated (not `isOwn`). `isKnown` means that an asker got the error. */
   fail(error: unknown, isKnown: boolean, isOwn = true): void {
     if (this.terminated === undefined) this.loop.fail({ error, isKnown }, isOwn);
   }
 
-  /** What its strategy says about a failure; a back-off function that throws is told of and means stop. */
+  /** Asks the strategy about a failure. If the back-off function throws, reports that error and decides to stop. */
   decide(hasStarted: boolean, history: RestartHistory): Directive {
     const { options: { strategy = SupervisorStrategy.stop }, runtime: { clock } } = this;
     try {
@@ -320,25 +317,25 @@ export class Cell {
     }
   }
 
-  /** Tells the event stream of a failure. */
+  /** Emits a `failed` event. */
   report(error: unknown): void {
     const { events } = this.runtime;
     if (events.isTroubleHeard) events.emitTrouble({ kind: "failed", addr: this.addr, error });
   }
 
-  /** Tells of a failure that is not why the actor ends: of that one, {@linkcode end} tells. */
+  /** Reports a failure that does not end the actor. {@linkcode end} reports the one that does. */
   survive(failure: Failure): void {
     this.report(failure.error);
     this.outlive(failure);
   }
 
-  /** The same of one that the event stream has been told of. */
+  /** Passes a non-fatal failure to `onUnobservedFailure` unless it was observed. Its event has already been emitted. */
   outlive({ error, isKnown }: Failure): void {
     const { addr, runtime } = this;
     if (!isKnown && !runtime.events.isObserved) this.#unobserved({ addr, reason: "failed", error, isFatal: false });
   }
 
-  /** Nobody else hears of a failure. What the callback throws is the caller's, and must cut nothing short here. */
+  /** Calls `onUnobservedFailure` in a microtask, so that an error in the callback cannot interrupt the runtime. */
   #unobserved(failure: UnobservedFailure): void {
     queueMicrotask(() => this.runtime.unobserved(failure));
   }
@@ -350,7 +347,7 @@ export class Cell {
     if (events.isTroubleHeard) events.emitTrouble({ kind: "dead-letter", addr, message, reason, error });
   }
 
-  /** A message that will never be handled: its asker hears why, and a tell becomes a dead letter. */
+  /** Drops an entry that will never be handled: an ask fails, and a tell becomes a dead letter. */
   #discard(envelope: Wrapper): void {
     const { message, ask, turn } = envelope;
     ticketIn(envelope)?.taken();
@@ -359,7 +356,7 @@ export class Cell {
     ask.fail(closedError(this.id, typeOf(message)));
   }
 
-  /** Whether an incarnation of this actor was told to end with this very error. */
+  /** Whether `error` is the abort reason of one of this actor's incarnations. */
   wasToldToEnd(error: unknown): boolean {
     return wasToldToEnd(this, error);
   }
@@ -372,10 +369,10 @@ export class Cell {
     } else if (events.isObserved) events.emit({ kind, addr: this.addr });
   }
 
-  /** Ends the children; they drain where this actor did, and the next incarnation hears of none. */
+  /** Ends the children, which drain if this actor did. */
   async endChildren(reason: StopReason): Promise<void> {
     this.group?.cancel();
-    // The next incarnation hears of none of them.
+    // The next incarnation must not get their termination notices.
     for (const child of this.#children?.list() ?? []) child.isUnwatched = true;
     if (this.#children !== undefined) failDeadAsks(this, this.#mailbox?.list() ?? []);
     await this.#children?.end(this.options.stopOrder ?? "last-first", (child) => {
@@ -384,7 +381,9 @@ export class Cell {
     if (this.#children !== undefined) this.#children.group = undefined;
   }
 
-  /** Ends the actor: nothing of it is left behind, and everybody concerned is told in this one turn. */
+  /**
+   * Ends the actor: releases everything that it holds and notifies askers, watchers and the parent, all in one turn.
+   */
   end(reason: StopReason, error: unknown): void {
     const { addr, parent, runtime } = this;
     const notice: Terminated = error === undefined ? { addr, reason } : { addr, reason, error };
@@ -404,7 +403,7 @@ export class Cell {
     this.#letGo();
   }
 
-  /** Whoever keeps the address keeps this cell: it must not keep what the actor was made of. */
+  /** An address keeps its cell alive, so an ended cell drops its references to let them be collected. */
   #letGo(): void {
     const { name, [LABEL]: label } = this.options;
     this.options = name !== undefined ? { name } : label !== undefined ? { [LABEL]: label } : DEFAULT_OPTIONS;

@@ -1,5 +1,5 @@
 /**
- * Checks of numbers that users give: a wrong one is an error at once, and not a timer that never fires later.
+ * Validates numeric options, so that a wrong value throws at once instead of causing a timer that never fires.
  * @module
  */
 
@@ -7,9 +7,9 @@ import { keepStart } from "./short_text.ts";
 
 /** What a number may be. */
 export interface NumberRule {
-  /** The least that it may be; 0 unless told otherwise. */
+  /** The inclusive minimum; 0 by default. */
   readonly min?: number;
-  /** The number itself must be greater than this; in place of `min`. */
+  /** The exclusive minimum; replaces `min`. */
   readonly above?: number;
   /** Whether `Infinity` will do. */
   readonly orInfinity?: boolean;
@@ -21,8 +21,8 @@ export interface NumberRule {
 const VALUE_CHARS_MAX = 100;
 
 /**
- * Gives `value` back when it is a number as `rule` says. Text is none, whatever is in it: configurations have numbers
- * as text, and `"100" + 1` is no time.
+ * Returns `value` if it is a number that satisfies `rule`. Numeric strings, which are common in configurations, are
+ * refused, because `"100" + 1` would concatenate.
  *
  * @throws {RangeError} Otherwise; the message names the option and the value.
  */

@@ -10,7 +10,7 @@ import type { RestartGroup } from "./restart_group.ts";
 
 /** Living cells in order of spawning, with unique labels. */
 export class Children {
-  /** Those that their parent is ending right now: one after the other, or all of them. */
+  /** The children that the parent is currently stopping: one, or all of them, depending on the stop order. */
   ending: readonly Cell[] | undefined;
   /** What restarts them together; made when it is first needed. */
   group: RestartGroup | undefined;
@@ -62,7 +62,7 @@ export class Children {
     return [...this.#cells];
   }
 
-  /** The first `count` of them: of a million, a few cost little. */
+  /** The first `count` cells, without copying the rest. */
   first(count: number): Cell[] {
     const first: Cell[] = [];
     for (const cell of this.#cells) {

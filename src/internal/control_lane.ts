@@ -18,32 +18,32 @@ export interface StopRequest {
   reason: StopReason;
   /** What was thrown, where a failure is the reason. */
   error: unknown;
-  /** Whether somebody who asked heard of that failure. */
+  /** Whether an asker has received that failure. */
   isKnown: boolean;
   /** Whether what is queued is handled first. */
   drain: boolean;
-  /** Ms that a handler may take that was on the stack when the stop was requested. */
+  /** The stop time-out in ms for a handler that was on the stack when the stop was requested. */
   limitMs: number;
 }
 
-/** A failure that the strategy is to answer. */
+/** A failure to which the strategy has not been applied yet. */
 export interface Failure {
-  /** What was thrown; `undefined` may have been. */
+  /** The thrown value, which may be `undefined`. */
   readonly error: unknown;
-  /** Whether an asker has heard of it. */
+  /** Whether an asker has received the error. */
   readonly isKnown: boolean;
 }
 
-/** One rest: the actor says when it has ended and started, its group when it may go on. */
+/** Coordinates one actor with its group during a group restart. */
 export class Suspension {
   /** Resolves when the incarnation has ended. */
   readonly ended: PromiseWithResolvers<void> = Promise.withResolvers();
-  /** Resolves when the group says go on. */
+  /** Resolves when the group lets the actor start again. */
   readonly revived: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Resolves with whether the next incarnation started. */
   readonly started: PromiseWithResolvers<boolean> = Promise.withResolvers();
 
-  /** The actor ends instead. */
+  /** Releases the group when the actor ends instead of restarting. */
   cancel(): void {
     this.ended.resolve();
     this.revived.resolve();
@@ -51,7 +51,7 @@ export class Suspension {
   }
 }
 
-/** Shared by all who have none, and never added to. */
+/** A shared empty list; never modified. */
 const NO_FAILURES: Failure[] = [];
 
 /** What is to be done next. */
@@ -60,7 +60,7 @@ export type Order =
   | { readonly kind: "end"; readonly stop: StopRequest }
   | { readonly kind: "rest"; readonly suspension: Suspension };
 
-/** The orders of one actor. */
+/** The pending control requests of one actor. */
 export class ControlLane {
   /** The stop, once one was requested. */
   stop: StopRequest | undefined;
@@ -71,7 +71,7 @@ export class ControlLane {
   #history: RestartHistory | undefined;
   #failures: Failure[] = NO_FAILURES;
 
-  /** When it has restarted. */
+  /** The times of the actor's recent restarts. */
   get history(): RestartHistory {
     return this.#history ??= [];
   }
@@ -87,12 +87,12 @@ export class ControlLane {
     else this.#failures.push(failure);
   }
 
-  /** The first failure that nobody has answered yet. */
+  /** Takes the oldest pending failure. */
   takeFailure(): Failure | undefined {
     return this.#failures.shift();
   }
 
-  /** The incarnation ended: that answers whatever else has failed in it. */
+  /** Takes all pending failures, which need no recovery once their incarnation has ended. */
   takeFailures(): readonly Failure[] {
     const failures = this.#failures;
     this.#failures = NO_FAILURES;

@@ -16,9 +16,9 @@ export abstract class Deadline {
   abstract readonly isDone: boolean;
   /** When it expires; set by the queue. */
   expiresAt = 0;
-  /** The queue in whose list of fresh ones it is. */
+  /** The queue that holds this deadline while it is fresh, that is, added since the last tick. */
   freshIn: Deadlines | undefined;
-  /** Its place in that list. */
+  /** Its index in that queue's fresh list. */
   freshAt = 0;
 
   /** Creates a deadline that is in no queue yet. */
@@ -29,21 +29,21 @@ export abstract class Deadline {
   /** Called once when it expires and is not done. */
   abstract expire(): void;
 
-  /** Called instead when the queue is closed first, also when it was closed before. */
+  /** Called instead of `expire` if the queue closes first, or was already closed. */
   closed(): void {}
 }
 
 /**
  * The deadlines of a system.
  *
- * Most asks are answered before the next tick, so adding one only puts it into a list: no look at the clock (0.1 us)
- * and no timer (3 us). It leaves the list when it is answered; if it stayed until the tick, the collector would have to
- * keep it, which doubles the cost of an ask. The tick gives every survivor its time, counted from that tick, which is
- * late by at most one tick and never early.
+ * Most asks are answered before the next tick, so adding one only appends it to a list, without reading the clock (0.1
+ * us) or setting a timer (3 us). An answered ask is removed at once, because keeping it alive until the tick would
+ * double its cost in garbage collection. The tick starts the time-out of each remaining deadline, so that start is at
+ * most one tick late and never early.
  */
 export class Deadlines {
   readonly #clock: Clock;
-  /** Those that were added since the last tick; undefined in the place of one that has left. */
+  /** The deadlines added since the last tick. Removed ones leave an undefined slot. */
   readonly #fresh: (Deadline | undefined)[] = [];
   #freshCount = 0;
   readonly #dated: Heap<Deadline> = new Heap<Deadline>((a, b) => a.expiresAt < b.expiresAt);
@@ -82,7 +82,7 @@ export class Deadlines {
     this.#freshCount = count;
   }
 
-  /** Stops the timer, and tells whatever has not expired: nothing will any more. */
+  /** Stops the timer, and calls `closed` on every pending deadline. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -96,13 +96,13 @@ export class Deadlines {
   #wake(): void {
     this.#isAsleep = false;
     const { tickMs } = this.#clock;
-    // A timer that is due within a tick will do; to put it off would make those late that it is set for.
+    // Keep a timer that is due within a tick. Postponing it would delay the deadlines that it was set for.
     if (this.#timer !== undefined && this.#wakesAt - this.#clock.now() <= tickMs) return;
     this.#timer?.cancel();
     this.#arm(tickMs);
   }
 
-  /** Empties the list of fresh ones, and gives them. */
+  /** Empties the fresh list and returns its deadlines. */
   #takeFresh(): Deadline[] {
     const fresh = this.#fresh.splice(0).filter((deadline) => deadline !== undefined);
     for (const deadline of fresh) deadline.freshIn = undefined;
@@ -110,7 +110,7 @@ export class Deadlines {
     return fresh;
   }
 
-  /** Each tick sets the next timer. Were it in the context of whoever asked first, that would be kept all the time. */
+  /** Sets the timer. Each tick sets the next, so ticks leave the async context, or the first asker's would leak. */
   #arm(delayMs: number): void {
     const tick = () => this.#tick();
     const isVirtual = this.#clock.tickMs === 0;
@@ -139,7 +139,7 @@ export class Deadlines {
 
   #expireUntil(now: number): void {
     for (let popped = 0;; popped++) {
-      // Where many were answered, one pass over all is quicker than to take each out of the heap.
+      // If many are done, one pass over the heap is faster than popping each of them.
       if (popped > 64 + this.#dated.size / 8) {
         this.#dated.retain((deadline) => !deadline.isDone);
         popped = 0;
@@ -151,7 +151,7 @@ export class Deadlines {
     }
   }
 
-  /** Drops what is done once it may be more than half, so that memory follows the asks that are still open. */
+  /** Drops finished deadlines whenever the heap has doubled, so that memory stays proportional to the open asks. */
   #prune(): void {
     if (this.#dated.size < this.#pruneAt) return;
     this.#dated.retain((deadline) => !deadline.isDone);

@@ -1,13 +1,12 @@
 /**
  * Deadlocks: actors whose handlers wait for each other in a cycle, for room in a full mailbox or for a reply.
  *
- * Every wait of a handler is an edge of the wait-for graph. One that outlasts a turn of the event loop is followed, and
- * so the last wait that closes a cycle finds it. If actors of the cycle wait for room, they get it: those mailboxes
- * take messages over their bound until their actors have left the handlers that are stuck. Where all of them wait for
- * replies, nobody can help, and the cycle is only told of.
+ * Every wait of a handler is an edge in the wait-for graph. An edge that outlasts a turn of the event loop starts a
+ * search, so the wait that closes a cycle finds it. If actors in the cycle wait for room, those mailboxes exceed their
+ * bound until the stuck handlers finish. If all wait for replies, the cycle cannot be broken and is only reported.
  *
- * A handler need not await what it has sent, and nobody can see whether it does. So a cycle may be found that would
- * have ended by itself. That does no harm: no more is taken over the bound than could have waited in line.
+ * The runtime cannot see whether a handler awaits its send, so it may find a cycle that would have resolved itself.
+ * That is harmless: the overflow is limited to the number of messages that could have waited for room.
  * @module
  */
 
@@ -21,7 +20,7 @@ export interface Wait {
   readonly to: Cell;
   /** Whether it is over. */
   readonly isDone: boolean;
-  /** Whether its actor goes on as soon as there is room; one that asks needs the reply, too. */
+  /** Whether the sender only waits for room. An asker also waits for the reply. */
   readonly isForRoom: boolean;
 }
 
@@ -32,15 +31,15 @@ const PRUNE_AT = 16;
 export class Waits {
   /** The turn in which its actor was found in a deadlock. */
   stuckIn = -1;
-  /** The turn in which its mailbox was opened to end one. */
+  /** The turn in which the bound of its mailbox was lifted to break a deadlock. */
   openedIn = -1;
-  /** Whether that was told: a mailbox that is too small for its work is opened again and again. */
+  /** Whether that was reported. An undersized mailbox overflows repeatedly, but is reported only once. */
   isTold = false;
-  /** The turn that the waits belong to: what an earlier one did not await holds nobody up. */
+  /** The turn that the waits belong to. Sends that an earlier turn did not await block nothing. */
   #turn = -1;
-  /** Most handlers wait for one thing after the other: this is the last one. */
+  /** The latest wait, kept apart because most handlers wait for one thing at a time. */
   #last: Wait | undefined;
-  /** Those before it that were not over when it came. */
+  /** Earlier waits that were still pending when a later one was added. */
   #others: Wait[] = [];
   #pruneAt = PRUNE_AT;
 
@@ -89,11 +88,11 @@ const detectors = new WeakMap<Runtime, Detector>();
 
 /** Notes that the current handler of `from` waits. */
 export function noteWait(from: Cell, wait: Wait): void {
-  // What an actor has started may go on to send when it has ended.
+  // Async work that an actor started may still send after the actor has ended.
   if (from.terminated !== undefined) return;
   const { mailbox, runtime } = from;
   (mailbox.waits ??= new Waits()).add(wait, mailbox.taken);
-  // An actor that is in no handler will take its next message. If that makes it wait, too, then that wait is followed.
+  // A target outside a handler will take its next message. If it then blocks, its own wait starts the search.
   if (!wait.to.isBusy && wait.to !== from) return;
   let detector = detectors.get(runtime);
   if (detector === undefined) detectors.set(runtime, detector = new Detector(runtime));
@@ -129,7 +128,7 @@ class Detector implements Resumable {
     for (const cell of fresh) if (!seen.has(cell)) this.#search(cell, seen);
   }
 
-  /** A search in depth that enters each actor once; a wait for one that is on the path closes a cycle. */
+  /** Depth-first search that visits each actor once. A wait for an actor on the current path closes a cycle. */
   #search(start: Cell, seen: Set<Cell>): void {
     const path: Step[] = [];
     const places = new Map<Cell, number>();
@@ -155,12 +154,12 @@ class Detector implements Resumable {
   }
 }
 
-/** Ends a deadlock where that is possible, and tells of it; whether its actors go on. */
+/** Breaks a deadlock if possible, and reports it. Returns whether its actors can continue. */
 function resolve(cycle: readonly Step[]): boolean {
   const edges = cycle.map(({ cell, waits, followed }) => ({ from: cell, wait: waits[followed - 1]! }));
   if (edges.some(({ wait }) => wait.isDone)) return true;
   for (const { from: { mailbox } } of edges) mailbox.waits!.stuckIn = mailbox.taken;
-  // One of them would do. But the more go on, the sooner the handlers end, and the bounds hold again.
+  // Opening one mailbox would be enough, but opening all lets the handlers finish, and the bounds return, sooner.
   const opened = edges.filter(({ wait }) => wait.isForRoom && wait.to.mailbox.open());
   const isResolved = opened.length > 0;
   const { from, wait: { to } } = opened[0] ?? edges[0]!;

@@ -1,5 +1,5 @@
 /**
- * How a message that comes from elsewhere gets to its actor.
+ * Delivers messages from other processes to their actors.
  * @module
  */
 
@@ -10,12 +10,12 @@ import { Ask } from "./ask.ts";
 import { probeOf } from "./instrument.ts";
 import { cellOf, offer, submit } from "./sending.ts";
 
-/** Resolves when a local actor has ended, without counting as somebody who observes it; undefined for others. */
+/** Resolves when a local actor has ended, without observing its failure; undefined for other addresses. */
 export function endOf(ref: ActorRef<never>): Promise<Terminated> | undefined {
   return cellOf(ref)?.closed;
 }
 
-/** Who waits for the answer to an ask, as functions: an ask from elsewhere needs no promise here. */
+/** The callbacks of a remote ask, which needs no promise in this process. */
 export interface Asker {
   /** Called when the mailbox has taken the message; never, when it did not. */
   readonly admitted: () => void;
@@ -25,15 +25,15 @@ export interface Asker {
   readonly failed: (error: unknown) => unknown;
 }
 
-/** An ask that may be taken back. */
+/** An ask that can be cancelled. */
 export interface OpenAsk {
-  /** Takes it back: a handler that has not started never will. The asker is told `reason` as the error. */
+  /** Fails the ask with `reason`. A handler that has not started never will. */
   cancel(reason: unknown): void;
 }
 
 /**
- * Tells. `settled` is called once: when the mailbox has taken the message, at once where it has room, or when it never
- * will. The message is no dead letter here: whoever sent it is told.
+ * Delivers a tell. `settled` is called once, when the mailbox accepts or refuses the message; synchronously if there is
+ * room. An undelivered message is not a dead letter here, because its sender is notified.
  */
 export function offerTo(ref: ActorRef<AnyMessage>, message: AnyMessage, settled: (result: SendResult) => void): void {
   const cell = cellOf(ref);

@@ -14,26 +14,26 @@ export type AnyActor = Actor<AnyMessage>;
 export type AnyHandler = (this: AnyActor, msg: AnyMessage, ctx: ActorContext) => unknown;
 
 /**
- * The method of an actor that takes whatever has no handler of its own. Only actors of the framework have one, the test
- * probe and what runs durable actors, and nothing else in them that a message could call: their members are `#private`.
+ * The key of a catch-all handler. Only framework actors have one: the test probe and the hosts of durable actors. Their
+ * other members are `#private`, so no message can call them.
  */
 export const ANY_MESSAGE: unique symbol = Symbol("any message");
 
-/** The hooks: with what every actor has from its base class, all that no message may ever call. */
+/** A message must never call these hooks, nor a member of the base class. */
 const HOOKS: ReadonlySet<string> = new Set(["started", "stopped", "terminated"]);
 
 /** How many types are remembered: more than any program has. */
 const TYPES_MAX = 10_000;
 
-/** Types for which some actor had a handler: whether they are allowed need not be found out again for each message. */
+/** Caches the types that passed the check and had a handler, so that it is not repeated for each message. */
 const allowed: Set<string> = new Set();
-/** The last two of them that were looked up: mostly the next message has one of these types. */
+/** The last two types that were looked up. The next message usually has one of them. */
 let last = "";
 let beforeLast = "";
 
 /**
- * The handler for messages of a type: the member of that name which the actor has now, because a field may be assigned
- * at any time, and that is how an actor changes its behaviour. What a getter throws is thrown.
+ * Looks up the handler for a message type. Handlers are not cached, because an actor may reassign a field at any time
+ * to change its behaviour. An error from a getter propagates.
  */
 export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const isAllowed = type === last || type === beforeLast || lookUp(type);
@@ -50,7 +50,7 @@ function lookUp(type: string): boolean {
 }
 
 function firstHandlerOf(actor: AnyActor, type: string): unknown {
-  // Not a string is what somebody has changed after it was sent: it might still be read as the name of a hook.
+  // The sender may have changed `type` after sending, to a value that coerces to the name of a hook.
   if (typeof type !== "string" || HOOKS.has(type) || type in Actor.prototype) return undefined;
   const handler: unknown = actor[type as keyof AnyActor];
   if (typeof handler === "function" && allowed.size < TYPES_MAX) allowed.add(type);

@@ -8,13 +8,13 @@ import type { Clock, ClockTimer } from "../clock.ts";
 /** What a wait ends with when the user code did not settle in time. */
 export const ABANDONED: unique symbol = Symbol("abandoned");
 
-/** Who waits for promises, one at a time. For each of them one of the first two is called, once. */
+/** Receives the results of promises, one at a time. Each leads to exactly one call of `fulfilled` or `rejected`. */
 export interface Waiting {
   /** The promise has resolved. */
   fulfilled(value: unknown): void;
-  /** It has rejected, or it is not waited for any more: {@linkcode ABANDONED}. */
+  /** The promise has rejected, or has timed out with {@linkcode ABANDONED}. */
   rejected(error: unknown): void;
-  /** It has rejected when it was not waited for any more. */
+  /** The promise has rejected after it was abandoned. */
   rejectedLate(error: unknown): void;
 }
 
@@ -28,7 +28,7 @@ export class HandlerWait {
   /** When the current wait began; -1 where there is none. */
   #busySince = -1;
   #timer: ClockTimer | undefined;
-  /** What the promises call: the same for all of them, until one is given up. */
+  /** The promise callbacks, which are reused until a promise is abandoned. */
   #listener: Listener | undefined;
 
   /** Creates one without a limit. */
@@ -47,7 +47,7 @@ export class HandlerWait {
     return this.#busySince >= 0;
   }
 
-  /** Whether the limit is reached: turns that never wait must look for themselves. */
+  /** Whether the limit has passed. Synchronous turns set no timer, so the loop must check this. */
   get isOver(): boolean {
     return this.#until < Infinity && this.#clock.now() >= this.#until;
   }
@@ -56,7 +56,7 @@ export class HandlerWait {
   wait(promise: PromiseLike<unknown>, since: number = this.#clock.now()): void {
     this.#busySince = since;
     const { fulfilled, rejected } = this.#listener ??= new Listener(this, this.#waiting);
-    // As `await` does it: a `then` that somebody put over the one of a real promise is not called.
+    // Like `await`, this ignores a `then` that was overridden on a native promise.
     then.call(Promise.resolve(promise), fulfilled, rejected);
     if (this.#until < Infinity) this.#watchTheClock();
   }
@@ -92,14 +92,14 @@ export class HandlerWait {
     this.#listener!.handlerWait = undefined;
     this.#listener = undefined;
     this.end();
-    // Not in the call that asked for the limit, or for the wait.
+    // Deferred, so that the caller of `limit` or `wait` is not re-entered.
     queueMicrotask(() => this.#waiting.rejected(ABANDONED));
   }
 }
 
-/** What the promises call, as functions that are made once. */
+/** Reusable promise callbacks. */
 class Listener {
-  /** Whose promise it is; undefined when that is not waited for any more. */
+  /** The owner; undefined once the promise was abandoned. */
   handlerWait: HandlerWait | undefined;
   readonly fulfilled: (value: unknown) => void;
   readonly rejected: (error: unknown) => void;

@@ -8,7 +8,7 @@ import type { Wrapper } from "../mailbox.ts";
 import { openAsksOf } from "./ask.ts";
 import type { Cell } from "./cell.ts";
 
-/** One timer for as long as the actor lives: a message only notes the time, and the timer looks at it when it fires. */
+/** Messages do not reset the timer. They only record the time, which the timer checks when it fires. */
 export class IdleTimer {
   readonly #cell: Cell;
   readonly #timeoutMs: number;
@@ -49,7 +49,7 @@ export class IdleTimer {
       openAsksOf(cell) > 0;
     if (isBusy) this.#arm(this.#timeoutMs);
     else if (leftMs > 0) this.#arm(leftMs);
-    // From here on senders hear that it is closed, so no message is lost between the two.
+    // From here on senders get "closed", so no message is silently lost before the actor ends.
     else cell.requestStop("stopped", { drain: true });
   }
 }

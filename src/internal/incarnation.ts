@@ -18,10 +18,10 @@ import { type AnyActor, type AnyHandler, handlerOf } from "./dispatch.ts";
 import { type AsyncNote, asyncNoteOf, setOwner } from "./sender.ts";
 import { giveUpQuietly } from "./unheard.ts";
 
-/** The reasons with which signals have aborted, and whose they were. */
+/** Maps each abort reason to the incarnation whose signal aborted with it. */
 const reasons = new WeakMap<object, Incarnation>();
 
-// How far the end of an incarnation has come.
+// The stages in which an incarnation ends.
 const OPEN = 0;
 const ABORTED = 1;
 const CLOSED = 2;
@@ -39,7 +39,7 @@ export class Incarnation implements TimerHome, StreamHome {
   readonly #cell: Cell;
   #context: ActorContext | undefined;
   #abort: AbortController | undefined;
-  /** Whether its signal has aborted, and everything that ends with it has ended. */
+  /** `ABORTED` once its signal has aborted; `CLOSED` once its timers and streams have ended too. */
   #end: typeof OPEN | typeof ABORTED | typeof CLOSED = OPEN;
   #held: Set<Disposable> | undefined;
   #async: AsyncNote | undefined;
@@ -71,8 +71,8 @@ export class Incarnation implements TimerHome, StreamHome {
   }
 
   /**
-   * Whether it could go on after a failure. One whose `started` has failed is not ready, and one whose signal has
-   * aborted, because a handler took too long, has lost what depended on that.
+   * Whether the actor can resume after a failure. It cannot if `started` failed, or if a handler time-out aborted its
+   * signal and so cancelled the work that depended on it.
    */
   get canResume(): boolean {
     return this.hasStarted && this.#end === OPEN;
@@ -88,12 +88,12 @@ export class Incarnation implements TimerHome, StreamHome {
     (this.#async ??= asyncNoteOf(this.actor)).isAsync = true;
   }
 
-  /** Whether it is one of this cell. */
+  /** Whether this incarnation belongs to `cell`. */
   isOf(cell: Cell): boolean {
     return this.#cell === cell;
   }
 
-  /** Whether everything that ends with it has ended. */
+  /** Whether its timers, streams and context are closed. */
   get isClosed(): boolean {
     return this.#end === CLOSED;
   }
@@ -132,7 +132,7 @@ export class Incarnation implements TimerHome, StreamHome {
     if (this.#end === CLOSED) throw this.#closedError(action);
   }
 
-  /** Queues a turn of a timer or a stream: not after a stop was requested, or a drain would never come to its end. */
+  /** Queues a turn of a timer or stream. Ignored after a stop request, or a drain might never finish. */
   push(envelope: LocalEnvelope): void {
     if (this.#cell.isAlive) this.#cell.push(envelope);
   }
@@ -142,12 +142,12 @@ export class Incarnation implements TimerHome, StreamHome {
     this.#held?.delete(resource);
   }
 
-  /** Tells of an error that has no turn to fail; what gives up because its signal has aborted has not failed. */
+  /** Reports an error from outside any turn, unless it is the signal's abort reason. */
   report(error: unknown): void {
     if (!this.isAbortReason(error)) this.#cell.survive({ error, isKnown: false });
   }
 
-  /** Whether it is the very object with which its signal has aborted. */
+  /** Whether `error` is the abort reason of this incarnation's signal. */
   isAbortReason(error: unknown): boolean {
     return reasonOf(error) === this;
   }
@@ -189,7 +189,7 @@ export class Incarnation implements TimerHome, StreamHome {
   #abortReason(): ContextClosedError {
     const reason = new ContextClosedError(`Aborted by ctx.signal: ${this.#cell.id} is to end or to restart`);
     reasons.set(reason, this);
-    // A handler may wait for something else first, and what nobody looks at meanwhile would end the process.
+    // A promise may reject with this reason while the handler awaits another one. That must not end the process.
     giveUpQuietly(reason);
     return reason;
   }
@@ -203,7 +203,7 @@ function reasonOf(error: unknown): Incarnation | undefined {
   return typeof error === "object" && error !== null ? reasons.get(error) : undefined;
 }
 
-/** Whether an incarnation of this actor was told to end with this very error. */
+/** Whether `error` is the abort reason of one of this actor's incarnations. */
 export function wasToldToEnd(cell: Cell, error: unknown): boolean {
   return reasonOf(error)?.isOf(cell) ?? false;
 }

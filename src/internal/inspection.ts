@@ -1,5 +1,5 @@
 /**
- * Looking into a running system, for those who show it: what its actors do, without touching them.
+ * A read-only view of a running system and its actors, for monitoring.
  * @module
  */
 
@@ -24,7 +24,7 @@ export type ActorStatus = "starting" | "idle" | "busy" | "restarting" | "stoppin
 
 /** What can be seen of one actor at one moment. */
 export interface ActorView {
-  /** Its address, the same at every look. */
+  /** Its address; the same object in every snapshot. */
   readonly addr: AnyAddr;
   /** The last part of its id. */
   readonly label: string;
@@ -42,9 +42,9 @@ export interface ActorView {
   readonly waiting: number;
   /** Messages and turns of the runtime that were taken out of its mailbox so far. */
   readonly taken: number;
-  /** How often it began anew. */
+  /** How often it has restarted. */
   readonly restarts: number;
-  /** Ms for which a promise of a handler or hook has been waited for; undefined where none is. */
+  /** Ms for which the promise of a handler or hook has been pending; undefined if there is none. */
   readonly busyMs: number | undefined;
   /** How many children it has. */
   readonly childCount: number;
@@ -60,7 +60,7 @@ export interface MailboxTotals {
   readonly waiting: number;
 }
 
-/** A look into a system. Nothing is read until it is asked for, and nothing of what it gives changes later. */
+/** Reads a system on demand. All results are snapshots. */
 export class Inspection {
   readonly #runtime: Runtime;
   readonly #cells: WeakMap<ActorView, Cell> = new WeakMap();
@@ -111,7 +111,7 @@ export class Inspection {
     return totals;
   }
 
-  /** Hears of troubles, from now until the system ends. That makes no failure observed. */
+  /** Listens for trouble events until the system ends. This does not count as observing a failure. */
   listenForTroubles(listener: TroubleListener<Trouble>): Disposable {
     return this.#runtime.events.listenForTroubles(listener as TroubleListener<SystemEvent>);
   }

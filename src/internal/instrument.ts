@@ -1,8 +1,7 @@
 /**
- * Where traces and metrics plug in. The runtime says what happens, and somebody above it may listen; where nobody does,
- * one look at a field that is undefined is all that it costs.
+ * The hooks for traces and metrics. Without an instrument, each hook costs only a check of an undefined field.
  *
- * Whoever implements this must not throw: what fails in there is no failure of an actor.
+ * Implementations must not throw, because their errors are not failures of an actor.
  * @module
  */
 
@@ -10,15 +9,15 @@ import type { AnyAddr, SendResult } from "../addr.ts";
 import type { Clock } from "../clock.ts";
 import type { DeadLetterReason } from "../events.ts";
 
-/** What a message carries with it through a mailbox: when it was sent, and as a part of what. */
+/** Accompanies a message through a mailbox, with its send time and trace. */
 export interface Ticket {
-  /** The mailbox has taken the message; a sender that waits for room is not yet there. */
+  /** The mailbox has accepted the message, after any wait for room. */
   admitted(): void;
   /** The message has left the mailbox: its turn has come, or it never will. */
   taken(): void;
 }
 
-/** Somebody waits for an answer. One of the two is called, once. */
+/** Observes a pending reply. Exactly one of the methods is called, once. */
 export interface Answer {
   /** There is a reply. */
   replied(): void;
@@ -35,17 +34,17 @@ export interface Handling {
   run(call: () => unknown): unknown;
   /** It has returned or settled. */
   succeeded(): void;
-  /** It threw, rejected, was given up, or there was none. */
+  /** The handler threw, rejected, was abandoned or does not exist. */
   failed(error: unknown): void;
 }
 
-/** Hears what one actor does. */
+/** Observes one actor. */
 export interface ActorProbe {
-  /** A message without an answer of its own is sent: a tell, or an ask from elsewhere. */
+  /** A tell was sent, or an ask from another process, whose reply is traced there. */
   posted(): Ticket;
   /** The actor is asked. */
   asked(messageType: string): AskTicket;
-  /** A handler is about to be called; without a ticket nobody sent the message: a timer did. */
+  /** A handler is about to be called. A timer's message has no ticket. */
   handle(messageType: string, ticket: Ticket | undefined, isAsk: boolean): Handling;
   /** The actor has failed. */
   failed(): void;
@@ -53,13 +52,13 @@ export interface ActorProbe {
   restarted(): void;
   /** A message to it was not handled, or not to the end. */
   deadLetter(reason: DeadLetterReason): void;
-  /** It has ended; told once. */
+  /** The actor has ended; called once. */
   ended(): void;
 }
 
 /** An ask to another process. */
 export interface RemoteCall extends Answer {
-  /** What tells the other side which trace it belongs to, as W3C trace context says; empty for none. */
+  /** The W3C `traceparent` to send with the message; empty without a trace. */
   readonly traceparent: string;
 }
 
@@ -80,19 +79,19 @@ export interface RemoteMessage {
   readonly server: { readonly hostname: string; readonly port: number };
 }
 
-/** Hears what goes over one connection. */
+/** Observes one connection. */
 export interface ConnectionProbe {
-  /** So much has come in. */
+  /** Frames were received. */
   received(frames: number, bytes: number): void;
-  /** So much is being written. */
+  /** Frames are being written. */
   sent(frames: number, bytes: number): void;
-  /** The connection is closed; told once. */
+  /** The connection is closed; called once. */
   closed(): void;
 }
 
 /** A node of a cluster, as far as metrics need it. */
 export interface MemberView {
-  /** How it is. */
+  /** Its membership status. */
   readonly status: string;
   /** Ms of the last probe round trip to it, where one is known. */
   readonly roundTripMs?: number | undefined;
@@ -102,36 +101,36 @@ export interface MemberView {
 export interface DurableCounts {
   /** Turns that wait to be stored. */
   readonly waiting: number;
-  /** The kinds that this process hosts: how many of their actors are in memory, and of workflows how many are held. */
+  /** The kinds that this process hosts, each with its number of actors in memory and of held workflows. */
   readonly kinds: Iterable<{ readonly name: string; readonly loaded: number; readonly held: number | undefined }>;
 }
 
-/** One try of a step of a workflow, or of taking it back. */
+/** One attempt to run or undo a workflow step. */
 export interface StepTry {
   /** The kind of the workflow. */
   readonly workflow: string;
   readonly key: string;
   readonly step: string;
   readonly isUndo: boolean;
-  /** From 1, since this process works on the workflow. */
+  /** Counts from 1, and starts again in each process that runs the workflow. */
   readonly attempt: number;
-  /** What {@linkcode DurableProbe.began} has given for the workflow; undefined where nobody listened then. */
+  /** The result of {@linkcode DurableProbe.began} for this workflow; undefined if telemetry was off then. */
   readonly trace: string | undefined;
 }
 
-/** Hears what the durable actors of a store do. */
+/** Observes the durable actors of a store. */
 export interface DurableProbe {
-  /** The store has answered to a commit of so many turns after `ms`; `failure` says why it is not stored. */
+  /** A commit of `turns` turns has finished after `ms`; `failure` says why it was not stored. */
   committed(turns: number, ms: number, failure?: string): void;
   /** An actor of a kind was read from the store, or cannot be read. */
   recovered(kind: string, ms: number, error?: unknown): void;
-  /** What was done for a message of the trace that is active waits for the store. */
+  /** A turn in the active trace begins to wait for its commit. */
   storing(id: string): Answer;
   /** A message between actors, or a timer, is tried again. */
   deliveredAgain(): void;
   /**
-   * A workflow begins, in the trace that `starter` names, or else in the one that is active: gives a text to be kept
-   * with it, for its steps.
+   * A workflow begins, in the trace that `starter` names, or else in the active one. Returns a trace context to store
+   * with the workflow, for its steps.
    */
   began(workflow: string, key: string, starter: string | undefined): string | undefined;
   /** A step of a workflow is tried. */
@@ -140,11 +139,11 @@ export interface DurableProbe {
   closed(): void;
 }
 
-/** Hears what happens in everything that is created while it is set. */
+/** Observes everything that is created while this instrument is set. */
 export interface Instrument {
   /** An actor was spawned. */
   actor(addr: AnyAddr, className: string, clock: Clock): ActorProbe;
-  /** Runs what is a part of nobody's trace: the loop of an actor, whoever's microtask it runs in. */
+  /** Runs an actor's loop outside of any trace, whichever trace the current microtask has. */
   detached(run: () => void): void;
   /** An actor of another process is asked. */
   call(message: RemoteMessage): RemoteCall;
@@ -156,7 +155,7 @@ export interface Instrument {
   received(traceparent: string, deliver: () => void): void;
   /** A message to another process was lost. */
   lost(outcome: string): void;
-  /** A connection has shaken hands. */
+  /** A connection has completed its handshake. */
   connection(role: "client" | "server"): ConnectionProbe;
   /** A node of a cluster listens; to be disposed of when it has left. */
   node(id: string, members: () => readonly MemberView[]): Disposable;
@@ -166,29 +165,27 @@ export interface Instrument {
 
 let current: Instrument | undefined;
 
-/**
- * Who is told of the systems, clients, servers and connections that are created now; undefined where nobody listens.
- */
+/** The instrument for new systems, clients, servers and connections; undefined if telemetry is off. */
 export function currentInstrument(): Instrument | undefined {
   return current;
 }
 
-/** Sets who is told of what is created from now on. */
+/** Sets the instrument for everything that is created from now on. */
 export function setInstrument(instrument: Instrument | undefined): void {
   current = instrument;
 }
 
-// Not a field of a cell: an actor must not be larger where nobody listens.
+// Not a field of `Cell`, so that actors are no larger without telemetry.
 const probes = new WeakMap<Observed, ActorProbe>();
 
-/** What is told of a cell: as little as a probe needs. */
+/** The part of a cell that a probe needs. */
 interface Observed {
   readonly addr: AnyAddr;
   readonly runtime: { readonly instrument: Instrument | undefined; readonly clock: Clock };
   onClosed(callback: () => void): () => void;
 }
 
-/** Lets an actor be heard of, if anybody listens; its class is known by now. */
+/** Creates an actor's probe if telemetry is on. Called once the actor's class is known. */
 export function observe(cell: Observed, className: string): void {
   const { instrument, clock } = cell.runtime;
   if (instrument === undefined) return;
@@ -197,7 +194,7 @@ export function observe(cell: Observed, className: string): void {
   cell.onClosed(() => probe.ended());
 }
 
-/** Who hears of an actor; undefined where nobody does. */
+/** An actor's probe; undefined if telemetry is off. */
 export function probeOf(cell: Observed): ActorProbe | undefined {
   return cell.runtime.instrument === undefined ? undefined : probes.get(cell);
 }

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** Places that an empty queue keeps: one burst must not keep memory for good. */
+/** The most slots that an empty queue keeps, so that one burst does not hold memory forever. */
 const KEPT = 1_024;
 
 /** First in, first out. */

@@ -1,9 +1,9 @@
 /**
- * Hears of unhandled rejections before they end the process. Each runtime has another way to do that.
+ * Intercepts unhandled rejections before they end the process. Each runtime has its own way to do that.
  * @module
  */
 
-/** Whether a rejection is dealt with, so that the runtime need not act. It may be asked more than once. */
+/** Returns true to suppress an unhandled rejection. May be called more than once for the same rejection. */
 type Claim = (promise: Promise<unknown>, reason: unknown) => boolean;
 
 /** As much of `process` as is used here. */
@@ -15,8 +15,8 @@ interface Process {
 }
 
 /**
- * Offers each unhandled rejection to `claim`; what that leaves goes its usual way. `handled` hears when a promise gets
- * a handler after all.
+ * Offers each unhandled rejection to `claim`; unclaimed ones get the runtime's default treatment. `handled` is called
+ * when a promise gets a handler later.
  */
 export function interceptRejections(claim: Claim, handled: (reason: unknown) => void): void {
   // Deno has a `process` too, and so have some bundles for browsers.
@@ -61,8 +61,8 @@ function onNode(process: Process, claim: Claim, handledLate: (promise: Promise<u
 }
 
 /**
- * Bun does not call `emit`, so it takes a listener. That turns off the end of the process, so the listener throws what
- * is not claimed by any copy of this library, unless the program has a listener of its own.
+ * Bun does not call `emit`, so a listener is needed. A listener stops Bun from exiting, so it rethrows rejections that
+ * no copy of this library claims, unless the program has its own listener.
  */
 function onBun(process: Process, claim: Claim, handledLate: (promise: Promise<unknown>) => boolean): void {
   function listener(reason: unknown, promise: Promise<unknown>): void {

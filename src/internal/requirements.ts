@@ -1,6 +1,6 @@
 /**
- * Tells a runtime that is too old which version it needs. It goes by features, so that browsers and other runtimes
- * that have them are not turned away.
+ * Reports the required version on a runtime that is too old. It uses feature detection, so that browsers and other
+ * capable runtimes are accepted.
  * @module
  */
 

@@ -63,7 +63,7 @@ export class RestartGroup {
       if (this.#isCancelled) return;
       await member.suspend();
     }
-    // Members that failed as well until now end and start with the others: that answers their failure too.
+    // This restart also covers the members that have failed in the meantime.
     this.#requests = this.#requests.filter((request) => !members.includes(request.failed));
     if (backoffMs > 0 && !this.#isCancelled) {
       const backoff = new Delay(this.#clock, backoffMs);
@@ -73,7 +73,7 @@ export class RestartGroup {
     for (const member of members) {
       if (this.#isCancelled) return;
       const hasStarted = await member.loop.revive();
-      // It failed at once and asked for a restart of its own, whose group covers the members that still rest.
+      // The member failed on start and requested its own restart, which covers the members still suspended.
       if (!hasStarted && this.#requests.some((request) => request.failed === member)) return;
     }
   }

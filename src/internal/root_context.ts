@@ -1,7 +1,7 @@
 /**
- * Microtasks that run in no async context. What `AsyncLocalStorage` (and one day `AsyncContext`) holds goes along with
- * every promise, timer and microtask: an actor that was woken by a request would handle the messages of all others as a
- * part of that request, with its user and its trace.
+ * Microtasks that run outside of any async context. `AsyncLocalStorage` (and one day `AsyncContext`) propagates through
+ * every promise, timer and microtask. Without this module, an actor woken by one request would handle the messages of
+ * all other requests with that request's user and trace.
  *
  * The web has no call that leaves a context. But a callback that was given to `then` runs in the context of that call,
  * whoever resolves the promise; so a first callback is registered while this module loads, and each registers the next.
@@ -12,7 +12,7 @@
 /** A callback to be run. It must not throw. */
 type Job = () => void;
 
-// Mostly there is one, which needs no array: this is a part of waking an actor.
+// There is usually one job, which is stored without an array because this is on the path that wakes an actor.
 let first: Job | undefined;
 let others: Job[] | undefined;
 let wake: () => void;
@@ -22,7 +22,7 @@ function keep(resolve: () => void): void {
 }
 
 function runJobs(): void {
-  // Before the jobs are run: what they queue runs in a microtask of its own, in this same context.
+  // Re-arm first, so that jobs queued by these jobs get their own microtask in this same context.
   new Promise<void>(keep).then(runJobs);
   const job = first!;
   const more = others;

@@ -1,6 +1,10 @@
 /**
- * The run loop of an actor: it takes what comes next, calls the handler, and tells whoever is concerned of the outcome;
- * between messages it answers failures, stops and restarts. Read {@linkcode RunLoop.advance} first.
+ * The run loop of an actor: it takes the next message, calls the handler and delivers the result. Between messages it
+ * deals with failures, stops and restarts.
+ *
+ * A sender calls `arrived`, which queues the loop in the scheduler. The scheduler calls `resume`, and from there:
+ * `#runInContext` enters the actor's async context, `runUntilBlocked` arranges the next wake-up after `#runTurns` has
+ * looped over the mailbox, and `#runTurn` calls one handler and answers its ask.
  * @module
  */
 
@@ -26,22 +30,22 @@ import { hasContexts, runAs, setRunning } from "./sender.ts";
 import { SENT } from "./sending.ts";
 import { isThenable } from "./thenable.ts";
 
-/** How often an actor rests before it opens its stream, which costs 5 to 10 us and 1.7 KB: many end sooner. */
+/** How often an actor goes idle before it opens its stream, which costs 5 to 10 us and 1.7 KB. Many end sooner. */
 const RESTS_WITHOUT_STREAM = 16;
 
 /**
- * How far the loop went: until there was nothing (more) to do, to the end of the budget of turns, to a handler whose
- * promise has not settled, to the end of the actor, or to something else that takes its time.
+ * Why the loop stopped: the mailbox is empty, the turn budget is exhausted, a handler's promise is pending, the actor
+ * has ended, or (a promise) a start, restart or stop is in progress.
  */
 type Progress = "idle" | "exhausted" | "waiting" | "ended" | Promise<void>;
 
-// Where the loop of an actor is: it waits for something to do, is to go on when it is resumed, or runs. These are
-// numbers because each message looks at them, and to compare two strings takes some ns more.
+// The states of a loop: idle, queued to be resumed, or running. They are numbers because every message checks them, and
+// comparing strings takes a few ns longer.
 const PARKED = 0;
 const DUE = 1;
 const RUNNING = 2;
 
-/** What an actor does, as opposed to what it is: one incarnation after the other, one message after the other. */
+/** Runs one actor: one incarnation after another, one message at a time. The actor's data is in its `Cell`. */
 export class RunLoop implements Resumable, Waiting {
   /** The class of the actor; undefined until a factory call has succeeded. */
   actorClass: typeof Actor | undefined;
@@ -50,21 +54,19 @@ export class RunLoop implements Resumable, Waiting {
   readonly #cell: Cell;
   #incarnation: Incarnation | undefined;
   #control: ControlLane | undefined;
-  /** How often it was woken after a rest, and in which run of the scheduler it was parked. */
+  /** How often the loop was woken after being idle, and the scheduler run in which it last parked. */
   #rests = 0;
   #parkedIn = 0;
   /** The turn whose handler or hook has returned a promise that has not settled. */
   #openTurn: OpenTurn | undefined;
-  /** Where its loop is. */
   #loop: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
-  /** Whether something comes before the next message: its start, or what the control lane has. */
+  /** Whether the actor's start or the control lane needs attention before the next message. */
   #isInterrupted = true;
-  /** Ends the actor when it has had nothing to do for long enough; undefined where that is not wanted. */
+  /** Implements `idleTimeout`; undefined without that option. */
   #idle: IdleTimer | undefined;
-  /** Resumes it in the async context of its actor; or ends a rest or a back-off early. */
+  /** Resumes a parked loop in its actor's async context, or cuts a suspension or back-off short. */
   #wake: (() => void) | undefined;
 
-  /** Prepares the loop of an actor. */
   constructor(cell: Cell) {
     this.#cell = cell;
   }
@@ -98,12 +100,12 @@ export class RunLoop implements Resumable, Waiting {
     return this.#control?.stop;
   }
 
-  /** Something was put into the mailbox. */
+  /** Wakes the loop after something was put into the mailbox. */
   arrived(): void {
     if (this.#loop === PARKED) this.#launch();
   }
 
-  /** Senders wait for room in the mailbox. */
+  /** Gives the loop priority in the scheduler, because senders wait for room in its mailbox. */
   hurry(): void {
     if (this.#loop === DUE) this.#cell.runtime.scheduler.hurry(this);
   }
@@ -113,12 +115,12 @@ export class RunLoop implements Resumable, Waiting {
     const stop = this.#lane.requestStop(reason, drain);
     if (!stop.drain) this.#incarnation?.abort();
     if (stop.drain || this.#cell.isBusy) this.#cell.handlerWait.limit(timeoutMs);
-    // A handler that is on the stack may return a promise.
+    // A handler that is on the stack may still return a promise; `#await` then applies the limit.
     else stop.limitMs = Math.min(stop.limitMs, timeoutMs);
     this.#interrupt();
   }
 
-  /** Ends the incarnation and rests until `revive()`; resolves when it rests or has ended. */
+  /** Ends the incarnation and waits for `revive()`. Resolves when the actor is suspended or has ended. */
   suspend(): Promise<void> {
     const lane = this.#lane;
     if (lane.suspension === undefined) {
@@ -130,14 +132,14 @@ export class RunLoop implements Resumable, Waiting {
     return lane.suspension.ended.promise;
   }
 
-  /** Goes on after `suspend()`; resolves with whether it started again. */
+  /** Continues after `suspend()`; resolves with whether it started again. */
   revive(): Promise<boolean> {
     const suspension = this.#control?.suspension;
     suspension?.revived.resolve();
     return suspension?.started.promise ?? Promise.resolve(false);
   }
 
-  /** The actor failed, or (not its own failure) a child did and escalates. */
+  /** Queues a failure of the actor itself (`isOwn`), or one that a child has escalated. */
   fail(failure: Failure, isOwn: boolean): void {
     if (isOwn && this.#incarnation !== undefined) this.#incarnation.hasFailed = true;
     this.#lane.fail(failure);
@@ -150,7 +152,7 @@ export class RunLoop implements Resumable, Waiting {
     if (this.stop !== undefined) this.stop.drain = false;
   }
 
-  /** The actor has ended: keeps only what its address may still be asked for. */
+  /** Drops the references that the address of an ended actor no longer needs. */
   letGo(): void {
     this.#idle?.cancel();
     this.#control?.forgetHistory();
@@ -178,14 +180,14 @@ export class RunLoop implements Resumable, Waiting {
     wake();
   }
 
-  /** Goes on after it was launched, or has waited for its turn. */
+  /** The scheduler's entry point. Does nothing unless the loop is due, because `hurry` can queue it twice. */
   resume(): void {
     if (this.#loop !== DUE) return;
     this.#loop = RUNNING;
     this.goOn();
   }
 
-  /** Goes on with what comes next, as the actor itself. */
+  /** Continues the loop, first entering the actor's async context if tracing or sender tracking needs it. */
   goOn(): void {
     const cell = this.#cell;
     if (cell.terminated !== undefined) return;
@@ -194,14 +196,14 @@ export class RunLoop implements Resumable, Waiting {
     else this.advance();
   }
 
-  /** False where the loop only pauses or ends: it need not enter the async context then, which takes over 1 us. */
+  /** False if the loop will only pause or end. It can then skip entering the async context, which takes over 1 us. */
   get #mayCallActor(): boolean {
     const { stop } = this;
     if (stop !== undefined && !stop.drain) return "stopped" in this.#incarnation!.actor;
     return this.#control !== undefined || this.#cell.queued === 0 || !this.#cell.runtime.scheduler.isSpent;
   }
 
-  /** Goes on until there is nothing to do, or something to wait for; then that goes on with it. */
+  /** Runs turns until the loop cannot continue, then arranges its wake-up. After "waiting", `#endTurn` continues it. */
   advance(): void {
     try {
       const progress = this.#proceed();
@@ -213,13 +215,15 @@ export class RunLoop implements Resumable, Waiting {
     }
   }
 
-  /** The loop itself broke: nothing may wait for an actor, or live below one, that handles nothing any more. */
+  /**
+   * Handles an error in the loop itself. Ends the actor and its descendants, so that nothing waits for them forever.
+   */
   breakOff(error: unknown): void {
     this.#cell.giveUp();
     this.#cell.end("failed", error);
   }
 
-  /** Lets the event loop have its turn. */
+  /** Yields to the event loop. */
   #pause(): void {
     this.#loop = DUE;
     // A drain may run out of time.
@@ -230,8 +234,8 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /**
-   * Has nothing to do until something arrives. One that has rested often waits at its stream. Whoever is woken in the
-   * same run of the scheduler has not rested: a read of the stream would cost it more than its next message.
+   * Waits for the next message. An actor that has often been idle waits by reading its stream. A wake-up within the
+   * same scheduler run does not count as idle, because the read would cost more than the next message.
    */
   #park(): void {
     const { scheduler } = this.#cell.runtime;
@@ -248,13 +252,13 @@ export class RunLoop implements Resumable, Waiting {
     });
   }
 
-  /** Lets itself be resumed in the async context that it is in now: to enter that again would take much longer. */
+  /** Arranges to resume in the current async context, which is much faster than entering it again. */
   #stay(): void {
     new Promise<void>(keepWake).then(() => this.resume());
     this.#wake = wakeNew;
   }
 
-  /** Takes what comes next until there is nothing left, or something to wait for. */
+  /** The message loop. Runs control requests and mailbox entries, and returns why it had to stop. */
   #proceed(): Progress {
     const cell = this.#cell;
     const { scheduler, instrument } = cell.runtime;
@@ -282,7 +286,7 @@ export class RunLoop implements Resumable, Waiting {
     }
   }
 
-  /** Does what comes before messages: its start, and what the control lane has. Undefined when nothing is left. */
+  /** Runs the control lane's requests and the actor's start. Returns undefined when messages may be handled. */
   #obey(): Progress | undefined {
     for (;;) {
       this.#isInterrupted = false;
@@ -317,7 +321,7 @@ export class RunLoop implements Resumable, Waiting {
     }
   }
 
-  /** Calls `started`; undefined when that is done. A hook that is a getter may throw, so only its turn looks at it. */
+  /** Calls `started`; undefined if done synchronously. The hook may be a throwing getter, so only its turn reads it. */
   #start(incarnation: Incarnation): Promise<void> | "exhausted" | undefined {
     // A chain of actors that spawn each other must not starve timers either.
     if (!this.#cell.runtime.scheduler.spend()) return "exhausted";
@@ -337,7 +341,7 @@ export class RunLoop implements Resumable, Waiting {
     if (idleTimeout !== Infinity) (this.#idle ??= new IdleTimer(this.#cell, idleTimeout)).touch();
   }
 
-  /** Answers a failure by the strategy. */
+  /** Applies the supervision strategy to a failure. */
   #recover(failure: Failure): Promise<void> | undefined {
     const cell = this.#cell;
     cell.report(failure.error);
@@ -349,13 +353,13 @@ export class RunLoop implements Resumable, Waiting {
     const directive = cell.decide(this.#incarnation?.canResume ?? false, this.#lane.history);
     if (directive.kind === "stop") return this.#endWith(directive.reason, failure);
     if (directive.kind === "escalate") return this.#endWith("escalated", failure);
-    // An actor that drains because it is to stop does not restart for that.
+    // A draining actor does not restart.
     if (directive.kind === "restart" && stop !== undefined) return this.#endWith("failed", failure);
     cell.outlive(failure);
     return directive.kind === "restart" ? this.#restart(directive.backoffMs) : undefined;
   }
 
-  /** Ends because of a failure. The first one counts: what fails while the actor ends must not hide it. */
+  /** Stops because of a failure. The first failure stays the reason, so that errors during the stop cannot hide it. */
   #endWith(reason: StopReason, failure: Failure): undefined {
     if (this.stop !== undefined && isFailure(this.stop.reason)) return void this.#cell.outlive(failure);
     this.#cell.requestStop(reason);
@@ -380,7 +384,7 @@ export class RunLoop implements Resumable, Waiting {
     if (this.stop === undefined) this.#incarnate();
   }
 
-  /** Rests while its group ends, and starts again when it is told to. */
+  /** Ends the incarnation for a group restart, and starts a new one when the group revives the actor. */
   async #rest(suspension: Suspension): Promise<void> {
     const lane = this.#lane;
     await this.#endIncarnation();
@@ -394,13 +398,13 @@ export class RunLoop implements Resumable, Waiting {
     while (this.#incarnation !== undefined && await this.#start(this.#incarnation) === "exhausted") {
       await this.#cell.runtime.scheduler.pause();
     }
-    // The group must not go on before it is known what becomes of a member that failed at once.
+    // If this member failed on start, its strategy must be applied before the group continues.
     const failure = lane.takeFailure();
     if (failure !== undefined) await this.#recover(failure);
     suspension.started.resolve(this.#incarnation?.hasStarted ?? false);
   }
 
-  /** Ends the incarnation: timers and streams, the children, then its `stopped`. Undefined when that is done. */
+  /** Ends the incarnation: timers and streams, the children, then its `stopped`. Undefined if done synchronously. */
   #endIncarnation(): Promise<void> | undefined {
     const incarnation = this.#incarnation;
     if (incarnation === undefined) return undefined;
@@ -421,7 +425,7 @@ export class RunLoop implements Resumable, Waiting {
       cell.handlerWait.renew();
       cell.handlerWait.limit(cell.stopTimeoutMs);
       await this.#runHook(incarnation, hook);
-      // A `stopped` that failed is told of, but changes nothing more: the incarnation has ended.
+      // A failure in `stopped` is reported, but the strategy does not apply: the incarnation has already ended.
       const failure = this.#control?.takeFailure();
       if (failure !== undefined) {
         cell.report(failure.error);
@@ -441,7 +445,7 @@ export class RunLoop implements Resumable, Waiting {
 
   #end(stop: StopRequest): Progress {
     if (!this.#cell.runtime.scheduler.spend()) return "exhausted";
-    // Whoever asked last hears the answer before a watcher hears of the end.
+    // Waits a microtask, so that the last asker gets its reply before a watcher is notified.
     const ending = this.#endIncarnation() ?? (this.#cell.isWatched ? Promise.resolve() : undefined);
     if (ending !== undefined) return ending.then(() => this.#endCell(stop));
     this.#endCell(stop);
@@ -453,13 +457,15 @@ export class RunLoop implements Resumable, Waiting {
     this.#lane.suspension?.cancel();
   }
 
-  /** Calls a hook; returns a promise when it did. What it throws is a failure of the actor. */
+  /** Calls a hook, and returns a promise if the hook does. An error that it throws fails the actor. */
   #runHook(incarnation: Incarnation, hook: LocalEnvelope): Promise<void> | undefined {
     if (!this.#runTurn(incarnation, hook, false)) return undefined;
     return new Promise((resolve) => this.#openTurn!.then = resolve);
   }
 
-  /** Handles what was queued; whether that waits for the promise of a handler. Never throws. */
+  /**
+   * Calls the handler of one entry and answers its ask. Returns true if the handler returned a promise. Never throws.
+   */
   #runTurn(incarnation: Incarnation, queued: Queued, isPlain: boolean): boolean {
     const cell = this.#cell;
     const wrapper = isPlain ? undefined : queued as Wrapper;
@@ -477,9 +483,9 @@ export class RunLoop implements Resumable, Waiting {
         if (handler !== undefined) result = handler.call(incarnation.actor, message!, incarnation.context);
         else failUnhandled(cell, { message, ask, turn });
       }
-      // What was passed on with `return next.doSend(msg)` is in the mailbox: there is nothing to wait for.
+      // The handler ended with `return next.doSend(msg)` and there was room, so there is nothing to await.
       if (result === SENT) result = "sent";
-      // In here, because a `then` that is a getter may throw.
+      // Inside the `try`, because a `then` that is a getter may throw.
       isOpen = result !== undefined && isThenable(result);
     } catch (error) {
       setRunning(undefined);
@@ -493,8 +499,8 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /**
-   * The same for an actor that somebody hears of: a message is handled as a part of the trace that it was sent in. What
-   * the runtime does itself is a part of none; but the tick of a timer, which is a message, begins one.
+   * `#runTurn` with telemetry: a message is handled in the trace in which it was sent. Runtime turns are not traced,
+   * except timer ticks, which are messages and start a new trace.
    */
   #runTracedTurn(incarnation: Incarnation, queued: Queued): boolean {
     const cell = this.#cell;
@@ -535,7 +541,7 @@ export class RunLoop implements Resumable, Waiting {
     const cell = this.#cell;
     incarnation.noteAsync();
     const { mailboxIfAny: mailbox, options: { handlerTimeout = Infinity }, runtime: { scheduler } } = cell;
-    // Its senders must not wait for room that is there for as long as the handler takes.
+    // Admit waiting senders soon, or the free room would stay unused for as long as the handler takes.
     if (mailbox?.owesRoom && !mailbox.isDue) {
       mailbox.isDue = true;
       scheduler.pauseFor(mailbox);
@@ -548,8 +554,8 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /**
-   * Handlers have a time-out. The asker hears of it at once. What the strategy says is done when the handler has gone,
-   * because it may still use what `stopped` closes: its signal aborts, and then it has the stop time-out.
+   * Enforces `handlerTimeout`. The ask fails at once, but the strategy waits for the handler, which may still use
+   * resources that `stopped` closes. The handler's signal aborts, and it then has the stop time-out to finish.
    */
   #limit(turn: OpenTurn, timeoutMs: number): void {
     const cell = this.#cell;
@@ -572,7 +578,7 @@ export class RunLoop implements Resumable, Waiting {
     }
   }
 
-  /** It has rejected, or is not waited for any more. */
+  /** The promise of a handler or hook has rejected, or was abandoned. */
   rejected(error: unknown): void {
     const turn = this.#openTurn!;
     try {
@@ -585,7 +591,7 @@ export class RunLoop implements Resumable, Waiting {
     }
   }
 
-  /** It was given up, and has rejected since. */
+  /** An abandoned promise has rejected. */
   rejectedLate(error: unknown): void {
     if (!this.#cell.wasToldToEnd(error)) this.#cell.survive({ error, isKnown: false });
   }
@@ -599,22 +605,22 @@ export class RunLoop implements Resumable, Waiting {
   }
 }
 
-// Functions, so that no closure is made for them.
+// Module-level callbacks for `runAs`, to avoid a closure per call.
 function advance(loop: RunLoop): void {
   loop.advance();
 }
 
-/** This may be a microtask of whoever launched another actor: nothing here is a part of what that one does. */
+/** Leaves the active trace, because this microtask may belong to the sender that woke another actor. */
 function advanceDetached(loop: RunLoop, cell: Cell): void {
   cell.runtime.instrument!.detached(() => loop.advance());
 }
 
-/** What is handled in one turn: a message, for which somebody may wait, or work of the runtime. */
+/** The work of one turn: a tell, an ask or a runtime turn. */
 interface Work {
   readonly message: AnyMessage | undefined;
   readonly ask: Ask | undefined;
   readonly turn: Turn | undefined;
-  /** Who hears of it, if anybody does. */
+  /** Telemetry for this turn, if enabled. */
   readonly handling?: Handling | undefined;
 }
 
@@ -635,9 +641,9 @@ class OpenTurn implements Work {
   readonly ask: Ask | undefined;
   readonly turn: Turn | undefined;
   readonly handling: Handling | undefined;
-  /** What is done when it has ended; the loop goes on where that is missing. */
+  /** Called when the turn ends, instead of continuing the loop. */
   then: (() => void) | undefined;
-  /** Fires when the handler has taken too long, and then it is late. */
+  /** Fires after `handlerTimeout`, and sets `isLate`. */
   timer: ClockTimer | undefined;
   isLate = false;
 
@@ -672,7 +678,7 @@ function answerLater(cell: Cell, incarnation: Incarnation, work: Work, reply: La
   work.handling?.succeeded();
 }
 
-/** Tells whoever is concerned of what a handler or hook threw; the turn is over. */
+/** Reports an error from a handler or hook to the asker, the events and the supervisor, depending on its kind. */
 function fail(cell: Cell, incarnation: Incarnation, work: Work, error: unknown): false {
   const { ask, message, turn, handling } = work;
   const target = cell.id;
@@ -705,7 +711,7 @@ function fail(cell: Cell, incarnation: Incarnation, work: Work, error: unknown):
   return false;
 }
 
-/** What an error says was being done. */
+/** Names the work in error messages. */
 function nameOf({ message }: Work): string {
   return message === undefined ? "(hook or stream)" : typeOf(message);
 }

@@ -23,11 +23,11 @@ export interface Runtime {
   readonly timers: Clock;
   /** The deadlines of asks and waits. */
   readonly deadlines: Deadlines;
-  /** The turns that are left before the event loop has its turn. */
+  /** Runs the actors, and makes them yield to the event loop. */
   readonly scheduler: Scheduler;
-  /** What happened. */
+  /** The event stream. */
   readonly events: Events;
-  /** Who hears of messages and actors for traces and metrics: taken when the system was created. */
+  /** The telemetry hooks that were set when the system was created. */
   readonly instrument: Instrument | undefined;
   /** The names. */
   readonly registry: Registry;
@@ -35,12 +35,12 @@ export interface Runtime {
   readonly topLevel: Children;
   /** Ms that an ask may take. */
   readonly askTimeoutMs: number;
-  /** Whether a shutdown ran out of time: nobody is waited for any more. */
+  /** Whether a shutdown has timed out, so that handlers are abandoned at once. */
   isForced: boolean;
   /** How many cells have not ended. */
   living: number;
   /** Numbers the actors that have no name. */
   nextSerial(): number;
-  /** An actor, top-level or not, failed, and nobody else hears of it. */
+  /** The `onUnobservedFailure` callback, for actors at any level. */
   unobserved(failure: UnobservedFailure): void;
 }

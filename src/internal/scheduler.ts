@@ -1,6 +1,6 @@
 /**
- * Scheduler: actors run in microtasks, and without a pause an endless conversation between two of them would starve
- * timers, sockets and `Deno.serve`.
+ * The scheduler runs actors in microtasks, and pauses them all when their shared budget of turns is spent. Without that
+ * pause, an endless exchange between two actors would starve timers, sockets and `Deno.serve`.
  * @module
  */
 
@@ -9,42 +9,40 @@ import { TURNS_PER_LOOK, TURNS_PER_YIELD, YIELD_AFTER_MS } from "../limits.ts";
 import { Queue } from "./queue.ts";
 import { queueInRootContext } from "./root_context.ts";
 
-/** How often it is looked for actors to resume, a microtask apart, before that ends: to begin anew takes longer. */
+/** How many microtasks a run polls for more actors before it ends. Polling is cheaper than starting a new run. */
 const LOOKS = 5;
 
-/** How many actors that were just launched run in the same microtask. */
+/** How many actors that are launched during a microtask may still run in it. */
 const LAUNCHED_MORE = 8;
 
-/** What can be told to go on. */
+/** A task that the scheduler can resume. */
 export interface Resumable {
-  /** Goes on; does nothing where it has gone on already. Never throws. */
+  /** Continues the task, unless it has already continued. Never throws. */
   resume(): void;
 }
 
-/** The turns that all actors of a system may take before the event loop gets its turn. */
+/** The run queue and turn budget of one system. */
 export class Scheduler {
-  /**
-   * How often all actors have had nothing to do for a while: before the event loop has its turn they have, or pause.
-   */
+  /** How many runs have ended. A run ends when all actors are idle or waiting, always before the next macrotask. */
   runs = 0;
   readonly #clock: Clock;
   #turnsLeft = TURNS_PER_YIELD;
-  /** How many turns are left at the next look at the clock. The gap between looks doubles up to a bound. */
+  /** The value of `#turnsLeft` at which the clock is next read. The gap between reads doubles up to a bound. */
   #lookAt = TURNS_PER_YIELD - 2;
   #gap = 2;
   #since: number;
-  /** What the clock showed last, and in which run. */
+  /** The last clock reading, and the run in which it was taken. */
   #time = 0;
   #timeIn = -1;
   #waiting: Resumable[] = [];
-  /** Those of them that others wait for. */
+  /** The paused actors that have senders waiting for room. */
   #urgent: Resumable[] = [];
   #isForUrgent = false;
   #isRefilling = false;
   readonly #launched: Queue<Resumable> = new Queue();
-  /** Whether somebody looks for what is launched. */
+  /** Whether `#run` is scheduled or in progress. */
   #isRunning = false;
-  /** The turns taken from earlier budgets. Those that the clock takes away unused from this one are subtracted. */
+  /** Turns taken from earlier budgets, minus those that the current budget lost unused when its time ran out. */
   #earlier = 0;
 
   /** Creates a full budget on `clock`. */
@@ -53,7 +51,7 @@ export class Scheduler {
     this.#since = clock.now();
   }
 
-  /** How many turns all actors have taken. The one that finds the budget used up is none. */
+  /** How many turns all actors have taken. A refused {@linkcode spend} does not count. */
   get turns(): number {
     return this.#earlier + TURNS_PER_YIELD - Math.max(1, this.#turnsLeft);
   }
@@ -63,7 +61,7 @@ export class Scheduler {
     return this.#turnsLeft <= 1;
   }
 
-  /** The time, or what it was a few turns ago: to read the clock would be a tenth of what an async handler costs. */
+  /** The time, possibly a few turns old. Reading the clock would be a tenth of the cost of an async handler. */
   recentTime(): number {
     const isRecent = this.#isRunning && this.#timeIn === this.runs && this.#clock.tickMs > 0;
     if (isRecent) return this.#time;
@@ -82,7 +80,7 @@ export class Scheduler {
     return new Promise((resolve) => this.pauseFor({ resume: resolve }));
   }
 
-  /** Resumes `paused` when {@linkcode pause} would resolve: a million that start at once need no promise each. */
+  /** Like {@linkcode pause}, but without a promise, which matters when a million actors start at once. */
   pauseFor(paused: Resumable): void {
     this.#waiting.push(paused);
     if (this.#isRefilling) return;
@@ -91,16 +89,16 @@ export class Scheduler {
   }
 
   /**
-   * Resumes one of those who pause before the others, because senders wait for it: those who go on before it would only
-   * wait, too. That is so in every second round, or actors with endless work would take all turns.
+   * Resumes a paused actor ahead of the others because senders wait for it; actors resumed before it would only block
+   * too. Priority applies in every second round only, or actors with endless work would take all turns.
    */
   hurry(paused: Resumable): void {
     if (this.#isRefilling) this.#urgent.push(paused);
   }
 
   /**
-   * Resumes `launched` in a microtask, which all share that are launched before it. It is a part of no async context,
-   * and neither is what an actor awaits from there on: whoever wakes it may be anybody.
+   * Queues `launched` to be resumed in a microtask that it shares with the other queued actors. The microtask has no
+   * async context, so an actor does not inherit the context of the sender that happened to wake it.
    */
   launch(launched: Resumable): void {
     this.#launched.push(launched);
@@ -114,7 +112,7 @@ export class Scheduler {
     const launched = this.#launched;
     for (let looks = 0; looks < LOOKS || launched.length > 0; looks++) {
       if (launched.length > 0) looks = 0;
-      // With some of those that they launch in turn. The others have to wait for the promises of the program.
+      // Also runs a few actors that these launch. The rest wait a microtask, so that other promises make progress.
       for (let left = launched.length + LAUNCHED_MORE; left > 0 && launched.length > 0; left--) {
         launched.shift()!.resume();
       }
@@ -141,7 +139,7 @@ export class Scheduler {
     this.#isRefilling = false;
   }
 
-  /** Resumes those who have waited longest. Who finds no turn left keeps the place in the line. */
+  /** Resumes tasks in FIFO order. A task that finds the budget spent keeps its place in the queue. */
   #wake(waiting: Resumable[]): void {
     let woken = 0;
     while (woken < Math.min(TURNS_PER_YIELD, waiting.length) && this.#turnsLeft > 0) {

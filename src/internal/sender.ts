@@ -1,12 +1,12 @@
 /**
- * Who sends: which actor waits when a send has to.
+ * Tracks which actor is sending, so that a wait can be attributed to it.
  *
  * In the synchronous part of a handler that is the actor whose turn it is. After an `await` only an async context can
  * tell, so actors with async handlers run in one that names them. The contexts are those of `AsyncLocalStorage`, which
  * Deno, Node.js and Bun have. Where there is none, an actor is known after an `await` only by the `ctx.signal` that it
  * passes on.
  *
- * To load `AsyncLocalStorage` takes some 20 ms. That is done when an actor first sends something from an async handler,
+ * Loading `AsyncLocalStorage` takes some 20 ms. That is done when an actor first sends something from an async handler,
  * so a program whose actors only answer never pays for it.
  * @module
  */
@@ -39,20 +39,20 @@ export function runningCell(): Cell | undefined {
 export function setRunning(cell: Cell | undefined): void {
   running = cell;
   if (!hasEntered) return;
-  // The handler for which the contexts were loaded has returned: what comes next in this microtask is no part of it.
+  // The handler that loaded the contexts has returned. The rest of this microtask must not run in its context.
   hasEntered = false;
   contexts!.enterWith(undefined);
 }
 
-// On the signal itself: each ask with a signal looks for it, and a `WeakMap` would be a tenth of what that takes.
+// Stored on the signal, because every ask with a signal reads it, and a `WeakMap` would be a tenth of the ask's cost.
 const OWNER: unique symbol = Symbol("owner");
 
-/** Says whose `ctx.signal` it is. */
+/** Marks a signal as the `ctx.signal` of `cell`. */
 export function setOwner(signal: AbortSignal & { [OWNER]?: Cell }, cell: Cell): void {
   signal[OWNER] = cell;
 }
 
-/** Whose `ctx.signal` it is: a handler that passes it on tells who it is even after its first `await`. */
+/** The actor that owns a `ctx.signal`. This identifies a sender even after its handler's first `await`. */
 export function ownerOf(signal: AbortSignal & { [OWNER]?: Cell } | undefined): Cell | undefined {
   return signal?.[OWNER];
 }
@@ -60,13 +60,13 @@ export function ownerOf(signal: AbortSignal & { [OWNER]?: Cell } | undefined): C
 let contexts: Contexts | undefined;
 let hasEntered = false;
 
-/** To be called before a message is sent: the first from an async handler loads the contexts. */
+/** Call before each send. The first send from an async handler loads `AsyncLocalStorage`. */
 export function followSender(): void {
   if (contexts !== undefined) return;
   const sender = runningCell();
   if (sender === undefined || !sender.loop.isAsync) return;
   contexts = loadContexts();
-  // It was started without one.
+  // The running handler was started without a context.
   contexts.enterWith(sender);
   hasEntered = true;
 }
@@ -76,7 +76,7 @@ export function currentSender(signal?: AbortSignal): Cell | undefined {
   return runningCell() ?? contexts?.getStore() ?? ownerOf(signal);
 }
 
-/** Whether there are contexts that tell who sends. */
+/** Whether async contexts have been loaded. */
 export function hasContexts(): boolean {
   return contexts !== undefined;
 }
@@ -97,7 +97,7 @@ function loadContexts(): Contexts {
 
 const AsyncFunction = (async () => {}).constructor;
 
-/** Whether the actors of one class have async handlers: the first of them that shows it stands for all. */
+/** Whether a class of actors has async handlers. One instance that has them marks the whole class. */
 export interface AsyncNote {
   /** Whether any handler, hook or field is an async function, or has returned a promise. */
   isAsync: boolean;
@@ -122,7 +122,7 @@ export function asyncNoteOf(actor: AnyActor): AsyncNote {
 
 function hasAsyncMember(actor: AnyActor): boolean {
   for (let part: object | null = actor; part !== null; part = Object.getPrototypeOf(part)) {
-    // Not its value but its description: a getter is user code.
+    // Reads descriptors instead of values, to avoid running the user's getters.
     const members = Object.values(Object.getOwnPropertyDescriptors(part));
     if (members.some(({ value }) => value instanceof AsyncFunction)) return true;
   }

@@ -83,7 +83,7 @@ showAs("Addr", LocalAddr.prototype);
 
 type UnsentResult = Exclude<SendResult, "sent">;
 
-/** What `doSend` returns where there is room. Shared, because an awaited tell is the hottest path of all. */
+/** The result of `doSend` when there is room. Shared, because an awaited tell is the hottest path of all. */
 export const SENT: Promise<SendResult> = Promise.resolve("sent");
 
 /** Sends now or not at all. */
@@ -97,7 +97,7 @@ export function trySend(cell: Cell, message: AnyMessage): TrySendResult {
   return "sent";
 }
 
-/** Sends, and waits for room first where there is none. */
+/** Sends a tell, first waiting for room if the mailbox is full. */
 export function doSend(cell: Cell, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
   if (options !== undefined) checkTimeout(options.timeout);
   if (!cell.isAlive) return unsent(cell, message, "closed");
@@ -112,8 +112,8 @@ export function doSend(cell: Cell, message: AnyMessage, options?: SendOptions): 
 }
 
 /**
- * Sends for a sender that is elsewhere: waits for room as `doSend` does, but makes no dead letter, because that is the
- * sender's; and tells the result by a call, at once where it can.
+ * Delivers a tell from a remote sender. Waits for room like `doSend`, but leaves dead letters to the sender, and
+ * reports the result through a callback, synchronously if possible.
  */
 export function offer(cell: Cell, message: AnyMessage, settled: (result: SendResult) => void): void {
   if (!cell.isAlive) return settled("closed");
@@ -129,7 +129,7 @@ export function offer(cell: Cell, message: AnyMessage, settled: (result: SendRes
   waiter.onLeave = settled;
 }
 
-/** Sends and promises the reply. */
+/** Implements `addr.send`: creates the `Ask` and its promise, and queues it with `submit`. The run loop settles it. */
 export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Promise<unknown> {
   let timeout = cell.runtime.askTimeoutMs;
   let signal: AbortSignal | undefined;
@@ -153,7 +153,7 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
   const promise = asked.promiseTo(sender, ticket);
   submit(cell, message, asked, sender, ticket);
   if (sender !== undefined && !asked.isDone) noteWait(sender, asked);
-  // Not only where it is undefined: in a `RequestInit` it may be null, and by now the message is on its way.
+  // A signal from a `RequestInit` may be null. That must not throw, because the message is already on its way.
   if (signal && !asked.isDone) asked.cancelOn(signal);
   return promise;
 }
@@ -192,7 +192,7 @@ export function submit(
 
 /** A stream into the mailbox. */
 export function writable(cell: Cell): WritableStream<AnyMessage> {
-  // A cell may outlive thousands of streams, so each that is over must be forgotten.
+  // A cell may outlive thousands of streams, so a finished stream must remove its callback.
   let forget: () => void;
   return new WritableStream<AnyMessage>({
     start: (controller) => {
@@ -221,21 +221,21 @@ function accept(cell: Cell, mailbox: Mailbox, message: AnyMessage, size: number)
   cell.loop.arrived();
 }
 
-/** A tell as it is put into a mailbox; with its ticket where somebody hears of it. */
+/** The mailbox entry for a tell, with a ticket if the actor is traced. */
 function packed(cell: Cell, message: AnyMessage, size: number): Queued {
   if (cell.runtime.instrument === undefined) return size === 1 ? message : new LocalEnvelope(message, size);
   const ticket = probeOf(cell)?.posted();
   return ticket === undefined ? new LocalEnvelope(message, size) : new TracedEnvelope(message, size, undefined, ticket);
 }
 
-// As for asks: no closure for each promise.
+// A shared promise executor, to avoid a closure per promise.
 let resolveNew!: (result: SendResult) => void;
 
 function keepResolve(resolve: (result: SendResult) => void): void {
   resolveNew = resolve;
 }
 
-/** Waits for room; apart from `doSend`, which must stay small to be quick. */
+/** Waits for room. Separate from `doSend`, which must stay small to be fast. */
 function sendToFull(cell: Cell, message: AnyMessage, size: number, options: SendOptions): Promise<SendResult> {
   const { timeout, signal } = options;
   const sender = currentSender(signal);
@@ -248,12 +248,12 @@ function sendToFull(cell: Cell, message: AnyMessage, size: number, options: Send
   const promise = new Promise(keepResolve);
   waiter.isTell = true;
   waiter.onLeave = resolveNew;
-  // Not only where it is undefined: in a `RequestInit` it may be null.
+  // A signal from a `RequestInit` may be null.
   if (signal) waiter.listener = listenTo(signal, waiter);
   return promise;
 }
 
-/** Puts a message in line, and with it the actor that sends it, if one does; false when the line is full. */
+/** Queues a waiter, and records the sending actor's wait for deadlock detection; false if too many are waiting. */
 function line(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
   waiter.from = sender;
   if (!cell.mailbox.wait(waiter)) return false;
@@ -263,7 +263,7 @@ function line(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
   return true;
 }
 
-/** Whether a sender need not wait although the mailbox is full, because the actor would wait for it in turn. */
+/** Whether a sender may exceed the bound of a full mailbox, because waiting would deadlock it with the receiver. */
 function isLetIn(mailbox: Mailbox, sender: Cell): boolean {
   return mailbox.isOpen && isInDeadlock(sender) && mailbox.makeRoom();
 }
@@ -273,7 +273,7 @@ function unsent(cell: Cell, message: AnyMessage, result: UnsentResult, error?: u
   return Promise.resolve(result);
 }
 
-/** Throws unless a time-out is one. */
+/** Throws if the time-out is invalid. */
 export function checkTimeout(timeout: number | undefined): void {
   if (timeout === undefined || (typeof timeout === "number" && timeout >= 0)) return;
   checkNumber("timeout", timeout, { orInfinity: true });

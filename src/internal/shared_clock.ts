@@ -1,12 +1,12 @@
 /**
- * A clock whose timers share one of another clock.
+ * A clock that multiplexes its timers onto one timer of another clock.
  * @module
  */
 
 import type { Clock, ClockTimer } from "../clock.ts";
 import { type Due, Heap, isDueBefore } from "./heap.ts";
 
-/** Timers that were cancelled are dropped when they are more than half, but not for the sake of a few. */
+/** Cancelled timers are pruned when they are more than half of the heap, and at least this many. */
 const PRUNE_MIN = 64;
 
 /** One timer in the line of its clock. */
@@ -74,7 +74,7 @@ export class SharedClock implements Clock {
     return timer;
   }
 
-  /** A timer was cancelled: where none is left nothing stays set, and few of the cancelled are kept. */
+  /** Counts a cancelled timer. Prunes the heap if there are many, and clears the underlying timer if none is left. */
   cancelled(): void {
     this.#cancelled++;
     const { size } = this.#timers;
@@ -97,7 +97,7 @@ export class SharedClock implements Clock {
   }
 
   #ring(): void {
-    // The clock has said that this time has come, also if it was a little early by its own count.
+    // Treat the alarm time as reached, even if the timer fired slightly early according to `now()`.
     const now = Math.max(this.now(), this.#alarmAt);
     this.#disarm();
     const due: SharedTimer[] = [];
@@ -109,7 +109,7 @@ export class SharedClock implements Clock {
     }
     const next = this.#timers.peek();
     if (next !== undefined) this.#arm(next.dueAt, this.now());
-    // Taken out first, so that timers which these set wait for the next time; one may also cancel another of them.
+    // Collected first, so that timers set by these callbacks wait for the next alarm. One may also cancel another.
     for (const timer of due) {
       const { callback } = timer;
       timer.callback = undefined;

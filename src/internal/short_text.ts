@@ -14,8 +14,8 @@ export function keepEnd(text: string, charsMax: number): string {
 }
 
 /**
- * The end of a text, behind a checksum of the whole: the ends of two long names may be equal, and one would be taken
- * for the other. It is for texts that differ by chance, not for those that somebody has made to have the same one.
+ * The end of a text, prefixed with a checksum of the whole, so that long names with the same ending stay distinct. The
+ * checksum does not resist deliberate collisions.
  */
 export function keepDistinct(text: string, charsMax: number): string {
   if (text.length <= charsMax) return text;
@@ -23,7 +23,7 @@ export function keepDistinct(text: string, charsMax: number): string {
   return copyOf(mark + text.slice(mark.length - charsMax));
 }
 
-/** 64 bits in two halves, each as FNV-1a does it, from another start. */
+/** A 64-bit checksum: two hashes in the style of FNV-1a, with different seeds. */
 function checksum(text: string): string {
   let [one, two] = [0x811c9dc5, 0x9e3779b9];
   for (let i = 0; i < text.length; i++) {
@@ -33,7 +33,7 @@ function checksum(text: string): string {
   return [one, two].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
 }
 
-/** The same text and nothing else: a part of a text, and what is put together from one, may keep the whole alive. */
+/** A flat copy of a string. A slice, or a concatenation that contains one, may keep the whole original in memory. */
 export function copyOf(text: string): string {
   return JSON.parse(JSON.stringify(text)) as string;
 }
@@ -46,8 +46,8 @@ export function copyOf(text: string): string {
 const UNPRINTABLE = /[\x00-\x1f\x7f-\x9f\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;
 
 /**
- * A text as one line for a console: what others have put into it stands there as text, an escape as `\x1b` and a line
- * end as `\n`. At most `charsMax` characters of it are shown.
+ * Makes untrusted text safe for one console line by escaping control characters, as in `\x1b` and `\n`. At most
+ * `charsMax` characters of the text are shown.
  */
 export function lineOf(text: string, charsMax: number): string {
   return keepStart(text, charsMax).replace(UNPRINTABLE, (char) => {

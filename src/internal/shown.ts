@@ -10,9 +10,8 @@ import { lineOf } from "./short_text.ts";
 let written: string | undefined;
 
 /**
- * Lets a logged address say whose it is: `Addr(/boss/worker)` on the console, as one line whatever is in a name, and
- * its id in JSON, as in a log of events. Not methods of the class: a computed name would need a declared symbol, and
- * nobody calls these.
+ * Makes an address print as `Addr(/boss/worker)` on the console, always on one line, and as its id in JSON. These are
+ * not class methods, because a computed name would need a declared symbol, and no code calls them directly.
  */
 export function showAs(kind: string, prototype: { readonly id: string }): void {
   for (const name of ["Deno.customInspect", "nodejs.util.inspect.custom"]) {
@@ -30,10 +29,10 @@ export function showAs(kind: string, prototype: { readonly id: string }): void {
 }
 
 /**
- * Writes a value as JSON for another process, where an address would arrive as a text that nobody can send to. It costs
- * nothing where there is none, unlike a replacer.
+ * Encodes a value as JSON for another process, and refuses addresses, which would arrive as useless strings. Unlike a
+ * replacer, the check costs nothing for values without an address.
  *
- * @throws {TypeError} When there is an address in it, or JSON cannot say it.
+ * @throws {TypeError} When the value contains an address, or cannot be encoded as JSON.
  */
 export function jsonWithoutAddress(
   value: unknown,

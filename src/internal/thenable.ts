@@ -9,7 +9,7 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as { then?: unknown }).then === "function";
 }
 
-/** Calls `run` and, once that has returned, thrown or settled, `next`; returns what `run` did, to be waited for. */
+/** Calls `run`, and calls `next` once it has returned, thrown or settled. Returns the result of `run`. */
 export function runThen(run: () => unknown, next: () => void): unknown {
   let result: unknown;
   let isPending = false;
@@ -20,7 +20,7 @@ export function runThen(run: () => unknown, next: () => void): unknown {
     if (!isPending) next();
   }
   if (!isPending) return result;
-  // A `then` of the user's own must run only once, so what goes on from here is a real promise.
+  // A custom `then` must run only once, so convert it to a native promise.
   const settled = Promise.resolve(result as PromiseLike<unknown>);
   settled.then(next, next);
   return settled;

@@ -1,10 +1,10 @@
 /**
- * Asks that fail while nobody looks at their promise.
+ * Keeps unhandled rejections of asks from ending the process.
  *
- * A handler may ask several actors at once and await one answer after the other. When it is told to stop, or when all
- * of them take too long, the first error ends the handler, and nobody will ever look at the others. To the platform
- * each of those is an unhandled rejection, which ends the process. It tells of them by an event first, and there these
- * are taken out: who looks at one a moment later gets its error as ever, and what nobody looks at is told as a failure.
+ * A handler may ask several actors at once and await the replies one by one. If it is told to stop, or all asks time
+ * out, the first error ends the handler, and the others become unhandled rejections, which would end the process. This
+ * module intercepts them. Code that awaits such a promise later still gets its error; a rejection that stays unhandled
+ * is reported as a failure.
  * @module
  */
 
@@ -12,23 +12,22 @@ import { ASK_TIMEOUT_MS } from "../limits.ts";
 import { Deadline, type Deadlines } from "./deadlines.ts";
 import { interceptRejections } from "./rejections.ts";
 
-/** Where it is told that an ask has failed and nobody has looked at it. */
+/** Receives the error of an ask whose rejection was never handled. */
 export interface UnheardHome {
-  /** Where it waits for somebody who looks. */
+  /** Times the grace period in which the rejection may still be handled. */
   readonly deadlines: Deadlines;
-  /** Tells of the error. */
+  /** Reports the error. */
   tell(error: unknown): void;
 }
 
-/** By a promise, or by an error with which others may reject that were made of it. `null` where nobody need hear. */
+/** Keyed by an ask's promise, or by its error to cover derived promises. `null` suppresses the report. */
 const homes = new WeakMap<object, UnheardHome | null>();
 
 /**
  * An ask fails: its `promise` rejects with `error`.
  *
- * Where an actor has asked (`isOfActor`), what was made of the promise is taken care of, too: a `Promise.all`, a
- * `then`, an async function that awaits it. Elsewhere that stays with the platform: a program whose `await` fails has
- * to end.
+ * If an actor has asked (`isOfActor`), derived promises are covered too: a `Promise.all`, a `then`, an async function
+ * that awaits the ask. Otherwise they are left to the platform, because a program whose `await` fails must end.
  */
 export function failUnheard(promise: Promise<unknown>, error: unknown, home: UnheardHome, isOfActor: boolean): void {
   homes.set(promise, home);
@@ -37,25 +36,25 @@ export function failUnheard(promise: Promise<unknown>, error: unknown, home: Unh
   else homes.delete(error); // It may have come through an actor that had asked another one.
 }
 
-/** Whoever rejects with `reason` was told to give up: it is no failure, whether anybody looks or not. */
+/** Marks `reason` as an abort reason, so that unhandled rejections with it are ignored. */
 export function giveUpQuietly(reason: object): void {
   homes.set(reason, null);
 }
 
-/** An error that nobody has looked at yet. */
+/** An unhandled rejection in its grace period. */
 class Unheard extends Deadline {
   override isDone = false;
   readonly #error: unknown;
   readonly #home: UnheardHome;
 
   constructor(error: unknown, home: UnheardHome) {
-    // Whoever awaits another answer first may take so long to look at this one.
+    // A handler that first awaits another reply may take this long to get to this one.
     super(ASK_TIMEOUT_MS);
     this.#error = error;
     this.#home = home;
   }
 
-  /** Somebody looks at it. */
+  /** The rejection was handled after all. */
   heard(): void {
     this.isDone = true;
     this.freshIn?.remove(this);
@@ -67,7 +66,7 @@ class Unheard extends Deadline {
     this.#home.tell(this.#error);
   }
 
-  /** The system is shut down, and nothing waits any more. */
+  /** Reports the error at once when the system shuts down. */
   override closed(): void {
     this.expire();
   }
@@ -92,5 +91,5 @@ function isObject(value: unknown): value is object {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }
 
-// When the module is loaded, so that it comes before what the program itself listens with.
+// Installed at load time, so that it runs before the program's own listeners.
 interceptRejections(claim, (reason) => unheard.get(reason)?.heard());

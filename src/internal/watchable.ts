@@ -1,16 +1,14 @@
 /**
- * The seam by which an actor of another process can be watched: its address says how.
+ * The extension point through which a remote address makes its actor watchable.
  * @module
  */
 
 import type { ActorRef } from "../addr.ts";
 import type { StopReason } from "../watch.ts";
 
-/**
- * How the end of an actor elsewhere is learned. Addresses of one actor share it, so that a watcher hears of it once.
- */
+/** Reports the end of a remote actor. All addresses of the actor share one, so that a watcher is notified once. */
 export interface Watchable {
-  /** Calls back once, never before it returns: when the actor has ended, or soon where it has ended already. */
+  /** Calls back once, never synchronously: when the actor has ended, or soon where it has ended already. */
   watch(ended: (reason: StopReason) => void): { cancel(): void };
 }
 

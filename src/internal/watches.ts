@@ -11,8 +11,8 @@ import { isFailure } from "./control_lane.ts";
 import type { Watchable } from "./watchable.ts";
 
 /**
- * Finds out whether any watcher hears of a failure, and calls `unheard` when all of them have missed it: a queued
- * notice may be taken back, or its watcher may end before its turn.
+ * Tracks whether any watcher receives a failure, and calls `unheard` if all miss it. A watcher misses a queued notice
+ * if it unwatches or ends first.
  */
 class Hearing {
   #left: number;
@@ -34,9 +34,8 @@ class Hearing {
 }
 
 /**
- * The watches of one cell, but for those of its children and its parent: a parent watches each child from the start,
- * and sets for that would be larger than most children. A pair has one watch, however often it is asked for, so there
- * is one notice.
+ * The watches of one cell, except between parent and child: a parent watches every child, and sets for that would be
+ * larger than most children. Repeated watches of one target count as one, and give one notice.
  */
 export class Watches {
   readonly #cell: Cell;
@@ -45,7 +44,6 @@ export class Watches {
   // Actors of other processes; made with the first of them.
   #distant: Map<Watchable, { cancel(): void }> | undefined;
 
-  /** Creates no watches yet. */
   constructor(cell: Cell) {
     this.#cell = cell;
   }
@@ -55,7 +53,7 @@ export class Watches {
     return this.#watchers;
   }
 
-  /** Watches `target`; a target that has ended is told of at once. */
+  /** Watches `target`. If it has already ended, the notice is queued at once. */
   watch(target: Cell): void {
     if (target === this.#cell || this.#targets.has(target)) return;
     this.#targets.add(target);
@@ -63,13 +61,13 @@ export class Watches {
     else target.watches.#watchers.add(this.#cell);
   }
 
-  /** Takes the watch back, with a notice that is queued already. */
+  /** Removes the watch, which also cancels a queued notice. */
   unwatch(target: Cell): void {
     this.#targets.delete(target);
     target.watchesIfAny?.forget(this.#cell);
   }
 
-  /** Somebody does not watch it any more. */
+  /** Removes a watcher of this cell. */
   forget(watcher: Cell): void {
     this.#watchers.delete(watcher);
   }
@@ -82,7 +80,7 @@ export class Watches {
     distant.set(target, watch);
   }
 
-  /** Takes the watch of an actor of another process back, with a notice that is queued already. */
+  /** Removes the watch of a remote actor, which also cancels a queued notice. */
   unwatchDistant(target: Watchable): void {
     this.#distant?.get(target)?.cancel();
     this.#distant?.delete(target);
@@ -93,7 +91,7 @@ export class Watches {
     queue(this.#cell, notice, () => this.#targets.delete(target), hearing);
   }
 
-  /** The cell has ended, and its watchers have been told: lets go of everybody. */
+  /** Removes all watches in both directions, after the cell has ended and its watchers were notified. */
   end(): void {
     this.#watchers.clear();
     for (const target of this.#targets) target.watchesIfAny?.forget(this.#cell);
@@ -102,14 +100,14 @@ export class Watches {
   }
 }
 
-/** Watches a child anew, after that was taken back. */
+/** Watches a child again after `unwatch`. */
 export function watchChild(child: Cell): void {
   if (!child.isUnwatched) return;
   child.isUnwatched = false;
   if (child.terminated !== undefined) tellParent(child, child.terminated);
 }
 
-/** Tells the parent that a child has ended; its next incarnation, whose child that never was, does not hear of it. */
+/** Notifies the parent that a child has ended. The notice is dropped if the parent restarts first. */
 function tellParent(child: Cell, notice: Terminated, hearing?: Hearing): void {
   const parent = child.parent!;
   const { restarts } = parent.loop;
@@ -123,7 +121,7 @@ function tellParent(child: Cell, notice: Terminated, hearing?: Hearing): void {
 /** Tells everybody who watches a cell that it has ended. Calls `unheard` where no watcher hears of it. */
 export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): void {
   const { parent, watchesIfAny: watches } = cell;
-  // One without the hook needs no turn to find that out.
+  // A parent without a `terminated` hook needs no turn.
   const isParentTold = !cell.isUnwatched && parent !== undefined && parent.terminated === undefined &&
     parent.loop.hearsOfEnds;
   const watchers = watches?.watchers ?? [];
@@ -138,7 +136,7 @@ export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): v
   watches?.end();
 }
 
-/** Whether the hook of a watcher will be called: that of one that is to end, without a drain, is not. */
+/** Whether a watcher's `terminated` hook will run. It will not if the watcher is stopping without a drain. */
 function willHear({ isAlive, loop }: Cell): boolean {
   return loop.hearsOfEnds && (isAlive || loop.stop?.drain === true);
 }
@@ -156,13 +154,13 @@ function queue(watcher: Cell, notice: Terminated, isWanted: () => boolean, heari
   watcher.push(new LocalEnvelope(undefined, 0, undefined, turn));
 }
 
-/** Whether an actor ended by a failure of which nobody hears, watchers left aside. */
+/** Whether an actor ended with a failure that nobody observes, not counting watchers. */
 export function isUnobserved(cell: Cell, reason: StopReason): boolean {
   if (!isFailure(reason) || cell.isFailureKnown || cell.runtime.events.isObserved) return false;
   return reason !== "escalated" || !isHandedUp(cell);
 }
 
-/** Whether the parent hears of a failure that is handed up: not while it ends its children, or when it has ended. */
+/** Whether an escalation reaches the parent. It does not if the parent has ended or is ending its children. */
 export function isHandedUp({ parent }: Cell): boolean {
   return parent !== undefined && parent.terminated === undefined && parent.childrenIfAny?.ending === undefined;
 }
