@@ -190,14 +190,14 @@ export interface ActorRef<in M extends AnyMessage> {
    * @throws {MessageRefusedError} When the message itself cannot be taken.
    * @throws {HandlerAbandonedError} When the actor was stopping and the handler aborted or did not settle in time, or
    * the actor ended before its {@linkcode LateReply} was settled.
-   * @throws {RangeError} When `timeout` is no number >= 0.
+   * @throws {RangeError} When `timeout` is not a number >= 0.
    */
   readonly send: Send<M>;
   /**
    * Tells: waits for room in the mailbox and resolves with what happened; it never rejects, so it need not be
    * awaited. Senders are admitted first come, first served. A message that was not sent is a dead letter.
    *
-   * @throws {RangeError} At once, when `timeout` is no number >= 0.
+   * @throws {RangeError} At once, when `timeout` is not a number >= 0.
    */
   doSend(msg: M, options?: SendOptions): Promise<SendResult>;
   /** Tells without ever waiting. An unsent message is left to the caller, and does not become a dead letter. */

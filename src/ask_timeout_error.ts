@@ -69,7 +69,7 @@ export class AskTimeoutError extends MessageError {
   /** How long in ms the actor's current handler has been running; `undefined` when none runs. */
   readonly busyMs: number | undefined;
 
-  /** Creates the error; the runtime does. */
+  /** Creates the error. Normally only the runtime calls this. */
   constructor(options: AskTimeoutErrorOptions) {
     const { target, messageType, timeoutMs, started, queued, busyMs } = options;
     const { outcome = started === false ? "not-delivered" : "unknown" } = options;

@@ -114,7 +114,7 @@ export interface Context<in M extends AnyMessage> {
   /**
    * Requests the stop of a child, as `stop` does for the actor itself; `terminated` tells when it has ended.
    *
-   * @throws {TypeError} When it is no child of this actor.
+   * @throws {TypeError} When it is not a child of this actor.
    * @throws {ContextClosedError} When this incarnation has ended.
    */
   stopChild(addr: AnyAddr): void;
@@ -123,7 +123,7 @@ export interface Context<in M extends AnyMessage> {
    * meanwhile; use {@linkcode Context.runLater} if it should. Always await the result. It rejects with the reason of
    * `signal` when this incarnation is asked to end, so a sleeping handler exits at once, which is not a failure.
    *
-   * @throws {RangeError} At once, when `ms` is no finite number >= 0.
+   * @throws {RangeError} At once, when `ms` is not a finite number >= 0.
    *
    * @example
    * ```ts
@@ -154,7 +154,7 @@ export interface Context<in M extends AnyMessage> {
    * timer ends with this incarnation. A drain does not wait for a pending timer, and its message does not become a dead
    * letter. Do work that must finish before the actor ends in a handler, with {@linkcode Context.sleep} for any waits.
    *
-   * @throws {RangeError} When `ms` is no finite number >= 0.
+   * @throws {RangeError} When `ms` is not a finite number >= 0.
    * @throws {ContextClosedError} When this incarnation has ended.
    */
   runLater(ms: number, msg: M): TimerHandle;
@@ -162,7 +162,7 @@ export interface Context<in M extends AnyMessage> {
    * Sends `msg` to the actor itself every `ms` ms, the first time after `ms` ms. While one is unhandled no second one
    * is queued: missed ticks are skipped. The interval does not drift. The timer ends with this incarnation.
    *
-   * @throws {RangeError} When `ms` is no finite number > 0.
+   * @throws {RangeError} When `ms` is not a finite number > 0.
    * @throws {ContextClosedError} When this incarnation has ended.
    *
    * @example
@@ -205,7 +205,7 @@ export interface Context<in M extends AnyMessage> {
    * actor again, or watching oneself, has no effect. A watch survives restarts of both sides. Children are watched
    * automatically. An actor in a cluster also counts as ended when its node becomes unreachable (`"node-down"`).
    *
-   * @throws {TypeError} When `ref` is no address of this process or of a cluster.
+   * @throws {TypeError} When `ref` is not an address of this process or of a cluster.
    * @throws {ContextClosedError} When this incarnation has ended.
    *
    * @example
@@ -240,7 +240,7 @@ export interface Context<in M extends AnyMessage> {
   /**
    * Stops watching an actor, which may be a child. No notice is delivered afterwards, even if one is already queued.
    *
-   * @throws {TypeError} When `ref` is no address of this process or of a cluster.
+   * @throws {TypeError} When `ref` is not an address of this process or of a cluster.
    * @throws {ContextClosedError} When this incarnation has ended: the watch may be of use to the next one.
    */
   unwatch(ref: ActorRef<never>): void;

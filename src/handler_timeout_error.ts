@@ -39,7 +39,7 @@ export class HandlerTimeoutError extends CinemaError {
   /** The time-out in ms. */
   readonly timeoutMs: number;
 
-  /** Creates the error; the runtime does. */
+  /** Creates the error. Normally only the runtime calls this. */
   constructor(target: string, messageType: string, timeoutMs: number) {
     super(`Cannot wait for "${messageType}" any longer: ${target} did not settle it within ${timeoutMs} ms`);
     this.target = target;

@@ -85,7 +85,7 @@ export class LateReply<in out R = void> {
   #ask: Asker | undefined;
   #cell: Cell | undefined;
   #isReturned = false;
-  #giveUp: AbortController | undefined; // made for who reads `signal`
+  #giveUp: AbortController | undefined; // created when `signal` is first read
   #isDecided = false; // the first settlement counts, also while its promise is waited for
   #settled: Settlement | undefined;
 

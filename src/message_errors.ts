@@ -51,7 +51,7 @@ export abstract class MessageError extends CinemaError {
   /** What became of the message. */
   abstract readonly outcome: Outcome;
 
-  /** Creates the error; the runtime does. */
+  /** Creates the error. Normally only the runtime calls this. */
   constructor(message: string, options: MessageErrorOptions) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.target = options.target;

@@ -75,7 +75,7 @@ export class ActorSystem implements AsyncDisposable {
   /**
    * Creates a system without actors. It holds no resource until an actor does.
    *
-   * @throws {RangeError} When `askTimeout` is no number >= 0.
+   * @throws {RangeError} When `askTimeout` is not a number >= 0.
    * @throws {TypeError} When `stopOrder` is invalid.
    */
   constructor(options?: ActorSystemOptions) {
@@ -191,7 +191,7 @@ export class ActorSystem implements AsyncDisposable {
    * ancestor: it would wait for itself until it is abandoned. Call `ctx.stop()` instead.
    *
    * @throws {TypeError} When the address is not of this system.
-   * @throws {RangeError} When the time-out is no number >= 0.
+   * @throws {RangeError} When the time-out is not a number >= 0.
    */
   async stop(addr: AnyAddr, options?: SystemStopOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -206,7 +206,7 @@ export class ActorSystem implements AsyncDisposable {
    * Calling it again returns the same promise: the first time-out counts. A handler must not await this: it would wait
    * for itself until it is abandoned.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} At once, when the time-out is not a number >= 0.
    */
   shutdown(options?: ShutdownOptions): Promise<void> {
     checkTimeout(options?.timeout);

@@ -19,12 +19,12 @@ import {
 import type { TellId } from "../durable/turn.ts";
 
 /**
- * Carries a call to a store, and its answer back. It rejects where there is no answer in time. With `mayBeLate` the
- * call may still arrive after that, as a statement whose connection has died; otherwise it does not.
+ * Carries a call to a store and its answer back, and rejects on a time-out. Only with `mayBeLate` can the call still
+ * reach the store afterwards, like a statement whose connection has died.
  */
 export type StoreLink = <T>(call: () => Promise<T>, mayBeLate?: boolean) => Promise<T>;
 
-/** A store as it is seen from the other end of a link. It is not closed from there. */
+/** Wraps a store so that its calls go through `link`. Disposing of the wrapper does not close the store. */
 export function distantStore(store: Store, link: StoreLink): Store {
   const engine: object = engineOf(store);
   const isShared = "shard" in engine;

@@ -20,7 +20,7 @@ import { copyOf, decode, stateLike } from "../durable/state.ts";
 import { keyOf, kindOf } from "../durable/turn.ts";
 import { TurnContext } from "../durable/turn_context.ts";
 
-/** A message as it is kept. */
+/** A message in its stored form. */
 export interface SentMessage {
   /** Which message it is. */
   readonly type: string;
@@ -29,7 +29,7 @@ export interface SentMessage {
 }
 
 /**
- * What a message has led to.
+ * The result and effects of handling one message.
  *
  * @typeParam S The state.
  * @typeParam R The reply.
@@ -37,13 +37,13 @@ export interface SentMessage {
 export interface Handled<S, out R> {
   /** What the handler returned. */
   readonly reply: R;
-  /** What it persisted. */
+  /** The events that the handler persisted. */
   readonly events: readonly EventOf<S>[];
-  /** The state after it. */
+  /** The state after the message. */
   readonly state: S;
-  /** What it told others. */
+  /** The messages that the handler sent to other actors. */
   readonly tells: readonly { readonly kind: string; readonly key: string; readonly message: SentMessage }[];
-  /** What it will send to itself, and in how many ms. */
+  /** The timers that the handler set, with their delays in ms. */
   readonly timers: readonly { readonly ms: number; readonly message: SentMessage }[];
   /** Whether it deleted itself. */
   readonly isDeleted: boolean;
@@ -66,15 +66,15 @@ export interface WhenOptions {
 }
 
 /**
- * A durable actor with a past.
+ * A durable actor under test, as returned by {@linkcode given}.
  *
  * @typeParam M The messages.
  * @typeParam S The state.
  */
 export interface GivenActor<in out M extends AnyMessage, S extends object> {
   /**
-   * Lets it handle a message, and go on from there with the next one. What the handler throws is thrown, and has
-   * changed nothing.
+   * Handles a message. The next call continues from the resulting state. If the handler throws, the state is rolled
+   * back and the error is rethrown.
    */
   // The types are those of `Send`, which says why.
   when<K extends M["type"], T extends ([K] extends [string] ? MessageOfType<M, K> : unknown) = MessageOfType<M, K>>(
@@ -84,7 +84,7 @@ export interface GivenActor<in out M extends AnyMessage, S extends object> {
 }
 
 /**
- * Makes a durable actor to which these events have happened.
+ * Applies past events to a durable actor, so that it can be tested without a system or a store.
  *
  * @throws {TypeError} When its state has no method for one of the events.
  *

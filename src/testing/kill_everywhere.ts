@@ -1,5 +1,5 @@
 /**
- * Kills a process wherever something is stored, and shows that the story ends well all the same.
+ * Crash testing: simulates a kill at every commit, and checks that the scenario still ends correctly.
  * @module
  */
 
@@ -11,43 +11,44 @@ import { type Commit, engineOf, type EngineStore } from "../durable/store.ts";
 import { ActorSystem } from "../system.ts";
 import { ManualClock } from "./manual_clock.ts";
 
-/** What is to end well, wherever the process is killed. */
+/** A test scenario that must end correctly wherever the process is killed. */
 export interface Story {
-  /** Makes the world outside anew, before each run. */
+  /** Resets external state, such as fake services, before each run. */
   readonly before?: (() => void) | undefined;
   /**
-   * Hosts what there is, and does what a client does. After a kill the next process runs it from its start, on the same
-   * store. What it waits for passes in virtual time.
+   * Hosts the entities and acts as their client, in virtual time. After a kill, the next process calls it again on the
+   * same store.
    */
   readonly run: (entities: Entities) => Promise<unknown>;
-  /** Throws unless all is well in the end. */
+  /** Checks the final result, and throws if it is wrong. */
   readonly after: () => void | Promise<void>;
 }
 
 /** Options of {@linkcode killEverywhere}. */
 export interface KillOptions {
   /**
-   * Kills in the same run: with `2`, the process is killed at each place, and the next one at each place after that.
+   * Kills per run. With `2`, each kill point is also combined with every later kill point of the next process.
    *
    * @default {1}
    */
   readonly kills?: 1 | 2;
 }
 
-/** Workflows that an error names, where a story does not end. */
+/** How many open workflows the error lists when a story does not end. */
 const OPEN_SHOWN_MAX = 3;
 
-/** Virtual days that a story may take, for those that wait for people. */
+/** Virtual days that a story may take; long, because workflows may wait for people. */
 const STORY_DAYS_MAX = 128;
 
-/** Tries of a step after which nobody expects it to succeed any more: almost a day of them. */
+/** Attempts after which a step is assumed never to succeed: almost a day of retries. */
 const TRIES_MAX = 1_000;
 
 /**
- * Runs a story in virtual time; then once more for each place where something is stored, where the process is killed:
- * once before that, and once before it hears of it. Returns how often it was killed.
+ * Runs a story in virtual time, then reruns it twice for each commit with a simulated kill: once before the commit, and
+ * once after it is stored but before the process learns that. Returns the number of kills.
  *
- * @throws What `after` throws, with the place of the kills.
+ * @throws {Error} When `run` or `after` throws (see `cause`), or the story does not end. The message names the kill
+ * points.
  *
  * @example
  * ```ts
@@ -95,7 +96,7 @@ export async function killEverywhere(story: Story, options?: KillOptions): Promi
   return killed;
 }
 
-/** Plays a story that is killed at some places; returns how many there were. */
+/** Runs a story with kills at the given points; returns how many kill points it passed. */
 async function play(story: Story, killAt: readonly number[]): Promise<number> {
   story.before?.();
   const store = new MemoryStore();
@@ -125,7 +126,7 @@ async function play(story: Story, killAt: readonly number[]): Promise<number> {
   }
 }
 
-/** Lets the time pass until nobody waits for it, or it is clear that somebody always will: then it says why. */
+/** Advances the time until no timer is left. Returns a `cause` if the story evidently never ends. */
 async function runToTheEnd(clock: ManualClock, system: ActorSystem): Promise<{ readonly cause?: unknown }> {
   for (let days = 1;; days *= 2) {
     try {
@@ -141,7 +142,7 @@ function openOnes(system: ActorSystem): readonly WorkflowView[] {
   return durableStoresOf(system).views.flatMap((view) => view.workflows(OPEN_SHOWN_MAX).shown);
 }
 
-/** The workflows that have not ended, and what they are at. */
+/** Describes the open workflows and their current steps. */
 function openIn(system: ActorSystem): string {
   return openOnes(system).map(({ workflow, key, status, step, error }) =>
     `; ${workflow} "${key}" is ${status}${step === undefined ? "" : ` at "${step}"`}${
@@ -150,7 +151,7 @@ function openIn(system: ActorSystem): string {
   ).join("");
 }
 
-/** A process that can be killed: nothing that it waits for comes any more, and so it does nothing. */
+/** A simulated process. Once it is killed, its timers, yields and commits never complete, so it does nothing more. */
 class Mortal implements Clock {
   readonly tickMs = 0;
   isDead = false;
@@ -188,7 +189,7 @@ class Mortal implements Clock {
     if (this.isDead) await NEVER;
   }
 
-  /** The store as the process sees it: it may be killed before a commit, and before it hears of it. */
+  /** Wraps the store with a kill point before and after each commit. */
   storeOf(store: MemoryStore): { readonly "~engine": unknown; [Symbol.asyncDispose](): Promise<void> } {
     const engine = engineOf(store);
     const commit: EngineStore["commit"] = async (claim, batch): Promise<Commit> => {
@@ -197,7 +198,7 @@ class Mortal implements Clock {
       await this.#place();
       return result;
     };
-    // The other methods only read.
+    // The other methods have no kill points.
     const mortal: Record<string, unknown> = { forgets: engine.forgets, name: engine.name };
     for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(engine))) {
       const value: unknown = engine[name as keyof EngineStore];
@@ -217,5 +218,5 @@ class Mortal implements Clock {
 
 const NEVER: Promise<never> = new Promise(() => {});
 
-/** What fails in a story, its end shows. */
+/** Ignores actor failures, because the story's own checks decide the result. */
 function isSeenByTheStory(): void {}

@@ -21,7 +21,7 @@ import { type Due, Heap, isDueBefore } from "../internal/heap.ts";
  */
 export interface RunOptions {
   /**
-   * Virtual ms after which it gives up, because an interval never comes to an end.
+   * Virtual ms after which the call throws. A limit is needed because an interval timer never ends.
    *
    * @default {86_400_000} a day
    */
@@ -34,7 +34,7 @@ interface ManualTimer extends ClockTimer, Due {
   isOver: boolean;
 }
 
-/** Cancelled timers that are kept until there are more of them. */
+/** The minimum number of cancelled timers that is worth pruning. */
 const PRUNE_MIN = 64;
 
 /** Macrotasks in which actors may keep each other busy at one instant before it counts as endless. */
@@ -44,8 +44,8 @@ const ROUNDS_MAX = 1_000;
  * A clock that moves only when told. A system that has it runs in virtual time: five minutes of back-off take a
  * millisecond of a test, and nothing depends on how fast the machine is.
  *
- * Actors run to rest between any two timers. Only what they do among themselves is waited for, not real io. A system
- * that must abandon a handler to shut down needs its stop time-out to pass: nobody moves the time for it.
+ * Between any two timers, actors run until they are idle. The clock does not wait for real I/O. If a shutdown has to
+ * abandon a handler, the test must advance the clock past the stop time-out.
  *
  * @example
  * ```ts
@@ -83,7 +83,7 @@ export class ManualClock implements Clock {
   #cancelled = 0;
   readonly #timers: Heap<ManualTimer> = new Heap<ManualTimer>(isDueBefore);
 
-  /** Creates a clock that shows `startMs` ms; 0 where nothing is said. */
+  /** Creates a clock that starts at `startMs` ms; 0 by default. */
   constructor(startMs: number = 0) {
     this.#now = startMs;
   }
@@ -96,7 +96,7 @@ export class ManualClock implements Clock {
   /** Calls back when the virtual time has moved by `delayMs` ms; timers of the same moment fire in the order set. */
   schedule(delayMs: number, callback: () => void): ClockTimer {
     const timer: ManualTimer = {
-      // As with a real timer: what should have fired already, or has no time, fires next.
+      // As with a real timer, a negative or NaN delay counts as 0.
       dueAt: this.#now + (delayMs > 0 ? delayMs : 0),
       order: this.#order++,
       callback,
@@ -136,7 +136,7 @@ export class ManualClock implements Clock {
    * Moves the time by `ms`, stopping at every timer on the way, and lets actors settle at each. Await it before the
    * next call that moves the time.
    *
-   * @throws {RangeError} When `ms` is no finite number >= 0; the time has not moved.
+   * @throws {RangeError} When `ms` is not a finite number >= 0; the time has not moved.
    * @throws {Error} When actors keep each other busy endlessly; the time stays at the moment where they do.
    *
    * @example
@@ -165,7 +165,7 @@ export class ManualClock implements Clock {
    * Moves the time from timer to timer until there is none left and nobody has anything to do. The time stays at the
    * last timer.
    *
-   * @throws {RangeError} When `maxMs` is no number >= 0; the time has not moved.
+   * @throws {RangeError} When `maxMs` is not a number >= 0; the time has not moved.
    * @throws {Error} When that has not happened within `maxMs`, or actors keep each other busy endlessly; the time stays
    * where it was given up.
    */
@@ -189,7 +189,7 @@ export class ManualClock implements Clock {
     return this.#timers.peek();
   }
 
-  /** Drops the timers that were cancelled once they are more than half, but not for the sake of a few. */
+  /** Drops cancelled timers once they are more than half of the heap, and at least `PRUNE_MIN`. */
   #prune(): void {
     if (this.#cancelled < PRUNE_MIN || this.#cancelled <= this.#timers.size / 2) return;
     this.#timers.retain(({ isOver }) => !isOver);

@@ -43,14 +43,14 @@ export interface TestProbeOptions<in M extends AnyMessage> {
    */
   readonly name?: string;
   /**
-   * How many messages its mailbox holds, to test what a full one does together with `hold()`.
+   * The size of its mailbox. Use it with `hold()` to test a full mailbox.
    *
    * @default {256}
    */
   readonly capacity?: number;
   /**
-   * Gives the reply to each message, as a handler does; it may be async. A {@linkcode Rejection} that it throws is the
-   * asker's; anything else is a failure, which ends the probe. Without it the reply is `undefined`.
+   * Gives the reply to each message, as a handler does; it may be async. A {@linkcode Rejection} that it throws goes to
+   * the asker; anything else is a failure, which ends the probe. Without it the reply is `undefined`.
    */
   readonly reply?: (message: M) => Reply<M> | PromiseLike<Reply<M>>;
 }
@@ -71,18 +71,18 @@ export interface TestProbeOptions<in M extends AnyMessage> {
  */
 export interface ReceiveOptions {
   /**
-   * Real ms after which nothing came, also where the time is virtual: a test that fails should not hang.
+   * How long to wait, in real ms even with a virtual clock, so that a failing test does not hang.
    *
    * @default {1_000}
    */
   readonly timeout?: number | undefined;
 }
 
-/** A queue that can be waited at. */
+/** A queue whose next item can be awaited. */
 class Inbox<T> {
   readonly items: T[] = [];
   readonly #what: string;
-  /** Those who wait for an item, the first of them first. */
+  /** Pending receivers, oldest first. */
   readonly #waiting: Set<(item: T) => void> = new Set();
 
   constructor(what: string) {
@@ -229,7 +229,7 @@ export class TestProbe<M extends AnyMessage> {
   }
 
   /**
-   * The next message; waits for it when none has come. Messages that are held back have not come.
+   * The next message, waiting for one if necessary. Held messages arrive only after `release()`.
    *
    * @throws {Error} When none comes in time.
    */
@@ -241,7 +241,7 @@ export class TestProbe<M extends AnyMessage> {
    * Watches an actor: {@linkcode TestProbe.receiveTerminated} tells when it has ended. Resolves when it is being
    * watched.
    *
-   * @throws {TypeError} When `ref` is no address of this process or of a cluster.
+   * @throws {TypeError} When `ref` is not an address of this process or of a cluster.
    * @throws {ContextClosedError} When the probe has ended.
    */
   async watch(ref: ActorRef<never>): Promise<void> {
@@ -260,8 +260,8 @@ export class TestProbe<M extends AnyMessage> {
   }
 
   /**
-   * Holds back every message that has not been handled: the mailbox fills up as that of a slow actor. It lasts until
-   * {@linkcode TestProbe.release}, or until the probe is to stop, so that it holds up no shutdown.
+   * Pauses message handling, so that the mailbox fills up like a slow actor's. The pause lasts until
+   * {@linkcode TestProbe.release}, or until the probe is asked to stop, so it never delays a shutdown.
    *
    * @example
    * ```ts
@@ -287,7 +287,7 @@ export class TestProbe<M extends AnyMessage> {
     this.#hold ??= Promise.withResolvers();
   }
 
-  /** Lets the messages go that were held back. */
+  /** Resumes message handling after `hold()`. */
   release(): void {
     this.#hold?.resolve();
     this.#hold = undefined;

@@ -7,7 +7,7 @@ import type { Random } from "../random.ts";
 
 /**
  * A generator that gives the same numbers for the same seed, so that a test that has failed can be run again. It is
- * mulberry32: quick and well spread, and anybody can foresee it, so it is for tests and simulations alone.
+ * mulberry32: fast and well distributed, but predictable, so use it only for tests and simulations.
  *
  * @example
  * ```ts

@@ -1,10 +1,10 @@
 /**
- * The clients of PostgreSQL that a program can bring, behind one function. They are told apart by their shape, so that
- * this package depends on neither.
+ * One interface over the two supported PostgreSQL clients. They are recognized by their shape, so that this package
+ * depends on neither.
  * @module
  */
 
-/** What is used of `postgres()` from `npm:postgres`. */
+/** The part of `postgres()` from `npm:postgres` that the store uses. */
 export interface PostgresJsClient {
   /** Runs a statement. */
   unsafe(text: string, parameters?: (string | null)[], options?: { prepare?: boolean }): {
@@ -13,31 +13,31 @@ export interface PostgresJsClient {
   };
 }
 
-/** What is used of `new Pool()` from `npm:pg`. */
+/** The part of `new Pool()` from `npm:pg` that the store uses. */
 export interface PgPool {
-  /** How many connections it has: a single `Client`, which does not connect again, has none of this. */
+  /** The number of connections. It distinguishes a pool from a single `Client`, which does not reconnect. */
   readonly totalCount: number;
   /** Runs a statement. */
   query(
     query: { text: string; values: (string | null)[]; name?: string; rowMode: "array" },
   ): Promise<{ rows: unknown[] }>;
-  /** Calls `listener` when a connection ends that nobody uses. */
+  /** Calls `listener` when an idle connection fails. */
   on(event: "error", listener: (error: Error) => void): unknown;
-  /** Takes that back. */
+  /** Removes the listener. */
   off(event: "error", listener: (error: Error) => void): unknown;
 }
 
-/** A row: its columns in their order. Numbers of 64 bits come as texts, or as the program has told its client. */
+/** A row's columns, in order. 64-bit integers are strings, unless the program has configured its client otherwise. */
 export type Row = readonly unknown[];
 
-/** What a statement is given; `null` for nothing. */
+/** A statement parameter; `null` is SQL's NULL. */
 export type Parameter = string | null;
 
 /** How a statement is run. */
 export interface RunOptions {
   /** Whether the server may keep its plan for the next time. */
   readonly isPrepared: boolean;
-  /** Ms after which nobody waits for the answer any more: its connection can be given up. */
+  /** Ms after which the caller stops waiting, so the client may drop the connection. */
   readonly timeoutMs: number;
 }
 
@@ -45,11 +45,11 @@ export interface RunOptions {
 export interface Client {
   /** Runs a statement, which is a transaction of its own. Without parameters the text can have several. */
   run(text: string, parameters: readonly Parameter[], options: RunOptions): Promise<readonly Row[]>;
-  /** The store is closed, and the client goes on without it. */
+  /** Detaches the closed store from the client, which stays open. */
   leave(): void;
 }
 
-/** The client that a program has brought. */
+/** Wraps the program's client. */
 export function clientFrom(client: PostgresJsClient | PgPool): Client {
   if (typeof (client as Partial<PostgresJsClient> | undefined)?.unsafe === "function") {
     return new PostgresJs(client as PostgresJsClient);
@@ -72,7 +72,7 @@ class PostgresJs implements Client {
   }
 
   leave(): void {
-    // It keeps nothing of the store.
+    // Nothing was registered on the client.
   }
 }
 
@@ -88,7 +88,7 @@ class Pg implements Client {
   async run(text: string, values: readonly Parameter[], options: RunOptions): Promise<readonly Row[]> {
     const { isPrepared, timeoutMs } = options;
     const query = { text, values: [...values], rowMode: "array" as const, "query_timeout": timeoutMs };
-    // Several statements, which have no parameters, cannot be prepared, and have several results.
+    // A text without parameters may hold several statements, which cannot be prepared and have several results.
     const isNamed = isPrepared && values.length > 0;
     const { rows } = await this.#pool.query(isNamed ? { ...query, name: this.#nameOf(text) } : query);
     return (rows ?? []) as readonly Row[];
@@ -99,8 +99,8 @@ class Pg implements Client {
   }
 
   /**
-   * The name of a prepared statement. It is made of the text alone: behind a proxy another process may have prepared
-   * the statement of this name, and then it must be the same one.
+   * The name of a prepared statement. It depends only on the text: behind a proxy, another process may have prepared a
+   * statement with this name, which must then be the same statement.
    */
   #nameOf(text: string): string {
     let name = this.#names.get(text);
@@ -109,7 +109,7 @@ class Pg implements Client {
   }
 }
 
-/** An unused connection has ended. Unheard, it would end the process; the next statement takes another connection. */
+/** Without a listener, an error on an idle connection would end the process. The pool replaces the connection. */
 function isFoundOut(): void {}
 
 /** 64 bits of a text, by FNV-1a. */

@@ -1,5 +1,5 @@
 /**
- * The turns of some shards as the arguments of `commit`, the function in `tables.ts`.
+ * Encodes the turns of several shards as the arguments of the SQL function `commit` (see `tables.ts`).
  * @module
  */
 
@@ -9,14 +9,14 @@ import { DELETED } from "../turn.ts";
 import type { Parameter } from "./client.ts";
 import { type ListName, LISTS } from "./tables.ts";
 
-/** What a shard wants to store. */
+/** One shard's part of a commit. */
 export interface ShardCommit {
   readonly shard: string;
   readonly claim: Claim;
   readonly batch: Batch;
 }
 
-/** The arguments for what some shards want to store. */
+/** The arguments of `commit` for these shards. */
 export function parametersOf(commits: readonly ShardCommit[]): readonly Parameter[] {
   const rows = new Rows();
   for (const { shard, claim: { epoch, id }, batch } of commits) {
@@ -51,7 +51,7 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
   }
 }
 
-/** Lists of rows, each column as `LISTS` says. */
+/** Collects rows column by column, in the layout of `LISTS`. */
 class Rows {
   readonly #columns: Partial<Record<ListName, string[]>> = {};
 
@@ -88,7 +88,7 @@ function typesOf(list: ListName): readonly string[] {
 
 const TYPES = new Map(LIST_NAMES.map((list) => [list, Object.values(LISTS[list])]));
 
-/** Values as an array of PostgreSQL. */
+/** Encodes values as a PostgreSQL array literal. */
 export function arrayOf(values: readonly (string | number)[]): string {
   return `{${values.map(elementOf).join(",")}}`;
 }
@@ -96,7 +96,7 @@ export function arrayOf(values: readonly (string | number)[]): string {
 /** A value as an element of an array. */
 function elementOf(value: string | number): string {
   if (typeof value === "number") return `${value}`;
-  // Most have nothing to escape, which is found out in a tenth of the time.
+  // Most values need no escaping, and checking takes a tenth of the time of replacing.
   const isPlain = !value.includes('"') && !value.includes("\\");
   return isPlain ? `"${value}"` : `"${value.replaceAll(/["\\]/g, "\\$&")}"`;
 }

@@ -1,6 +1,6 @@
 /**
- * Asks PostgreSQL. A server that is started anew, or whose place another one takes, is away for some seconds: what can
- * be repeated is repeated when it is back.
+ * Runs statements on PostgreSQL. During a restart or failover the server is unreachable for some seconds; statements
+ * that are safe to retry are retried when it is back.
  * @module
  */
 
@@ -9,36 +9,36 @@ import { Limit } from "../limit.ts";
 import type { Client, Parameter, Row, RunOptions } from "./client.ts";
 import { type Fault, faultOf, type StatementOutcome, storeError } from "./store_error.ts";
 
-/** Ms after which the server is looked for, doubled with each time up to the most. */
+/** The first pause between probes of an unreachable server, in ms. It doubles with each probe. */
 const PAUSE_MIN_MS = 20;
 
-/** See {@linkcode PAUSE_MIN_MS}: when the server is back, it is found that late at most. */
+/** The longest pause between probes, which bounds how late a recovery is noticed. */
 const PAUSE_MAX_MS = 500;
 
-/** A connection that says nothing for this part of the time is taken for dead. */
+/** A connection that is silent for this fraction of the time-out is considered dead. */
 const SILENCE = 1 / 4;
 
-/** Statements that are asked at a time besides the commits: the program may want connections, too. */
+/** The most concurrent statements besides commits, to leave connections for the program. */
 const ASKS_MAX = 3;
 
-/** How long a statement may take that does the work of many. */
+/** The time-out of bulk statements: migrations and imports. */
 const LONG_MS = 3_600_000;
 
-/** What can be repeated whatever it does: the server has done nothing of it. */
+/** Outcomes after which any statement can be retried, because it had no effect. */
 const ALWAYS: readonly StatementOutcome[] = ["unsent", "again"];
 
-/** What can be repeated where to do a thing twice comes to the same. */
+/** Outcomes after which an idempotent statement can be retried. */
 const WHERE_HARMLESS: readonly StatementOutcome[] = [...ALWAYS, "lost"];
 
 /** What a {@linkcode Database} needs. */
 export interface DatabaseOptions {
   readonly client: Client;
   readonly clock: Clock;
-  /** How long an answer is waited for. */
+  /** How long to wait for an answer, including retries. */
   readonly timeoutMs: number;
 }
 
-/** What came of a statement: its rows, or what has happened to it. */
+/** The result of a statement: its rows, or a fault. */
 export type Answer = { readonly rows: readonly Row[]; readonly fault?: undefined } | Failed;
 
 interface Failed {
@@ -46,15 +46,15 @@ interface Failed {
   readonly fault: Fault;
 }
 
-/** See the module. */
+/** Runs statements with time-outs and retries. */
 export class Database {
-  /** What it is, for people. */
+  /** The name for error messages. */
   name = "PostgreSQL";
   readonly #options: DatabaseOptions;
   readonly #asks: Limit = new Limit(ASKS_MAX);
-  /** Whether statements can be prepared: PgBouncer forgets them before 1.21, where connections go to transactions. */
+  /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
-  /** While the server is away: what everybody is told, and the search for it. */
+  /** Set while the server is unreachable: the fault that all callers get, and the running probe loop. */
   #away: { readonly answer: Failed; readonly search: Promise<void> } | undefined;
   #isHurried = false;
 
@@ -69,10 +69,10 @@ export class Database {
   }
 
   /**
-   * Runs a statement that reads, or that comes to the same when it is done twice.
+   * Runs a read or an idempotent write.
    *
    * @param action What it is for, as in "read an actor".
-   * @param isPlannedAnew Whether a plan of an earlier time must not be used.
+   * @param isPlannedAnew Whether to avoid a cached query plan.
    * @throws {StoreError} When it cannot be done.
    */
   async ask(
@@ -96,13 +96,13 @@ export class Database {
     return this.#once(text, parameters, { isPrepared: false, timeoutMs: LONG_MS });
   }
 
-  /** Repeats nothing any more, so that whoever waits hears at once what has gone wrong. */
+  /** Stops retrying, so that waiting callers get their errors without further attempts. */
   async hurry(): Promise<void> {
     this.#isHurried = true;
     await this.#away?.search;
   }
 
-  /** Leaves the client to the program. */
+  /** Detaches from the client without closing it. */
   leave(): void {
     this.#options.client.leave();
   }
@@ -122,7 +122,7 @@ export class Database {
     }
   }
 
-  /** While the server is away, waits until it was found, and until `end` at most. */
+  /** Waits until the server is reachable, but not beyond `end`. */
   async #found(end: number): Promise<void> {
     if (this.#away === undefined) return;
     const { clock } = this.#options;
@@ -133,8 +133,8 @@ export class Database {
   }
 
   /**
-   * Looks for the server, for all who wait. Nobody else tries meanwhile: a client that fails often waits long until it
-   * connects again.
+   * Starts one probe loop for all callers. No other statement is sent meanwhile, because a client that fails often
+   * backs off for a long time before it reconnects.
    */
   #seek(fault: Fault): void {
     if (this.#away !== undefined || this.#isHurried) return;
@@ -147,7 +147,7 @@ export class Database {
     for (let pauseMs = PAUSE_MIN_MS; !this.#isHurried; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
       await new Promise<void>((resolve) => void clock.schedule(pauseMs, resolve));
       const answer = await this.#once("select 1", [], { isPrepared: false, timeoutMs: timeoutMs * SILENCE });
-      // Whatever else it says, it is there.
+      // Any other error shows that the server is reachable.
       if (answer.rows !== undefined || !WHERE_HARMLESS.includes(answer.fault.outcome)) return;
     }
   }

@@ -18,7 +18,7 @@ import { type Fault, storeError } from "./store_error.ts";
 import { FENCED, HANDLED, inSchema } from "./tables.ts";
 import { Together } from "./together.ts";
 
-/** Epochs of a shard of which it is known how they have ended: somebody may still ask. */
+/** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
 export const EPOCHS_KEPT = 1_000;
 
 /** What a {@linkcode PostgresEngine} needs. */
@@ -29,7 +29,7 @@ export interface EngineOptions {
   readonly shards: number;
 }
 
-/** See the module. */
+/** Implements the shared store on PostgreSQL. */
 export class PostgresEngine implements SharedStore {
   readonly name: string;
   readonly shards: number;
@@ -37,12 +37,12 @@ export class PostgresEngine implements SharedStore {
   readonly #schema: string;
   readonly #underWay: Set<Promise<unknown>> = new Set();
   #closed: StoreError | undefined;
-  /** The statements for its schema, by what they are for the schema `cinema`. */
+  /** Caches the statements rewritten for this schema, keyed by their original text. */
   readonly #texts: Map<string, string> = new Map();
   readonly #writes: Together<ShardCommit, Commit>;
   readonly #checks: Together<ShardCommit, Commit>;
 
-  /** Uses tables that are there. */
+  /** The tables must already exist. */
   constructor({ database, clock, schema, shards }: EngineOptions) {
     this.name = database.name;
     this.shards = shards;
@@ -87,7 +87,7 @@ export class PostgresEngine implements SharedStore {
     return rows.map(([stream]) => keyOf(`${stream}`));
   }
 
-  /** Stores what a shard wants, or only looks whether its claim holds, where it wants to store nothing. */
+  /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
   commit(commit: ShardCommit): Promise<Commit> {
     if (this.#closed !== undefined) return Promise.resolve({ kind: "failed", error: this.#closed });
     return this.#track((commit.batch.turns === 0 ? this.#checks : this.#writes).do(commit));
@@ -99,13 +99,13 @@ export class PostgresEngine implements SharedStore {
     return this.#track(this.#ask(action, text, ...parameters));
   }
 
-  /** Puts imported lines into their places. Returns what has gone wrong; nothing of them is there then. */
+  /** Moves staged import lines into the store's tables, all or none. Returns the fault if that fails. */
   async takeIn(id: string): Promise<Fault | undefined> {
     if (this.#closed !== undefined) throw this.#closed;
     return await this.#track(this.#takeIn(id));
   }
 
-  /** Refuses what comes from now on, and resolves when everything before was answered. */
+  /** Refuses new calls, and resolves when all pending ones have finished. */
   async close(): Promise<void> {
     this.#closed ??= new StoreError("closed", `Cannot use ${this.name}: the store is closed`);
     await this.#database.hurry();
@@ -116,7 +116,7 @@ export class PostgresEngine implements SharedStore {
   async #takeIn(id: string): Promise<Fault | undefined> {
     const { fault } = await this.#database.writeLong(this.#text(sql.TAKE_IN), [id]);
     if (fault?.outcome !== "lost") return fault;
-    // It may be under way. Then this waits for it, and finds no line.
+    // The import may still be running. This statement waits for it, and finds no lines left if it succeeded.
     const left = await this.#database.writeLong(this.#text(sql.DROP_LINES), [id]);
     return Number(left.rows?.[0]?.[0]) === 0 ? undefined : left.fault ?? fault;
   }
@@ -140,7 +140,7 @@ export class PostgresEngine implements SharedStore {
     return known;
   }
 
-  /** All of it travels together. Where something of it cannot be stored, each shard tries alone. */
+  /** Writes all commits in one statement. If one of them makes it fail, retries each shard separately. */
   async #write(commits: readonly ShardCommit[]): Promise<readonly Commit[]> {
     const { rows, fault } = await this.#send(commits);
     if (rows !== undefined) return commits.map(() => ({ kind: "stored" }));
@@ -163,7 +163,7 @@ export class PostgresEngine implements SharedStore {
     try {
       parameters = parametersOf(commits);
     } catch (cause) {
-      // There is more than a text can hold.
+      // The commit exceeds the maximum string length.
       return { fault: { outcome: "refused", code: undefined, cause } };
     }
     return await this.#database.write(this.#text(sql.COMMIT), parameters);
@@ -190,7 +190,7 @@ export class PostgresEngine implements SharedStore {
     try {
       [row] = await this.#ask("read a shard", sql.SHARD, shard, claim.epoch);
     } catch {
-      // That it does not hold is certain.
+      // The cause is unknown, but the claim is certainly lost.
       return { kind: "fenced" };
     }
     if (row === undefined) return { kind: "went-back" };

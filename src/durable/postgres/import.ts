@@ -1,5 +1,5 @@
 /**
- * Imports an exported store into PostgreSQL: its lines gather in a table, and go from there into their places together.
+ * Imports an exported store into PostgreSQL. Its lines are staged in a table, then moved into place in one transaction.
  * @module
  */
 
@@ -20,14 +20,14 @@ const STEP_BYTES = 262_144;
 /** What an import needs. */
 export interface ImportOptions {
   readonly signal: AbortSignal;
-  /** Hears how many lines there were so far. */
+  /** Called with the number of lines read so far. */
   readonly onProgress: ((lines: number) => void) | undefined;
 }
 
 /**
- * Imports what a stream has: all of it or, where something is wrong, nothing.
+ * Imports a stream of lines, all or nothing.
  *
- * @throws {StoreError} When something is wrong.
+ * @throws {StoreError} When the import fails.
  */
 export async function importLines(
   engine: PostgresEngine,
@@ -39,7 +39,7 @@ export async function importLines(
   const rows: IncomingRow[] = [];
   let length = 0;
   const reader = newLineReader((row) => {
-    // Projections begin anew: the export does not say which kinds they are told of.
+    // Projections start over, because the export does not record which kinds they follow.
     if (row[1] === "projection") return;
     rows.push(row);
     length += row[8]?.length ?? 0;
@@ -68,13 +68,13 @@ export async function importLines(
   } catch (error) {
     await engine.ask("forget lines", sql.DROP_LINES, id).catch(isRemovedLater);
     signal.throwIfAborted();
-    // What the reader says of a line.
+    // The line reader throws "Invalid" for a malformed line.
     if (!(error instanceof Error) || error.name !== "Invalid") throw error;
     throw new StoreError("invalid", `${action}: ${error.message}`, { cause: error });
   }
 }
 
-/** The columns of the lines, as `ADD_LINES` takes them: what a line does not say is empty, or 0. */
+/** The columns of the lines, as `ADD_LINES` takes them: missing values are empty or 0. */
 function columnsOf(rows: readonly IncomingRow[], shards: number): (string | number)[][] {
   const columns: (string | number)[][] = Array.from({ length: 11 }, () => []);
   for (const [line, part, stream, name, seq, version, at, until, text, more] of rows) {
@@ -85,5 +85,5 @@ function columnsOf(rows: readonly IncomingRow[], shards: number): (string | numb
   return columns;
 }
 
-/** The next import finds them after a day. */
+/** Ignores a failed cleanup: a later import removes staged lines that are over a day old. */
 function isRemovedLater(): void {}

@@ -10,7 +10,7 @@ import type { Database } from "./database.ts";
 import { storeError } from "./store_error.ts";
 import { FORMATS, inSchema, SCHEMA } from "./tables.ts";
 
-/** The most shards that a kind can have: a node takes one after the other. */
+/** The most shards per kind. It is limited because a node claims them one by one. */
 const SHARDS_MAX = 4_096;
 
 /** The longest name of a schema: PostgreSQL cuts longer ones off without an error. */
@@ -19,14 +19,14 @@ const SCHEMA_BYTES_MAX = 63;
 /** Options of {@linkcode PostgresStore.script}. */
 export interface PostgresTablesOptions {
   /**
-   * The schema that has the tables. Each cluster needs one of its own; so several can share a database.
+   * The schema that holds the tables. Each cluster needs its own; with separate schemas, clusters can share a database.
    *
    * @default {"cinema"}
    */
   readonly schema?: string;
   /**
-   * Into how many parts the actors of each kind are divided: a part is what moves from one node to another. It is fixed
-   * when the tables are made.
+   * The number of shards into which the actors of each kind are divided. A shard is the unit that moves between nodes.
+   * The number is fixed when the tables are created.
    *
    * @default {64}
    */
@@ -44,7 +44,7 @@ interface Found {
   readonly hash: string | undefined;
 }
 
-/** Throws where an option makes no sense. */
+/** Throws if an option is invalid. */
 export function checkTables({ schema = SCHEMA, shards = SHARDS }: PostgresTablesOptions): void {
   const isName = /^[\p{L}_][\p{L}\p{N}_-]*$/u.test(schema);
   if (!isName || new TextEncoder().encode(schema).length > SCHEMA_BYTES_MAX) {
@@ -66,14 +66,14 @@ function schemaFor({ schema = SCHEMA }: PostgresTablesOptions): string {
   return `create schema if not exists "${schema}";\n`;
 }
 
-/** The statements that make a format of the tables. */
+/** The statements that create or migrate to one format. */
 function tablesOf(format: number, text: string, { schema = SCHEMA, shards = SHARDS }: PostgresTablesOptions): string {
-  // Of two nodes that do it at the same time, one fails here at the latest, and finds the work done.
+  // If two nodes race, one fails on this insert at the latest, and then finds the tables ready.
   return inSchema(`${text}\ninsert into cinema.store values (${format}, ${shards}, '${SHARD_HASH}');\n`, schema);
 }
 
 /**
- * Makes the tables, or brings them to the latest of the formats, and returns how many shards each kind has.
+ * Creates the tables or migrates them to the latest format, and returns the number of shards per kind.
  *
  * @throws {StoreError} When they cannot be used.
  */
@@ -96,7 +96,7 @@ export async function prepareTables(
     const text = tablesOf(before + 1, formats[before]!, { schema, shards });
     const answer = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
     found = await look(database, schema);
-    // Where it has failed, another node may have done it.
+    // The statement may have failed because another node ran it first.
     if (found.format > before || answer.rows !== undefined) continue;
     const { code = "" } = answer.fault;
     if (/^42(?:P07|710|723)$/.test(code)) refuse("foreign", "the schema has tables of another program");
@@ -130,7 +130,7 @@ async function look(database: Database, schema: string): Promise<Found> {
   return { ...found, format: Number(format), shards: Number(shards), hash: `${hash}` };
 }
 
-/** The database, and whether it has a schema ($1), and how many columns of the table that says what a store is ($2). */
+/** The database's name and encoding, whether schema $1 exists, and how many expected columns table $2 has. */
 const LOOK = `select current_database(), current_setting('server_encoding'),
   (select count(*) from pg_namespace where oid = to_regnamespace($1)),
   (select count(*) filter (where attname in ('format', 'shards', 'hash')) from pg_attribute

@@ -1,5 +1,5 @@
 /**
- * One shard of a PostgreSQL store: the questions of its actors as statements, and the rows as answers.
+ * One shard of a PostgreSQL store: translates store operations into statements, and rows into results.
  * @module
  */
 
@@ -24,14 +24,14 @@ import * as sql from "./statements.ts";
 /** Actors whose events are removed in one step. */
 const ACTORS_AT_A_TIME = 100;
 
-/** See the module. */
+/** Reads and writes one shard. */
 export class PostgresShard implements SharedShard {
   readonly forgets = false;
   readonly name: string;
   readonly id: string;
   readonly #engine: PostgresEngine;
 
-  /** Creates what asks for a shard; the store hears of it when it is taken. */
+  /** Creates a handle. The shard's row is only added when the shard is first taken. */
   constructor(engine: PostgresEngine, id: string) {
     this.#engine = engine;
     this.name = engine.name;
@@ -69,7 +69,7 @@ export class PostgresShard implements SharedShard {
     const [shard] = await this.#ask("settle a commit", sql.SHARD, claim.epoch);
     // Where the store has forgotten the epoch, it has forgotten the commit, too.
     const endedAt = shard?.[3] === claim.id ? Number(shard[4]) : -1;
-    // It was done before, and the answer was lost.
+    // An earlier attempt may have succeeded although its answer was lost.
     const next = shard?.[1] === id ? claimFrom(shard) : undefined;
     return { endedAt, next };
   }
@@ -175,13 +175,13 @@ export class PostgresShard implements SharedShard {
     return (await this.#engine.ask("read events", sql.EVENTS, stream, seq)).map(eventFrom);
   }
 
-  /** Asks something about this shard, which is the first parameter. */
+  /** Runs a statement with this shard's id as its first parameter. */
   #ask(action: string, text: string, ...parameters: readonly (string | number)[]): Promise<readonly Row[]> {
     return this.#engine.ask(action, text, this.id, ...parameters);
   }
 }
 
-/** The rows of a page, and those after it where it is none yet: PostgreSQL counts up to three bytes a character. */
+/** Fills up a page that may have been cut short, because PostgreSQL counts bytes, up to three per character. */
 async function wholePage<T extends { readonly text: string }>(
   rows: T[],
   readAfter: (last: T) => Promise<readonly T[]>,

@@ -1,21 +1,18 @@
 /**
- * What a PostgreSQL store is asked. The tables are in the schema `cinema`, until `inSchema` says otherwise.
+ * The SQL statements of the store. They name the schema `cinema`, which `inSchema` replaces.
  * @module
  */
 
 import { LEASE_MS, PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import { LISTS } from "./tables.ts";
 
-/** How long a node lives after it was heard, as PostgreSQL reads it. */
+/** A node's lease after a heartbeat, as an SQL interval. */
 const LEASE = `interval '${LEASE_MS} ms'`;
 
 /** The columns of a commit, one after the other. */
 const COLUMNS = Object.values(LISTS).flatMap((columns) => Object.keys(columns));
 
-/**
- * Reads rows in the order of some columns, as many as make a page. Their texts are counted in bytes, which PostgreSQL
- * knows without reading them.
- */
+/** Selects one page of ordered rows. Texts are measured in bytes, which PostgreSQL knows without reading them. */
 function pageOf(columns: string, from: string, order: string): string {
   return statement(`select ${columns} from (select ${columns}, sum(octet_length(text)) over (order by ${order} rows
     unbounded preceding) - octet_length(text) as before from (select ${columns} from ${from} order by ${order}
@@ -24,7 +21,7 @@ function pageOf(columns: string, from: string, order: string): string {
 
 const EVENT = "seq, id, version, name, at, text";
 
-/** A statement as one line, as the log of the server shows it. */
+/** Collapses a statement to one line, for the server's log. */
 function statement(text: string): string {
   return text.replaceAll(/\s+/g, " ");
 }
@@ -41,8 +38,8 @@ export const ADD_SHARD: string = statement(
   "insert into cinema.shard values ($1, 0, '', 0, null) on conflict do nothing",
 );
 /**
- * Takes a shard ($1) for a node ($2) by a new claim ($3), also where its epoch is the one that is known to have ended
- * ($4). It waits for a commit that is under way, and then sees how far that has come.
+ * Takes shard $1 for node $2 with the new claim $3, if it is free or its epoch is $4, whose owner is known to have
+ * ended. Waits for a commit in progress, and so sees the position after it.
  */
 export const TAKE: string = statement(
   `with old as (select s.epoch, s.claim, s.position, s.owner, s.claim <> $3 and (s.owner is null or s.owner = $2
@@ -66,7 +63,7 @@ export const SETTLE: string = statement(
   update cinema.shard as s set epoch = s.epoch + 1, claim = $4 from old where s.shard = $1
   returning s.epoch, s.claim, s.position`,
 );
-/** What a shard is at, and how one of its epochs has ended. */
+/** A shard's current claim and position, and where its epoch $2 ended. */
 export const SHARD: string = statement(`select s.epoch, s.claim, s.position, e.claim, e.ended_at from cinema.shard as s
   left join cinema.epoch as e on e.shard = s.shard and e.epoch = $2 where s.shard = $1`);
 export const OWNED: string = statement(`select shard, epoch, owner from cinema.shard
@@ -82,8 +79,8 @@ export const LEFT: string = statement("delete from cinema.node where name = $1")
 
 // ------------------------------------------------------------------------------------------------- reading
 /**
- * The next page of the events of an actor. They have no gaps, so a range of them is as many as a page has at most;
- * PostgreSQL may otherwise sort all of them for each page.
+ * The next page of an actor's events. Sequence numbers have no gaps, so a range can bound the page. Without the range,
+ * PostgreSQL may sort all of the events for each page.
  */
 function eventsAfter(seq: string): string {
   return pageOf(EVENT, `cinema.event where stream = $1 and seq > ${seq} and seq <= ${seq} + ${PAGE_ROWS}`, "seq");
@@ -130,13 +127,13 @@ export const MOVE_CURSOR: string = statement(
 export const FORGET_CURSOR: string = statement("delete from cinema.cursor where shard = $1 and projection = $2");
 
 /**
- * What is planned each time that it is asked: a plan that was made while a table was small may read all of it for each
- * page when it is large.
+ * Statements that are planned on every run. A plan cached while a table was small could scan the whole table for each
+ * page once it is large.
  */
 export const PLANNED_ANEW: ReadonlySet<string> = new Set([DUE_TIMERS, TELLS, KEYS, HISTORY]);
 
 // -------------------------------------------------------------------------------------------- housekeeping
-// In small steps, and never waiting for a row that a commit has: so nobody waits long for them.
+// These run in small steps and never wait for a row that a commit has locked, so they block others only briefly.
 export const DELETE_OLD_ANSWERS: string = statement(
   `with gone as (delete from cinema.answered where (stream, id) in (select stream, id
     from cinema.answered where until <= $1 order by until limit ${PAGE_ROWS} for update skip locked) returning 1)
@@ -152,19 +149,19 @@ export const DELETE_OBSOLETE_EVENTS: string = statement(
     and e.id <= coalesce((select min(id) from cinema.cursor where shard = $1), e.id) limit ${PAGE_ROWS}) returning 1)
   select count(*) from gone`,
 );
-/** What says only where the events of a deleted actor ended is of no use without them. */
+/** Removes the tombstones of deleted actors whose events are gone. */
 export const DELETE_OBSOLETE: string = statement(
   `with spent as (delete from cinema.obsolete as o where shard = $1 and stream > $2 and stream <= $3
     and not exists (select from cinema.event as e where e.stream = o.stream and e.seq <= o.seq) returning stream)
   delete from cinema.state where text = '' and stream in (select stream from spent)`,
 );
-/** Nobody asks any more how they have ended. */
+/** Removes epochs that are too old for a former owner to ask about. */
 export const DELETE_OLD_EPOCHS: string = statement(`delete from cinema.epoch as e using cinema.shard as s
   where s.shard = $1 and e.shard = $1 and e.epoch < s.epoch - $2`);
 export const DELETE_OLD_NODES: string = statement("delete from cinema.node where heard_at < now() - interval '1 day'");
 
 // ------------------------------------------------------------------------------------------------- importing
-/** Keeps lines of an import ($1) until all are there. */
+/** Stages lines of import $1 until all have arrived. */
 export const ADD_LINES: string = statement(
   `insert into cinema.incoming(import, line, part, shard, stream, name, seq, version, at, until, text, more)
   select $1, r.* from unnest($2::text::bigint[], $3::text::text[], $4::text::text[], $5::text::text[], $6::text::text[],

@@ -13,13 +13,13 @@ import { importLines } from "./import.ts";
 import { checkTables, type PostgresTablesOptions, prepareTables, scriptFor } from "./setup.ts";
 import { SCHEMA } from "./tables.ts";
 
-/** How long an answer is waited for, unless told otherwise: longer than a server takes to start anew. */
+/** The default time-out: longer than a server takes to restart. */
 const TIMEOUT_MS = 10_000;
 
 /** Options of {@linkcode PostgresStore.open}. */
 export interface PostgresStoreOptions extends PostgresTablesOptions {
   /**
-   * Ms for which an answer of the server is waited for. A server that was started anew is waited for as long.
+   * Ms to wait for an answer from the server, or for a restarting server to come back.
    *
    * @default {10_000}
    */
@@ -30,8 +30,8 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
  * Keeps durable actors in PostgreSQL, for one process or for all nodes of a cluster.
  *
  * The client comes from the program: `postgres()` of `npm:postgres`, or a `Pool` of `npm:pg`. It is not closed with the
- * store. The tables are made when the store is opened for the first time; where that is not allowed,
- * {@linkcode PostgresStore.script} has what makes them.
+ * store. The tables are created when the store is first opened. If the database user may not create them, run the SQL
+ * from {@linkcode PostgresStore.script} instead.
  *
  * @example
  * ```ts ignore
@@ -59,13 +59,6 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
  *   console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
  * }
  * await sql.end();
- * ```
- *
- * @example The tables as SQL, where the program may not make them itself
- * ```ts
- * import { PostgresStore } from "@cinema/cinema/durable";
- *
- * console.log(PostgresStore.script({ schema: "shop" }));
  * ```
  */
 export class PostgresStore implements Store {
@@ -101,9 +94,15 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * The statements that make the tables, for those who run them by hand: once, in one transaction, by somebody who may
-   * make a schema. Who opens the store needs `usage` of the schema, and `select`, `insert`, `update` and `delete` on
-   * its tables.
+   * Returns the SQL that creates the tables. Run it once, in one transaction, as a user who may create a schema. The
+   * user who opens the store needs `usage` on the schema, and `select`, `insert`, `update` and `delete` on its tables.
+   *
+   * @example
+   * ```ts
+   * import { PostgresStore } from "@cinema/cinema/durable";
+   *
+   * console.log(PostgresStore.script({ schema: "shop" }));
+   * ```
    */
   static script(options: PostgresTablesOptions = {}): string {
     return scriptFor(options);
@@ -115,9 +114,9 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * Adds what {@linkcode SqliteStore.export} has written: all of it or, where something is wrong, nothing. An actor of
-   * which the store has something is never written over, and projections begin with the first event again. It must come
-   * before any `Entities` use the store.
+   * Imports the output of {@linkcode SqliteStore.export}, all or nothing. Actors that already have data in the store
+   * are never overwritten, and projections start again from the first event. Call it before any `Entities` use the
+   * store.
    *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line; or `"locked"`.
    *
@@ -142,10 +141,7 @@ export class PostgresStore implements Store {
     await importLines(this.#engine, lines, { signal: ended, onProgress });
   }
 
-  /**
-   * Ends the use of the store, when everything was written that was sent to it. The client stays open. Calling it again
-   * does nothing.
-   */
+  /** Closes the store once all pending writes have finished. The client stays open. Calling it again does nothing. */
   close(): Promise<void> {
     this.#closed.abort(new StoreError("closed", `Cannot use ${this.#engine.name}: the store is closed`));
     return this.#engine.close();

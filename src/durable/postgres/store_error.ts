@@ -11,10 +11,10 @@ import { EXISTS, INVALID, LOCKED } from "./tables.ts";
  *
  * - `unsent`: the server never had it, because nobody could connect;
  * - `lost`: nobody knows, because the connection ended, or no answer came;
- * - `again`: nothing of it was done, because another one was in its way: it can be repeated at once;
- * - `unprepared`: nothing of it was done, because a proxy does not know prepared statements;
- * - `refused`: nothing of it was done, because of its rows;
- * - `failed`: nothing of it was done, because the store cannot do it now.
+ * - `again`: it had no effect, because it conflicted with another transaction; it can be retried at once;
+ * - `unprepared`: it had no effect, because a proxy does not support prepared statements;
+ * - `refused`: it had no effect, because its data was rejected;
+ * - `failed`: it had no effect, because the store cannot run it now.
  */
 export type StatementOutcome = "unsent" | "lost" | "again" | "unprepared" | "refused" | "failed";
 
@@ -43,7 +43,7 @@ const CLASSES: Readonly<Record<string, StatementOutcome>> = {
   "54": "refused",
 };
 
-/** Why the store cannot do it, by the code or its class, with a text where that of the server is not clear enough. */
+/** The `StoreError` reason for each code or class, with a text if the server's is not clear enough. */
 const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?: string]>> = {
   "25006": ["read-only", "the server can only be read: it may be a replica, or the wrong one after a failover"],
   "42501": ["read-only"],
@@ -66,13 +66,13 @@ export interface Fault {
   readonly cause: unknown;
 }
 
-/** What an error of the client says of the statement. */
+/** Classifies an error from the client. */
 export function faultOf(cause: unknown): Fault {
   const { code, name } = (cause ?? {}) as { readonly code?: unknown; readonly name?: unknown };
-  // A permission that is missing is missing the next time, too.
+  // A missing Deno permission is permanent, so do not retry.
   if (name === "NotCapable") return { outcome: "failed", code: undefined, cause };
   if (typeof code !== "string") return { outcome: "lost", code: undefined, cause };
-  // Codes of the server have five characters with a digit; any other one is of the client, whose connection has failed.
+  // Server codes have five characters, including a digit. Any other code is a connection error from the client.
   const isOfServer = /^(?=.*\d)[0-9A-Z]{5}$/.test(code);
   const outcome = OUTCOMES[code] ?? (isOfServer ? CLASSES[code.slice(0, 2)] ?? "failed" : "lost");
   return { outcome, code, cause };

@@ -7,25 +7,25 @@
 import { EVENT_ID_STEP, LEASE_MS } from "../limits.ts";
 import { DELETED } from "../turn.ts";
 
-/** The codes of the errors by which `commit` says why it has stored nothing. */
+/** Error code of `commit`: a claim no longer holds. */
 export const FENCED = "ZC001";
-/** See {@linkcode FENCED}. */
+/** Error code of `commit`: a message or idempotency key was already handled. */
 export const HANDLED = "ZC002";
 
-/** The codes of the errors by which `take_in` says why it has imported nothing: a line makes no sense. */
+/** Error code of `take_in`: a line is invalid. */
 export const INVALID = "ZI001";
-/** See {@linkcode INVALID}: the store has something of an actor. */
+/** Error code of `take_in`: the store already has data of an imported actor. */
 export const EXISTS = "ZI002";
-/** See {@linkcode INVALID}: a node uses the store. */
+/** Error code of `take_in`: a node is using the store. */
 export const LOCKED = "ZI003";
 
 /**
  * The rows that a commit can have, with their columns. Each column is an argument of `commit`, so a commit is one
- * statement, however many rows it has. It is an array; where it has JSON, which has no line breaks, it is a text with a
- * line for each row, which both sides are done with sooner.
+ * statement, however many rows it has. A column is passed as an array. A JSON column, whose values have no line breaks,
+ * is passed as a text with one line per row, which is faster for both client and server.
  */
 export const LISTS = {
-  /** What has to be true of the shards, and how many turns each gets. */
+  /** The expected claim and position of each shard, and how many turns it adds. */
   claims: { shard: "text", epoch: "bigint", claim: "text", position: "bigint", turns: "int" },
   handled: { shard: "text", position: "bigint", n: "int" },
   deleted: { stream: "text" },
@@ -58,7 +58,7 @@ export type ListName = keyof typeof LISTS;
 /** The schema that statements name, unless {@linkcode inSchema} puts another one in its place. */
 export const SCHEMA = "cinema";
 
-/** A text with statements, for the tables in a schema. */
+/** Rewrites SQL to use the tables in `schema`. */
 export function inSchema(text: string, schema: string): string {
   return text.replaceAll(`${SCHEMA}.`, `"${schema.replaceAll('"', '""')}".`);
 }
@@ -77,7 +77,7 @@ function rows(list: ListName): string {
   const columns: readonly [string, string][] = Object.entries(LISTS[list]);
   const arrays = columns.map(([column, type]) => {
     const name = `${list}_${column}`;
-    // An empty text has no lines, and is one.
+    // `string_to_array` gives no element for an empty text, which here means one empty line.
     return type === "json" ? `case ${name} when '' then array[''] else string_to_array(${name}, e'\\n') end` : name;
   });
   return `unnest(${arrays.join(", ")}) as r(${Object.keys(LISTS[list]).join(", ")})`;
@@ -89,7 +89,7 @@ function add(list: ListName, table: string): string {
   return `insert into cinema.${table}(${columns}) select ${columns} from ${rows(list)}`;
 }
 
-/** The same, where a row takes the place of the one with the same key. */
+/** Upserts the rows of a list. */
 function put(list: ListName, table: string, ...key: readonly string[]): string {
   const rest = Object.keys(LISTS[list]).filter((column) => !key.includes(column));
   return `${add(list, table)}
@@ -97,8 +97,8 @@ function put(list: ListName, table: string, ...key: readonly string[]): string {
 }
 
 /**
- * The function that writes a commit. It is one statement for whoever calls it, so all of it is stored or nothing; and
- * the server keeps its plans without prepared statements, which some proxies do not allow.
+ * The function that writes a commit. Calling it is one statement, so all of it is stored or nothing; and the server
+ * keeps its plans without prepared statements, which some proxies do not allow.
  */
 const COMMIT = `-- Writes a commit: all of it, or nothing. Each argument is a column of the rows that it has.
 create function cinema.commit(
@@ -169,8 +169,8 @@ begin
 end $commit$;`;
 
 /**
- * The function that puts imported lines into their places: all of them, or none. No node may use the store: it would
- * know nothing of them. One that begins meanwhile loses its shards, and takes them again.
+ * The function that moves staged import lines into the tables, all or none. No node may be using the store, because it
+ * would not see the new data. A node that starts meanwhile loses its shards and takes them again.
  */
 const TAKE_IN = `-- Puts the lines of an import into their places.
 create function cinema.take_in(this_import text) returns void language plpgsql as $take_in$
@@ -233,7 +233,7 @@ begin
   delete from cinema.incoming where import = this_import;
 end $take_in$;`;
 
-/** Makes the tables, in a schema that is there. */
+/** Creates the tables in an existing schema. */
 const TABLES = `-- The formats that the tables had, of which the last one counts, and how keys are divided among shards.
 create table cinema.store(format int primary key, shards int not null, hash text not null);
 

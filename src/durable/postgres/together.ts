@@ -1,5 +1,5 @@
 /**
- * Does what several callers want together: one round trip, and one wait for the disk, is enough for all of them.
+ * Batches the work of concurrent callers, so that they share one round trip and one disk flush.
  * @module
  */
 
@@ -8,35 +8,34 @@ import type { Clock } from "../../clock.ts";
 /** What a {@linkcode Together} needs. */
 export interface TogetherOptions<Item, Result> {
   readonly clock: Clock;
-  /** Does it. The results stand in the order of the items. It must not reject. */
+  /** Processes a batch, and returns the results in the order of the items. It must not reject. */
   readonly act: (items: readonly Item[]) => Promise<readonly Result[]>;
   /** How large an item is. */
   readonly sizeOf: (item: Item) => number;
-  /** How large all that is done together may be, unless a single item is larger. */
+  /** The maximum size of a batch. A larger item forms a batch of its own. */
   readonly sizeMax: number;
 }
 
-/** Somebody who waits for his result. */
+/** A queued item and its caller. */
 interface Waiting<Item, Result> {
   readonly item: Item;
   readonly resolve: (result: Result) => void;
 }
 
-/** Macrotasks that are waited for others. */
+/** The most macrotasks to wait for a batch to fill. */
 const MACROTASKS_MAX = 3;
 
-/** See the module. What comes while something is under way goes next. */
+/** Runs one batch at a time. Items that arrive meanwhile go into the next one. */
 export class Together<Item, Result> {
   readonly #options: TogetherOptions<Item, Result>;
   readonly #waiting: Waiting<Item, Result>[] = [];
   #isBusy = false;
 
-  /** Creates one that has nothing to do. */
   constructor(options: TogetherOptions<Item, Result>) {
     this.#options = options;
   }
 
-  /** Does one thing, with whatever others want. */
+  /** Adds an item to the next batch, and resolves with its result. */
   do(item: Item): Promise<Result> {
     const { promise, resolve } = Promise.withResolvers<Result>();
     this.#waiting.push({ item, resolve });
@@ -58,8 +57,8 @@ export class Together<Item, Result> {
   }
 
   /**
-   * What is wanted in the same moment goes along. And those who were answered together mostly come again together: to
-   * wait for them saves every second round trip.
+   * Waits briefly for more items. Callers that were answered together usually come back together, so waiting for them
+   * saves every second round trip.
    */
   async #gather(expected: number): Promise<void> {
     const { clock } = this.#options;

@@ -6,7 +6,7 @@
 import { MailboxClosedError } from "../../message_errors.ts";
 import type { EntityNode, Peers } from "./peers.ts";
 
-/** Its name in the store: the next process takes over what this one had, as from itself. */
+/** The node's name in the store. It is fixed, so that the next process takes over the shards as if after a restart. */
 const ALONE = "(alone)";
 
 /** A node without any others. */

@@ -18,11 +18,11 @@ import {
 import type { Outcome } from "../../outcome.ts";
 import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../errors.ts";
 
-/** See the module. */
+/** A node's response to a request. */
 export type Answer =
-  /** What the handler has returned, or for a tell what its sender is told. */
+  /** The handler's reply, or the `SendResult` of a tell. */
   | { readonly kind: "reply"; readonly value?: unknown }
-  /** Nothing has happened: the actor is at `to`, as far as that is known. */
+  /** The message was not delivered. The actor is on node `to`, if known. */
   | { readonly kind: "moved"; readonly to?: string }
   | { readonly kind: "rejection"; readonly text: string; readonly detail?: unknown }
   | {
@@ -33,13 +33,13 @@ export type Answer =
     readonly cause?: Cause;
   };
 
-/** The text and the name of what has caused an error: more does not travel. */
+/** An error's cause. Only its name and text are sent. */
 interface Cause {
   readonly name: string;
   readonly text: string;
 }
 
-/** Errors that a message can come to, by the names that nodes know them by. */
+/** The errors of a message, by their names on the wire. */
 const ERRORS = {
   ActorFailedError,
   ActorHeldError,
@@ -53,7 +53,7 @@ const ERRORS = {
   UnhandledMessageError,
 } as const;
 
-/** The answer for what a message has failed with. */
+/** Encodes an error as an answer. */
 export function answerOf(error: unknown): Answer {
   if (isRejection(error)) {
     const { message: text, detail } = error;
@@ -67,7 +67,7 @@ export function answerOf(error: unknown): Answer {
   return { kind: "error", name, text, outcome, ...error.cause === undefined ? {} : { cause: causeOf(error.cause) } };
 }
 
-/** The error that an answer is for whoever has sent the message. */
+/** Decodes an answer into the error for the sender. */
 export function errorOf(
   answer: Extract<Answer, { text: string }>,
   about: MessageErrorOptions,
@@ -81,7 +81,7 @@ export function errorOf(
     return new AskTimeoutError({ ...options, timeoutMs, ...known });
   }
   if (Object.hasOwn(ERRORS, name)) return new ERRORS[name as keyof typeof ERRORS](text, options);
-  // Later versions may know others.
+  // A newer version may send an error that this one does not know.
   return outcome === "not-delivered" ? new MailboxClosedError(text, options) : new HandlerAbandonedError(text, options);
 }
 

@@ -22,7 +22,7 @@ import type { ShardedKind } from "./sharded_kind.ts";
 export interface BalancerOptions {
   readonly context: HomeContext;
   readonly peers: Peers;
-  /** Undefined where nothing is stored: then each shard is where it should be at once. */
+  /** Undefined without a store; shards then move to their assigned nodes at once. */
   readonly stored: Stored | undefined;
   /** Into how many shards each kind is divided. */
   readonly shards: number;
@@ -32,7 +32,7 @@ export interface BalancerOptions {
   readonly hosted: ReadonlyMap<string, Hosting | KeyedKind>;
 }
 
-/** See the module. */
+/** Takes and gives up this node's shards to match the placement. */
 export class Balancer {
   readonly #options: BalancerOptions;
   readonly #takes: Limit = new Limit(TAKES_MAX);
@@ -41,7 +41,7 @@ export class Balancer {
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
   #isLeaving = false;
-  /** Since when nodes that are no members use the store; `Infinity` once that was reported. */
+  /** Since when non-members have been using the store; `Infinity` once that was reported. */
   #strangersSince: number | undefined;
 
   /** Does nothing before {@linkcode Balancer.begin}. */
@@ -55,19 +55,19 @@ export class Balancer {
     if (stored === undefined) return;
     this.#timer = clock.schedule(BEAT_MS, () => {
       this.begin();
-      // Others may have taken shards while the store did not hear this node.
+      // Other nodes may have taken shards while this node's heartbeats were failing.
       if (stored.heartbeat.isLeaseExpiring) this.#needsReconcile = true;
       stored.heartbeat.beat().then(() => this.#balance());
     });
   }
 
-  /** The nodes that can have shards of a kind: one that the store does not hear can do nothing for its actors. */
+  /** The nodes that can own shards of a kind. A node without a lease is excluded, because it cannot serve actors. */
   hostsOf(kind: string): readonly string[] {
     const { peers, stored } = this.#options;
     const { isLeaseExpired = false, living } = stored?.heartbeat ?? {};
     return peers.hosts(kind).filter((node) => {
       if (node === peers.self) return !this.#isLeaving && !isLeaseExpired;
-      // Where this node does not hear the store, it does not know whom the store hears.
+      // If this node cannot reach the store, its list of living nodes is stale.
       return isLeaseExpired || living === undefined || living.has(node);
     });
   }
@@ -83,7 +83,7 @@ export class Balancer {
     if (isNew) stored.heartbeat.beat().then(() => this.#balance());
   }
 
-  /** Finds out where everything should be now. */
+  /** Recomputes which node should own each shard. */
   updatePlaces(): void {
     for (const [name, kind] of this.#options.kinds) {
       const { places } = kind;
@@ -138,13 +138,13 @@ export class Balancer {
     });
   }
 
-  /** Tells once of nodes that use the store and are no members: actors that they have cannot be reached. */
+  /** Reports, once, nodes that use the store but are not cluster members. Their actors are unreachable. */
   #lookForStrangers(): void {
     const { context: { clock, emit }, peers, stored } = this.#options;
     const nodes = [...stored!.heartbeat.living].filter((node) => !peers.isMember(node));
     if (nodes.length === 0) this.#strangersSince = undefined;
     else {
-      // One that has just come may be known to the store before it is known here.
+      // A new node may appear in the store before it appears in the membership.
       const since = this.#strangersSince ??= clock.now();
       if (clock.now() - since < LEASE_MS) return;
       this.#strangersSince = Infinity;
@@ -189,7 +189,7 @@ export class Balancer {
     kinds.get(name)!.own.lost(index, shard);
   }
 
-  /** Where nothing is stored: gives up at once what should be elsewhere. */
+  /** Without a store: immediately gives up the shards that are assigned to other nodes. */
   #followPlaces(): void {
     const { peers: { self }, kinds } = this.#options;
     for (const [name, { own, places }] of kinds) {
@@ -215,12 +215,12 @@ export class Balancer {
     const to = places[index];
     await own.giveUp(index, to);
     emit({ kind: "shard-given-up", entity: name, shard: index, to });
-    // Its timers and workflows must not wait until somebody sends something there.
+    // Notify the next owner, so that timers and workflows continue without waiting for a message.
     if (to !== undefined) peers.tryTell(to, { type: "released", kind: name, index });
   }
 }
 
-/** The next look finds it again. */
+/** Ignores the error: a later balancing round retries. */
 function isTriedAgain(): void {}
 
 /** A shard that could not be taken need not be given up. */

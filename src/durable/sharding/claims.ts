@@ -17,7 +17,7 @@ import type { Peers } from "./peers.ts";
 import { shardOf } from "./placement.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
 
-/** A store that nodes share, and how this one is heard by it. */
+/** The shared store, and this node's heartbeat to it. */
 export interface Stored {
   readonly store: SharedStore;
   readonly heartbeat: Heartbeat;
@@ -30,18 +30,17 @@ export interface ClaimsOptions {
   readonly stored: Stored | undefined;
   /** Into how many shards each kind is divided. */
   readonly shards: number;
-  /** The way to all actors. */
+  /** Routes messages to any actor, on any node. */
   readonly routes: Routes;
   readonly projections: Iterable<ShardedProjection>;
-  /** A shard of a kind that was here cannot be written any more. */
+  /** Called when this node can no longer write one of its shards. */
   readonly lost: (kind: string, index: number, shard: LocalShard, cause: ShardLostError) => void;
 }
 
-/** See the module. */
+/** Claims shards in the store, and opens them. */
 export class Claims {
   readonly #options: ClaimsOptions;
 
-  /** Takes nothing yet. */
   constructor(options: ClaimsOptions) {
     this.#options = options;
   }

@@ -1,5 +1,5 @@
 /**
- * Tells a shared store that this node lives, and learns from it who else does, and what time it is.
+ * Renews this node's lease in a shared store, and learns the living nodes and the time from the answer.
  * @module
  */
 
@@ -9,7 +9,7 @@ import { LEASE_MS } from "../limits.ts";
 import type { Heard, SharedShard, SharedStore } from "../shared_store.ts";
 import type { Claim } from "../store.ts";
 
-/** See the module. */
+/** This node's lease, and its view of the store's health. */
 export class Heartbeat {
   readonly #store: SharedStore;
   readonly #node: string;
@@ -19,7 +19,7 @@ export class Heartbeat {
   #heardAt = -Infinity;
   #isBeating = false;
   #isSilent = false;
-  /** What is to be added to the clock to get the time of the store. */
+  /** The offset from the local clock to the store's time. */
   #ahead = 0;
   #latest = -Infinity;
 
@@ -31,12 +31,12 @@ export class Heartbeat {
     this.#emit = emit;
   }
 
-  /** The nodes that the store hears. */
+  /** The nodes that had a lease at the last heartbeat. */
   get living(): ReadonlySet<string> {
     return this.#living;
   }
 
-  /** Gives a shard back, unless the store does not answer: then the lease ends, or the balancer finds the shard. */
+  /** Releases a shard. If the store does not answer, the lease expires or the balancer finds the shard later. */
   async release(shard: SharedShard, claim: Claim): Promise<void> {
     if (this.#isSilent) return;
     try {
@@ -67,7 +67,7 @@ export class Heartbeat {
     this.#take(await this.#store.heard(this.#node), askedAt);
   }
 
-  /** Says again that this node lives, unless it still waits for the last answer. */
+  /** Sends a heartbeat, unless the previous one is still pending. */
   async beat(): Promise<void> {
     if (this.#isBeating) return;
     this.#isBeating = true;
@@ -85,7 +85,7 @@ export class Heartbeat {
     }
   }
 
-  /** The store has not done what it was asked to. */
+  /** Records a failed call to the store; reported once per outage. */
   failed(error: unknown): void {
     if (this.#isSilent) return;
     this.#isSilent = true;
@@ -112,5 +112,5 @@ export class Heartbeat {
   }
 }
 
-/** The lease of the node ends by itself. */
+/** Ignores the error: the lease expires anyway. */
 function isFoundOut(): void {}

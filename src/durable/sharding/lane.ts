@@ -5,7 +5,7 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 
-/** How a try to deliver something has ended: it is done, or it is safe to send it again. */
+/** The result of a delivery attempt: finished, or safe to retry. */
 export type Tried = "done" | "again";
 
 /**
@@ -16,7 +16,7 @@ export type Tried = "done" | "again";
 export interface Outgoing<in T> {
   /** Whether nobody waits for it any more. */
   readonly isOver: boolean;
-  /** Hands it over at once, and resolves when it is known what has come of it. It never rejects. */
+  /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
   deliver(to: T): Promise<Tried>;
   /** It will never be sent. */
   close(): void;
@@ -26,11 +26,11 @@ interface Item<T> {
   readonly outgoing: Outgoing<T>;
   /** Its place in the order. */
   readonly number: number;
-  /** Whether it was handed over after one that has come back: it will do so, too. */
+  /** Whether it was sent after an item that bounced, and so is expected to bounce too. */
   isBehind: boolean;
 }
 
-/** Times that the line is sent at once, as when a shard has moved twice. From then on there are pauses. */
+/** How many retries are immediate, which covers a shard that has moved twice. Later ones back off. */
 const QUICK_TRIES = 3;
 
 /** Ms of the first pause. Each further one is twice as long, up to the most. */
@@ -39,12 +39,12 @@ const PAUSE_MIN_MS = 10;
 /** See {@linkcode PAUSE_MIN_MS}. */
 const PAUSE_MAX_MS = 500;
 
-/** Items in line after which those are looked for that nobody waits for any more. */
+/** The queue length from which expired and aborted items are pruned. */
 const PRUNE_MIN = 64;
 
 /**
- * See the module. What comes back waits in line until everything that was sent after it has come back or is done; then
- * all of it goes to where the shard is now, in its order.
+ * The ordered queue to one shard. A message that bounces waits until all messages sent after it have bounced or
+ * finished. Then the queue is resent, in order, to the shard's new location.
  *
  * @typeParam T Where the shard is.
  */
@@ -54,15 +54,15 @@ export class Lane<in out T> {
   readonly #underWay: Set<Item<T>> = new Set();
   #line: Item<T>[] = [];
   #last = 0;
-  /** How many are under way that were sent after the first one in line. */
+  /** How many in-flight items were sent after the first queued one. */
   #behind = 0;
-  /** How often the line was sent since anything was done. */
+  /** How often the queue was resent since an item last finished. */
   #tries = 0;
   #pause: ClockTimer | undefined;
   #pruneAt = PRUNE_MIN;
   #isClosed = false;
 
-  /** Creates an empty lane. `find` says where the shard is; while that is nowhere, everything waits for `wake`. */
+  /** Creates an empty lane. `find` says where the shard is; while that is unknown, everything waits for `wake`. */
   constructor(clock: Clock, find: () => T | undefined) {
     this.#clock = clock;
     this.#find = find;
@@ -83,7 +83,7 @@ export class Lane<in out T> {
     if (this.#line.length >= this.#pruneAt) this.#prune();
   }
 
-  /** There is news of where the shard is. */
+  /** Retries without back-off, because the shard's location may have changed. */
   wake(): void {
     this.#pause?.cancel();
     this.#pause = undefined;
@@ -98,7 +98,7 @@ export class Lane<in out T> {
     for (const { outgoing } of this.#line.splice(0)) outgoing.close();
   }
 
-  /** Sends what is in line when everything is back, or after a pause. */
+  /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
   #look(): void {
     if (this.#line.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
     if (this.#tries < QUICK_TRIES) return this.#sendLine();
@@ -140,7 +140,7 @@ export class Lane<in out T> {
         this.#behind++;
       }
     }
-    // Most come back in their order.
+    // Search from the end, because most items bounce in order.
     let at = this.#line.length;
     while (at > 0 && this.#line[at - 1]!.number > item.number) at--;
     this.#line.splice(at, 0, item);

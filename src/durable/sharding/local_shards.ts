@@ -23,7 +23,7 @@ export class DurableShard implements LocalShard {
   readonly #release: (claim: Claim) => Promise<void>;
   #isLeaving = false;
 
-  /** Takes one that was claimed; `release` gives it back. */
+  /** Wraps a claimed shard; `release` gives up the claim. */
   constructor(open: OpenShard, release: (claim: Claim) => Promise<void>) {
     this.open = open;
     this.#release = release;
@@ -102,8 +102,8 @@ export class InMemoryShard implements LocalShard {
 }
 
 /**
- * The events of one shard for projections, which tell those of all shards: no two of them have one id. The ids of one
- * shard grow as they did.
+ * One shard's events, for projections. A projection covers all shards, so ids are mapped to be unique across shards
+ * while keeping their order within each.
  */
 export function historyOf(store: SharedShard, index: number, shards: number): HistoryStore {
   const outside = (id: number) => id * shards + index;

@@ -1,5 +1,5 @@
 /**
- * Which shards a node gives up, and which ones it takes without having been sent anything for them.
+ * Decides which shards a node gives up, and which it takes without waiting for a message to them.
  * @module
  */
 
@@ -38,8 +38,8 @@ export interface Orphan {
 }
 
 /**
- * The shards that nobody has, and that a node should have: their timers and workflows wait for somebody to go on. An
- * owner that is only silent has its lease, which the store keeps.
+ * The ownerless shards that this node should take, so that their timers and workflows continue. An owner that is merely
+ * silent keeps its shards until its lease in the store expires.
  */
 export function shardsToTake(
   { self, places }: Situation,

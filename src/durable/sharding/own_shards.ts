@@ -12,15 +12,15 @@ import type { Operation } from "../workflow/ref.ts";
 /** A shard whose actors run in this process. */
 export interface LocalShard extends Routes {
   send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown>;
-  /** Does something with a workflow. */
+  /** Runs an operation on a workflow. */
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
   /** Whether it takes messages. */
   readonly isOpen: boolean;
-  /** Takes nothing new, lets its actors finish what they have, and gives it back so that others can take it. */
+  /** Stops accepting messages, drains the actors, and releases the shard for other nodes. */
   giveUp(): Promise<void>;
 }
 
-/** Who has a shard that this node does not get. */
+/** The result for a shard that this node could not take. */
 export interface Elsewhere {
   readonly isOpen?: undefined;
   /** Undefined where that is not known. */
@@ -39,14 +39,13 @@ export interface OwnShardsOptions {
   readonly settled: (index: number, elsewhere: Elsewhere | undefined) => void;
 }
 
-/** See the module. */
+/** Tracks the state of this node's shards of one kind. */
 export class OwnShards {
   readonly #options: OwnShardsOptions;
   readonly #held: Map<number, Held> = new Map();
   /** Those that were lost, and whose actors have not ended yet. */
   readonly #ending: Set<Promise<void>> = new Set();
 
-  /** Has none. */
   constructor(options: OwnShardsOptions) {
     this.#options = options;
   }
@@ -78,7 +77,7 @@ export class OwnShards {
   }
 
   /**
-   * The shard, which is taken where it is free. One that is being given up is waited for. `over` is the epoch of an
+   * Returns the shard, claiming it if it is free. Waits for a claim or handover in progress. `over` is the epoch of an
    * owner that has ended.
    */
   async take(index: number, over?: number): Promise<LocalShard | Elsewhere> {
@@ -89,13 +88,13 @@ export class OwnShards {
     return await this.#hold(index, "taking", this.#options.claim(index, over));
   }
 
-  /** Gives up a shard that is open, for `next`. What comes meanwhile waits, and goes there. */
+  /** Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent there. */
   async giveUp(index: number, next: string | undefined): Promise<void> {
     const shard = this.get(index);
     if (shard !== undefined) await this.#hold(index, "leaving", shard.giveUp().then(() => ({ owner: next })));
   }
 
-  /** Somebody else has a shard, or nothing of it can be stored: its actors hand on what they have, and end. */
+  /** Drops a shard that has another owner or cannot be written. Its actors pass on their queued messages, and end. */
   lost(index: number, shard: LocalShard): void {
     const held = this.#held.get(index);
     const isKnown = held?.kind === "open" && held.shard === shard;
@@ -120,7 +119,7 @@ export class OwnShards {
     try {
       return result = await done;
     } finally {
-      // It may have been lost before anybody knew that it is here.
+      // The shard may already have been lost again while it was opening.
       if (result.isOpen) this.#held.set(index, { kind: "open", shard: result });
       else this.#held.delete(index);
       this.#options.settled(index, result.isOpen === undefined ? result : undefined);

@@ -1,5 +1,6 @@
 /**
- * What entities ask of the other nodes of a cluster. The cluster fits itself to this interface; nothing here knows it.
+ * The interface through which entities reach other nodes. The cluster layer implements it; this layer does not import
+ * the cluster.
  * @module
  */
 
@@ -9,7 +10,7 @@ import type { Origin } from "../delivery.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { Answer } from "./answer.ts";
 
-/** The node that entities are given: a `ClusterNode`. What is between the two is internal. */
+/** The node for `Entities.open`: a `ClusterNode`. The interface between the two is internal. */
 export interface EntityNode {
   /** Only the nodes of this package have it. */
   readonly "~peers": unknown;
@@ -27,10 +28,10 @@ export type Request =
   }
   /** See `Operation`. */
   | { readonly type: "operate"; readonly stream: string; readonly operation: Operation }
-  /** A shard was given up here, and should be there. */
+  /** The sender has released a shard that the receiver should take. */
   | { readonly type: "released"; readonly kind: string; readonly index: number };
 
-/** How a request has come. */
+/** The context of an incoming request. */
 export interface Call {
   /** Ms that are left for the answer. */
   readonly timeout: number;
@@ -42,13 +43,13 @@ export interface Call {
   readonly isAsk: boolean;
 }
 
-/** Who hears of other nodes. */
+/** Receives requests and membership changes. */
 export interface PeersListener {
-  /** Whether the actors are stored: those of a node that are and those that are not are told apart. */
+  /** Whether this node's entities have a store. Entities with and without a store are kept apart. */
   readonly isStored: boolean;
   /** Another node asks. For a tell the answer is discarded. */
   receive(request: Request, call: Call): Promise<Answer>;
-  /** A node offers a kind now or does so no longer, or has come to its end. */
+  /** A node has started or stopped hosting a kind, or has ended. */
   changed(): void;
   /** This node is about to leave the cluster, and waits until this has settled. */
   leaving(): Promise<void>;
@@ -57,7 +58,7 @@ export interface PeersListener {
 /** How a node is asked. */
 export interface AskOptions extends SendOptions {
   readonly timeout: number;
-  /** What errors say that the message was, and whom it was for. */
+  /** The target and message type to name in errors. */
   readonly about: { readonly target: string; readonly messageType: string };
 }
 
@@ -65,7 +66,7 @@ export interface AskOptions extends SendOptions {
 export interface Peers {
   /** What this node is called; it is the same after a restart. */
   readonly self: string;
-  /** Whether there never is another node: then who takes a shard has taken over the whole store. */
+  /** Whether this process has no cluster. Another process that takes a shard has then taken over the whole store. */
   readonly isAlone: boolean;
   /**
    * Asks a node. It rejects with a `MessageError` where there is no answer, whose `outcome` says whether the request
@@ -76,7 +77,7 @@ export interface Peers {
   tryTell(node: string, request: Request): TrySendResult;
   /** Lets others know that this node hosts a kind. */
   offer(kind: string): void;
-  /** It does so no longer. */
+  /** Announces that this node no longer hosts a kind. */
   withdraw(kind: string): void;
   /** The living nodes that host a kind, this one included. */
   hosts(kind: string): readonly string[];

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** How keys are mapped to shards: a store refuses to be used with another way. */
+/** Names the mapping from keys to shards. A store refuses to open with a different one. */
 export const SHARD_HASH = "fnv1a-murmur3";
 
 /** How much more than its share a node may get, so that a change of the nodes moves few shards. */

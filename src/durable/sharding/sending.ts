@@ -1,5 +1,5 @@
 /**
- * One message on its way to a shard, which may have to look for it.
+ * One message on its way to a shard, across delivery attempts.
  * @module
  */
 
@@ -18,7 +18,6 @@ import type { Outgoing, Tried } from "./lane.ts";
 export class Undelivered {
   readonly reason: unknown;
 
-  /** Creates it. */
   constructor(reason: unknown) {
     this.reason = reason;
   }
@@ -35,13 +34,13 @@ export interface Job<in T> {
   readonly messageType: string;
   /** Whether its sender only wants to know that the mailbox has it. */
   readonly isTell: boolean;
-  /** Why it cannot be handed over now, as far as that is known. */
+  /** Why the message cannot be delivered now, if known. */
   readonly obstacle: () => unknown;
-  /** Hands it over at once. It resolves or rejects with the answer. */
+  /** Starts one delivery attempt synchronously, and settles with its answer. */
   run(to: T, options: { readonly timeout: number; readonly signal: AbortSignal | undefined }): Promise<unknown>;
 }
 
-/** See the module. */
+/** Keeps a message's promise, time-out and signal across retries. */
 export class Sending<in T> implements Outgoing<T> {
   /** What the sender waits for. */
   readonly answer: Promise<unknown>;
@@ -77,7 +76,7 @@ export class Sending<in T> implements Outgoing<T> {
   async deliver(to: T): Promise<Tried> {
     this.#stopWaiting();
     this.#isUnderWay = true;
-    // Most are delivered at once.
+    // Most messages never wait, and need no clock read.
     const timeout = this.#hasWaited ? Math.max(0, this.#endsAt - this.#clock.now()) : this.#timeout;
     try {
       const value = await this.#job.run(to, { timeout, signal: this.#signal });
@@ -96,7 +95,7 @@ export class Sending<in T> implements Outgoing<T> {
     return "done";
   }
 
-  /** While it is in line, it ends with its time or with its signal. */
+  /** Arms the time-out and the signal while the message is queued in its lane. */
   wait(): void {
     if (this.#isUnderWay || this.isOver) return;
     this.#hasWaited = true;
@@ -132,7 +131,7 @@ export class Sending<in T> implements Outgoing<T> {
     this.#fail(new AskTimeoutError({ ...about, ...known }));
   }
 
-  /** The sender must not hear "not-delivered" of the last try where an earlier one may have been stored. */
+  /** If an earlier attempt may have been stored, reports that instead of the last attempt's "not-delivered". */
   #fail(error: unknown): void {
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
     this.#reject(isUndelivered && !this.#job.isTell ? this.#ownerLost ?? error : error);

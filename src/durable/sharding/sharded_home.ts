@@ -28,7 +28,7 @@ import { type Call, type EntityNode, openPeers, type Peers, type Request } from 
 import { receivedFrom, ShardedKind } from "./sharded_kind.ts";
 import { ShardedProjection } from "./sharded_projection.ts";
 
-/** See the module. */
+/** The home of entities whose shards are spread over nodes. */
 export class ShardedHome implements EntitiesHome {
   readonly #context: HomeContext;
   readonly #peers: Peers;
@@ -167,7 +167,7 @@ export class ShardedHome implements EntitiesHome {
     throw new StoreError("locked", text);
   }
 
-  /** Another process has the store now, as when this one was replaced: it does nothing more. */
+  /** Closes these entities because another process, such as a replacement, has taken over the store. */
   #supersede(error: unknown): void {
     if (this.#isLeaving) return;
     this.#context.emit({ kind: "closed", error });
@@ -200,7 +200,7 @@ export class ShardedHome implements EntitiesHome {
     return kind;
   }
 
-  /** Who has the shards of the kinds that are known here. Without a store each shard is where it should be. */
+  /** The shard owners of all locally known kinds. Without a store, the placement is the ownership. */
   async #owners(): Promise<readonly ShardOwners[]> {
     const kinds = [...this.#kinds];
     const owned = await this.#stored?.store.owned(kinds.map(([name]) => name));
@@ -230,7 +230,7 @@ export class ShardedHome implements EntitiesHome {
     const kind = this.#kinds.get(kindOf(request.stream));
     if (kind === undefined) return { kind: "moved" };
     if (call.isAsk || request.type !== "deliver") return await kind.receive(request, call);
-    // Nobody waits for an answer, so nobody would send it again.
+    // The sender awaits no answer and would not retry, so this node routes the message itself.
     call.accepted();
     const value = await kind.tell(request.stream, receivedFrom(request), { timeout: TRIED_KEPT_MS });
     return { kind: "reply", value };

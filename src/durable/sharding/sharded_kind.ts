@@ -1,5 +1,5 @@
 /**
- * A kind of actors whose shards live on several nodes: gets messages to where they are, and takes those that come here.
+ * A kind of actor whose shards are spread over nodes: routes outgoing messages, and receives those from other nodes.
  * @module
  */
 
@@ -24,16 +24,16 @@ import { Sending, Undelivered } from "./sending.ts";
 /** Where a shard is: in this process, or on the node of this name. */
 type Place = LocalShard | string;
 
-/** How long the answer is waited for. */
+/** Send options with a required time-out. */
 type TimedOptions = SendOptions & { readonly timeout: number };
 
-/** Something to do where a shard is. */
+/** A request to run on the shard's owner. */
 interface ShardTask {
   readonly stream: string;
   readonly messageType: string;
   /** Whether its sender only wants to know that the mailbox has it. */
   readonly isTell: boolean;
-  /** Whether it does no harm to do it twice. */
+  /** Whether it is idempotent. */
   readonly isRepeatable: boolean;
   readonly request: Exclude<Request, { type: "released" }>;
 }
@@ -49,12 +49,12 @@ export interface ShardedKindOptions {
   readonly claim: (index: number, over?: number) => Promise<LocalShard | Elsewhere> | undefined;
 }
 
-/** See the module. */
+/** Routes the messages of one kind. */
 export class ShardedKind implements Routes {
   readonly own: OwnShards;
   readonly #options: ShardedKindOptions;
   readonly #lanes: Map<number, Lane<Place>> = new Map();
-  /** Who has a shard, as far as somebody has said so. */
+  /** The owner of each shard, as last reported by the store or another node. */
   readonly #owners: Map<number, string> = new Map();
   /** Shards that could not be taken, because their owner or the store is silent, until the next try. */
   readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
@@ -79,7 +79,7 @@ export class ShardedKind implements Routes {
     return this.#places;
   }
 
-  /** Ms since a node has begun to host the kind, or has ended to do so. */
+  /** Ms since the set of hosting nodes last changed. */
   get stableMs(): number {
     return this.#options.clock.now() - this.#changedAt;
   }
@@ -119,12 +119,12 @@ export class ShardedKind implements Routes {
     if (typeof to === "string") return this.#options.peers.tryTell(to, taskOf(stream, message, true).request);
     if (to !== undefined) return to.tryTell(stream, message);
     if (lane.length >= LANE_LENGTH_MAX) return "full";
-    // It goes as soon as it is known where to. Nobody waits for it, so nobody hears more of it.
+    // Queued until the owner is known. The caller does not wait, so it never learns the result.
     this.tell(stream, message, { timeout: TRIED_KEPT_MS });
     return "sent";
   }
 
-  /** Does something with a workflow, where it is. */
+  /** Runs a workflow operation on the shard's owner. */
   operate(stream: string, operation: Operation, options: SendOptions = {}): Promise<unknown> {
     const request = { type: "operate", stream, operation } as const;
     const task = { stream, messageType: operation.name, isTell: false, isRepeatable: true, request };
@@ -154,7 +154,7 @@ export class ShardedKind implements Routes {
     }
   }
 
-  /** Nothing is sent any more: what still looks for its shard hears so. */
+  /** Stops sending, and fails the messages that are still queued. */
   close(): void {
     for (const { timer } of this.#blocked.values()) timer.cancel();
     for (const lane of this.#lanes.values()) lane.close();
@@ -200,7 +200,7 @@ export class ShardedKind implements Routes {
     return new Undelivered(new Error(`The node ${node} does not have the shard`));
   }
 
-  /** Where a shard is. Where it should be here and is free, it is taken, and the lane is woken then. */
+  /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes the lane later. */
   #find(index: number): Place | undefined {
     const open = this.own.get(index);
     if (open !== undefined || this.own.has(index) || this.#blocked.has(index)) return open;
@@ -217,7 +217,7 @@ export class ShardedKind implements Routes {
     return clock.now() - (this.#placedAt.get(index) ?? -Infinity) < RETAKE_MS;
   }
 
-  /** Why nothing can be sent to an actor now, for people. */
+  /** Why an actor is unreachable now, for error messages. */
   #obstacleTo(stream: string): Error | undefined {
     if (this.#places.length === 0) return new Error(`No node hosts "${this.#options.name}"`);
     const silent = this.#blocked.get(this.#indexOf(stream));
@@ -250,7 +250,7 @@ export class ShardedKind implements Routes {
   }
 
   #learn(index: number, owner: string | undefined): void {
-    // It may be this node, whose claim was answered when nobody listened any more: then it asks again.
+    // The owner may be this node, if the answer to its claim came too late. It then claims the shard again.
     if (owner !== undefined && this.#hosts.has(owner)) this.#owners.set(index, owner);
     else this.#owners.delete(index);
   }
@@ -286,7 +286,7 @@ export function receivedFrom({ message, origin }: Extract<Request, { type: "deli
   return origin === undefined ? message : new Delivery(message, origin);
 }
 
-/** Does in this process what was asked for, unless the shard was given up or lost just now. */
+/** Runs a request on a local shard. Returns `Undelivered` if the shard has just been given up or lost. */
 async function doHere(
   shard: LocalShard,
   request: ShardTask["request"],
@@ -309,15 +309,15 @@ async function doHere(
   }
 }
 
-/** What the sender of a tell is told instead of an error. */
+/** Converts an error into the result of a tell. */
 function resultOf(error: unknown, signal: AbortSignal | undefined): SendResult {
   if (error instanceof AskTimeoutError) return "timeout";
   if (error instanceof MessageRefusedError) return "refused";
   if (error instanceof MailboxFullError) return "full";
   if (error instanceof MailboxClosedError) return "closed";
-  // Where the node was lost, the mailbox may have had it: then it went with the process.
+  // If the node was lost, the message may have reached its mailbox and been lost with the process.
   return signal?.aborted ? "aborted" : "sent";
 }
 
-/** It is asked for again when something is sent there. */
+/** Ignores the error: the next message to the shard retries the claim. */
 function isTriedAgain(): void {}

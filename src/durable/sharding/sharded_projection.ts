@@ -1,18 +1,17 @@
 /**
- * A projection whose events are in several shards: each node tells those of its own.
+ * A projection over several shards. Each node delivers the events of the shards that it owns.
  * @module
  */
 
 import type { OpenShard, ProjectionPlan } from "../open_shard.ts";
 import type { Projection, ProjectionStatus, RunningProjection } from "../projection.ts";
 
-/** See the module. */
+/** Combines the projections of this node's shards. */
 export class ShardedProjection implements Projection {
   readonly #plan: ProjectionPlan;
   readonly #parts: Set<RunningProjection> = new Set();
   #isClosed = false;
 
-  /** Tells nothing until there is a shard. */
   constructor(plan: ProjectionPlan) {
     this.#plan = plan;
   }
@@ -21,19 +20,19 @@ export class ShardedProjection implements Projection {
     return this.#plan.name;
   }
 
-  /** The name of the kind whose events it tells. */
+  /** The name of the kind whose events it delivers. */
   get kind(): string {
     return this.#plan.kind;
   }
 
-  /** That of a shard which fails; otherwise the highest id that was told here. */
+  /** The status of a failing shard, if any; otherwise the highest id delivered on this node. */
   get status(): ProjectionStatus {
     const all = [...this.#parts].map(({ status }) => status);
     const failing = all.find((status) => status.failing !== undefined);
     return failing ?? { toldId: Math.max(0, ...all.map(({ toldId }) => toldId)) };
   }
 
-  /** Tells the events of a shard, too, as long as it is here. */
+  /** Also delivers the events of `shard`, for as long as this node owns it. */
   add(shard: OpenShard): void {
     if (this.#isClosed) return;
     const part = shard.project({ ...this.#plan, closed: () => this.#parts.delete(part) });
