@@ -24,17 +24,17 @@ export interface JsonLook {
  * @param look Receives the other facts that were found.
  * @param isRevived Whether the receiver restores values that have a `toJSON()`.
  */
-export function jsonLoss(value: unknown, look: JsonLook, isMadeWhole: boolean): string | undefined {
+export function jsonLoss(value: unknown, look: JsonLook, isRevived: boolean): string | undefined {
   if (value === undefined) return undefined;
-  const loss = isObject(value) && isMessage(value) && !(isMadeWhole && writesItself(value))
-    ? classLoss(value) ?? fieldLoss(value, look, isMadeWhole, 0)
-    : lossOf(value, look, isMadeWhole, 0);
+  const loss = isObject(value) && isMessage(value) && !(isRevived && writesItself(value))
+    ? classLoss(value) ?? fieldLoss(value, look, isRevived, 0)
+    : lossOf(value, look, isRevived, 0);
   if (loss === undefined) return undefined;
   return loss.startsWith(" ") ? `it${loss}` : loss.startsWith(".") ? loss.slice(1) : loss;
 }
 
 /** The loss, with its path from this value. The path is only built once a loss is found. */
-function lossOf(value: unknown, look: JsonLook, isMadeWhole: boolean, level: number): string | undefined {
+function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: number): string | undefined {
   if (typeof value === "boolean" || value === null) return undefined;
   if (typeof value === "string") {
     look.length += value.length;
@@ -46,23 +46,23 @@ function lossOf(value: unknown, look: JsonLook, isMadeWhole: boolean, level: num
   }
   if (!isObject(value)) return value === undefined ? " is undefined" : ` is a ${typeof value}`;
   if (level === LEVELS_MAX) return ` is ${LEVELS_MAX} levels deep, or in a circle`;
-  if (isMadeWhole && writesItself(value)) return lossOf(value.toJSON(""), look, isMadeWhole, level + 1);
+  if (isRevived && writesItself(value)) return lossOf(value.toJSON(""), look, isRevived, level + 1);
   const kind: unknown = Object.getPrototypeOf(value);
-  if (kind === Array.prototype && Array.isArray(value)) return itemLoss(value, look, isMadeWhole, level);
-  if (kind === Object.prototype || kind === null) return fieldLoss(value, look, isMadeWhole, level);
+  if (kind === Array.prototype && Array.isArray(value)) return itemLoss(value, look, isRevived, level);
+  if (kind === Object.prototype || kind === null) return fieldLoss(value, look, isRevived, level);
   look.instance = value;
   return ` is an object of ${classOf(value)}`;
 }
 
-function itemLoss(items: readonly unknown[], look: JsonLook, isMadeWhole: boolean, level: number): string | undefined {
+function itemLoss(items: readonly unknown[], look: JsonLook, isRevived: boolean, level: number): string | undefined {
   for (let at = 0; at < items.length; at++) {
-    const loss = lossOf(items[at], look, isMadeWhole, level + 1);
+    const loss = lossOf(items[at], look, isRevived, level + 1);
     if (loss !== undefined) return `[${at}]${loss}`;
   }
   return undefined;
 }
 
-function fieldLoss(value: object, look: JsonLook, isMadeWhole: boolean, level: number): string | undefined {
+function fieldLoss(value: object, look: JsonLook, isRevived: boolean, level: number): string | undefined {
   // In a for-in loop V8 reads fields by index and knows that they are own properties. With Object.keys() or
   // Object.hasOwn() it looks each one up by name, and the check takes a third longer.
   for (const key in value) {
@@ -70,7 +70,7 @@ function fieldLoss(value: object, look: JsonLook, isMadeWhole: boolean, level: n
     const field = (value as Record<string, unknown>)[key];
     if (typeof field === "string") look.length += field.length;
     if (typeof field === "string" || field === undefined) continue;
-    const loss = lossOf(field, look, isMadeWhole, level + 1);
+    const loss = lossOf(field, look, isRevived, level + 1);
     if (loss !== undefined) return `${/^[\w$]+$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`}${loss}`;
   }
   const [symbol] = Object.getOwnPropertySymbols(value);

@@ -177,8 +177,8 @@ export class SupervisorStrategy {
    * The message that failed is not retried. To retry a job with back-off, pass it to the constructor of a dedicated
    * actor and run it in `started`, which each restart calls again.
    *
-   * @throws {RangeError} When `maxRestarts` is not a whole number >= 0 (or `Infinity`), `withinMs` is not a number > 0, or
-   * `backoff` is neither a function nor a finite number >= 0. Numeric strings are refused.
+   * @throws {RangeError} When `maxRestarts` is not a whole number >= 0 (or `Infinity`), `withinMs` is not a number > 0,
+   * or `backoff` is neither a function nor a finite number >= 0. Numeric strings are refused.
    *
    * @example
    * ```ts

@@ -91,7 +91,7 @@ export class ActorContext implements Context<AnyMessage> {
     const cell = cellOf(ref);
     if (cell?.parent === this.#cell) watchChild(cell);
     else if (cell !== undefined) this.#cell.watches.watch(cell);
-    else this.#cell.watches.watchDistant(distantOf(ref), ref);
+    else this.#cell.watches.watchRemote(remoteOf(ref), ref);
   }
 
   unwatch(ref: ActorRef<never>): void {
@@ -99,11 +99,11 @@ export class ActorContext implements Context<AnyMessage> {
     const cell = cellOf(ref);
     if (cell?.parent === this.#cell) cell.isUnwatched = true;
     else if (cell !== undefined) this.#cell.watches.unwatch(cell);
-    else this.#cell.watches.unwatchDistant(distantOf(ref));
+    else this.#cell.watches.unwatchRemote(remoteOf(ref));
   }
 }
 
-function distantOf(ref: ActorRef<never>): Watchable {
+function remoteOf(ref: ActorRef<never>): Watchable {
   const watchable = watchableOf(ref);
   if (watchable !== undefined) return watchable;
   throw new TypeError(`Cannot watch ${ref?.id}: it is no address of this process or of a cluster`);

@@ -24,7 +24,7 @@ import { RestartGroup } from "./restart_group.ts";
 import { RunLoop } from "./run_loop.ts";
 import type { Runtime } from "./runtime.ts";
 import { LocalAddr } from "./sending.ts";
-import { isHandedUp, isUnobserved, tellEnd, Watches } from "./watches.ts";
+import { canEscalate, isUnobserved, tellEnd, Watches } from "./watches.ts";
 
 /** Shared by actors that are spawned without options, to save an empty object of 56 bytes each. */
 export const DEFAULT_OPTIONS: SpawnOptions<AnyMessage> = Object.freeze({});
@@ -228,7 +228,7 @@ export class Cell {
 
   /** Whether the `terminated` hook of another actor may hear of its end. */
   get isWatched(): boolean {
-    return this.#watches !== undefined || (this.parent?.loop.hearsOfEnds ?? false);
+    return this.#watches !== undefined || (this.parent?.loop.hasTerminatedHook ?? false);
   }
 
   /** How it waits for handlers and hooks. */
@@ -326,11 +326,11 @@ export class Cell {
   /** Reports a failure that does not end the actor. {@linkcode end} reports the one that does. */
   survive(failure: Failure): void {
     this.report(failure.error);
-    this.outlive(failure);
+    this.reportIfUnobserved(failure);
   }
 
   /** Passes a non-fatal failure to `onUnobservedFailure` unless it was observed. Its event has already been emitted. */
-  outlive({ error, isKnown }: Failure): void {
+  reportIfUnobserved({ error, isKnown }: Failure): void {
     const { addr, runtime } = this;
     if (!isKnown && !runtime.events.isObserved) this.#unobserved({ addr, reason: "failed", error, isFatal: false });
   }
@@ -399,16 +399,16 @@ export class Cell {
     if (typeof this.#onClosed === "function") this.#onClosed(notice);
     else for (const callback of this.#onClosed ?? []) callback(notice);
     failOpenAsks(this);
-    if (reason === "escalated" && isHandedUp(this)) parent!.fail(error, this.isFailureKnown, false);
-    this.#letGo();
+    if (reason === "escalated" && canEscalate(this)) parent!.fail(error, this.isFailureKnown, false);
+    this.#release();
   }
 
   /** An address keeps its cell alive, so an ended cell drops its references to let them be collected. */
-  #letGo(): void {
+  #release(): void {
     const { name, [LABEL]: label } = this.options;
     this.options = name !== undefined ? { name } : label !== undefined ? { [LABEL]: label } : DEFAULT_OPTIONS;
     this.factory = noFactory;
-    this.loop.letGo();
+    this.loop.release();
     this.#mailbox =
       this.#children =
       this.#watches =

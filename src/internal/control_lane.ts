@@ -55,7 +55,7 @@ export class Suspension {
 const NO_FAILURES: Failure[] = [];
 
 /** What is to be done next. */
-export type Order =
+export type ControlRequest =
   | { readonly kind: "recover"; readonly failure: Failure }
   | { readonly kind: "end"; readonly stop: StopRequest }
   | { readonly kind: "rest"; readonly suspension: Suspension };
@@ -107,7 +107,7 @@ export class ControlLane {
   }
 
   /** What comes first, with `queued` messages still waiting. */
-  next(queued: number): Order | undefined {
+  next(queued: number): ControlRequest | undefined {
     const failure = this.takeFailure();
     if (failure !== undefined) return { kind: "recover", failure };
     const { stop, suspension } = this;

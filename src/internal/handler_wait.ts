@@ -58,14 +58,14 @@ export class HandlerWait {
     const { fulfilled, rejected } = this.#listener ??= new Listener(this, this.#waiting);
     // Like `await`, this ignores a `then` that was overridden on a native promise.
     then.call(Promise.resolve(promise), fulfilled, rejected);
-    if (this.#until < Infinity) this.#watchTheClock();
+    if (this.#until < Infinity) this.#armTimer();
   }
 
   /** Lets the current wait and all that follow end `ms` from now; an earlier limit stays. */
   limit(ms: number): void {
     if (ms === Infinity) return;
     this.#until = Math.min(this.#until, this.#clock.now() + ms);
-    if (this.isBusy) this.#watchTheClock();
+    if (this.isBusy) this.#armTimer();
   }
 
   /** Takes the limit away. */
@@ -81,7 +81,7 @@ export class HandlerWait {
     this.#timer = undefined;
   }
 
-  #watchTheClock(): void {
+  #armTimer(): void {
     this.#timer?.cancel();
     const leftMs = this.#until - this.#clock.now();
     if (leftMs <= 0) this.#giveUp();

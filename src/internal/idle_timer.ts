@@ -38,10 +38,10 @@ export class IdleTimer {
   }
 
   #arm(ms: number): void {
-    this.#timer = this.#cell.runtime.timers.schedule(ms, () => this.#look());
+    this.#timer = this.#cell.runtime.timers.schedule(ms, () => this.#check());
   }
 
-  #look(): void {
+  #check(): void {
     const cell = this.#cell;
     if (!cell.isAlive) return;
     const leftMs = this.#idleSince + this.#timeoutMs - cell.runtime.clock.now();

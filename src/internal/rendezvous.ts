@@ -23,9 +23,9 @@ export function rendezvous<T>(key: string, candidates: readonly T[], nameOf: (ca
 
 /**
  * 32 bits that depend on every character: FNV-1a, then the finalizer of MurmurHash3, without which similar texts score
- * alike.
+ * alike. Stores map keys to shards with this hash, so it must never change.
  */
-function hash(text: string): number {
+export function hash(text: string): number {
   let h = 0x811C9DC5;
   for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193);
   h = Math.imul(h ^ (h >>> 16), 0x85EBCA6B);

@@ -19,7 +19,14 @@ import { ActorFailedError, HandlerAbandonedError } from "../message_errors.ts";
 import type { StopReason } from "../watch.ts";
 import { type Ask, failOpenAsks, gaveUpError } from "./ask.ts";
 import type { Cell } from "./cell.ts";
-import { ControlLane, type Failure, isFailure, type Order, type StopRequest, Suspension } from "./control_lane.ts";
+import {
+  ControlLane,
+  type ControlRequest,
+  type Failure,
+  isFailure,
+  type StopRequest,
+  Suspension,
+} from "./control_lane.ts";
 import { Delay } from "./delay.ts";
 import { IdleTimer } from "./idle_timer.ts";
 import { classNameOf, Incarnation, unhandled } from "./incarnation.ts";
@@ -31,7 +38,7 @@ import { SENT } from "./sending.ts";
 import { isThenable } from "./thenable.ts";
 
 /** How often an actor goes idle before it opens its stream, which costs 5 to 10 us and 1.7 KB. Many end sooner. */
-const RESTS_WITHOUT_STREAM = 16;
+const WAKES_WITHOUT_STREAM = 16;
 
 /**
  * Why the loop stopped: the mailbox is empty, the turn budget is exhausted, a handler's promise is pending, the actor
@@ -55,11 +62,11 @@ export class RunLoop implements Resumable, Waiting {
   #incarnation: Incarnation | undefined;
   #control: ControlLane | undefined;
   /** How often the loop was woken after being idle, and the scheduler run in which it last parked. */
-  #rests = 0;
+  #idleWakes = 0;
   #parkedIn = 0;
   /** The turn whose handler or hook has returned a promise that has not settled. */
   #openTurn: OpenTurn | undefined;
-  #loop: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
+  #state: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
   /** Whether the actor's start or the control lane needs attention before the next message. */
   #isInterrupted = true;
   /** Implements `idleTimeout`; undefined without that option. */
@@ -76,7 +83,7 @@ export class RunLoop implements Resumable, Waiting {
     this.#incarnate();
     observe(this.#cell, classNameOf(this.actorClass, this.#cell.options));
     // The factory may have stopped the actor already.
-    if (this.#loop === PARKED) this.#launch();
+    if (this.#state === PARKED) this.#launch();
   }
 
   /** How far its incarnation has come, as one part of the `ActorStatus`; only one in `"running"` takes messages. */
@@ -86,7 +93,7 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Whether its actor has a `terminated` hook; between two incarnations, whether the next one will. */
-  get hearsOfEnds(): boolean {
+  get hasTerminatedHook(): boolean {
     return "terminated" in (this.#incarnation?.actor ?? this.actorClass?.prototype ?? {});
   }
 
@@ -102,12 +109,12 @@ export class RunLoop implements Resumable, Waiting {
 
   /** Wakes the loop after something was put into the mailbox. */
   arrived(): void {
-    if (this.#loop === PARKED) this.#launch();
+    if (this.#state === PARKED) this.#launch();
   }
 
   /** Gives the loop priority in the scheduler, because senders wait for room in its mailbox. */
   hurry(): void {
-    if (this.#loop === DUE) this.#cell.runtime.scheduler.hurry(this);
+    if (this.#state === DUE) this.#cell.runtime.scheduler.hurry(this);
   }
 
   /** Requests a stop. */
@@ -153,7 +160,7 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Drops the references that the address of an ended actor no longer needs. */
-  letGo(): void {
+  release(): void {
     this.#idle?.cancel();
     this.#control?.forgetHistory();
     this.#incarnation = this.#idle = this.#wake = undefined;
@@ -165,15 +172,15 @@ export class RunLoop implements Resumable, Waiting {
 
   #interrupt(): void {
     this.#isInterrupted = true;
-    if (this.#loop === PARKED) return this.#launch();
+    if (this.#state === PARKED) return this.#launch();
     this.#wake?.();
     this.#cell.mailboxIfAny?.wake();
   }
 
   #launch(): void {
     const { scheduler } = this.#cell.runtime;
-    if (this.#parkedIn !== scheduler.runs) this.#rests++;
-    this.#loop = DUE;
+    if (this.#parkedIn !== scheduler.runs) this.#idleWakes++;
+    this.#state = DUE;
     const wake = this.#wake;
     if (wake === undefined) return scheduler.launch(this);
     this.#wake = undefined;
@@ -182,18 +189,18 @@ export class RunLoop implements Resumable, Waiting {
 
   /** The scheduler's entry point. Does nothing unless the loop is due, because `hurry` can queue it twice. */
   resume(): void {
-    if (this.#loop !== DUE) return;
-    this.#loop = RUNNING;
-    this.goOn();
+    if (this.#state !== DUE) return;
+    this.#state = RUNNING;
+    this.#runInContext();
   }
 
   /** Continues the loop, first entering the actor's async context if tracing or sender tracking needs it. */
-  goOn(): void {
+  #runInContext(): void {
     const cell = this.#cell;
     if (cell.terminated !== undefined) return;
-    if (cell.runtime.instrument !== undefined) runAs(cell, advanceDetached, this);
-    else if (hasContexts() && this.isAsync && this.#mayCallActor) runAs(cell, advance, this);
-    else this.advance();
+    if (cell.runtime.instrument !== undefined) runAs(cell, runDetached, this);
+    else if (hasContexts() && this.isAsync && this.#mayCallActor) runAs(cell, runUntilBlocked, this);
+    else this.runUntilBlocked();
   }
 
   /** False if the loop will only pause or end. It can then skip entering the async context, which takes over 1 us. */
@@ -204,28 +211,28 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Runs turns until the loop cannot continue, then arranges its wake-up. After "waiting", `#endTurn` continues it. */
-  advance(): void {
+  runUntilBlocked(): void {
     try {
-      const progress = this.#proceed();
+      const progress = this.#runTurns();
       if (progress === "idle") this.#park();
       else if (progress === "exhausted") this.#pause();
-      else if (typeof progress === "object") progress.then(() => this.goOn(), (error) => this.breakOff(error));
+      else if (typeof progress === "object") progress.then(() => this.#runInContext(), (error) => this.#crash(error));
     } catch (error) {
-      this.breakOff(error);
+      this.#crash(error);
     }
   }
 
   /**
    * Handles an error in the loop itself. Ends the actor and its descendants, so that nothing waits for them forever.
    */
-  breakOff(error: unknown): void {
+  #crash(error: unknown): void {
     this.#cell.giveUp();
     this.#cell.end("failed", error);
   }
 
   /** Yields to the event loop. */
   #pause(): void {
-    this.#loop = DUE;
+    this.#state = DUE;
     // A drain may run out of time.
     if (this.stop !== undefined) this.#isInterrupted = true;
     if (this.#cell.mailboxIfAny?.owesRoom) this.#cell.mailbox.resume();
@@ -240,32 +247,32 @@ export class RunLoop implements Resumable, Waiting {
   #park(): void {
     const { scheduler } = this.#cell.runtime;
     const { runs } = scheduler;
-    if (this.#rests < RESTS_WITHOUT_STREAM) {
+    if (this.#idleWakes < WAKES_WITHOUT_STREAM) {
       this.#parkedIn = runs;
-      this.#loop = PARKED;
-      if (hasContexts() && this.isAsync) this.#stay();
+      this.#state = PARKED;
+      if (hasContexts() && this.isAsync) this.#parkInContext();
       return;
     }
     this.#cell.mailbox.read().then(() => {
-      if (runs === scheduler.runs) this.#rests = 0;
-      this.goOn();
+      if (runs === scheduler.runs) this.#idleWakes = 0;
+      this.#runInContext();
     });
   }
 
   /** Arranges to resume in the current async context, which is much faster than entering it again. */
-  #stay(): void {
+  #parkInContext(): void {
     new Promise<void>(keepWake).then(() => this.resume());
     this.#wake = wakeNew;
   }
 
   /** The message loop. Runs control requests and mailbox entries, and returns why it had to stop. */
-  #proceed(): Progress {
+  #runTurns(): Progress {
     const cell = this.#cell;
     const { scheduler, instrument } = cell.runtime;
     for (;;) {
       if (this.#isInterrupted) {
-        const order = this.#obey();
-        if (order !== undefined) return order;
+        const request = this.#runControl();
+        if (request !== undefined) return request;
       }
       const incarnation = this.#incarnation!;
       const mailbox = cell.mailboxIfAny;
@@ -287,23 +294,23 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Runs the control lane's requests and the actor's start. Returns undefined when messages may be handled. */
-  #obey(): Progress | undefined {
+  #runControl(): Progress | undefined {
     for (;;) {
       this.#isInterrupted = false;
       if (this.stop?.drain && this.#cell.handlerWait.isOver) this.stop.drain = false;
       // Between two incarnations there is nobody who could drain the mailbox.
-      const order = this.#control?.next(this.#incarnation === undefined ? 0 : this.#cell.queued);
-      if (order === undefined && this.#incarnation!.hasStarted) return undefined;
-      const progress = order === undefined ? this.#start(this.#incarnation!) : this.#follow(order);
+      const request = this.#control?.next(this.#incarnation === undefined ? 0 : this.#cell.queued);
+      if (request === undefined && this.#incarnation!.hasStarted) return undefined;
+      const progress = request === undefined ? this.#start(this.#incarnation!) : this.#runRequest(request);
       if (progress === undefined) continue;
       this.#isInterrupted = true;
       return progress;
     }
   }
 
-  #follow(order: Order): Progress | undefined {
-    if (order.kind === "recover") return this.#recover(order.failure);
-    return order.kind === "rest" ? this.#rest(order.suspension) : this.#end(order.stop);
+  #runRequest(request: ControlRequest): Progress | undefined {
+    if (request.kind === "recover") return this.#recover(request.failure);
+    return request.kind === "rest" ? this.#runSuspension(request.suspension) : this.#end(request.stop);
   }
 
   /** Makes the actor. */
@@ -349,19 +356,19 @@ export class RunLoop implements Resumable, Waiting {
     const { stop } = this.#lane;
     if (stop !== undefined && !stop.drain) return this.#endWith("failed", failure);
     // Its group restarts it anyway.
-    if (this.#lane.suspension !== undefined) return void cell.outlive(failure);
+    if (this.#lane.suspension !== undefined) return void cell.reportIfUnobserved(failure);
     const directive = cell.decide(this.#incarnation?.canResume ?? false, this.#lane.history);
     if (directive.kind === "stop") return this.#endWith(directive.reason, failure);
     if (directive.kind === "escalate") return this.#endWith("escalated", failure);
     // A draining actor does not restart.
     if (directive.kind === "restart" && stop !== undefined) return this.#endWith("failed", failure);
-    cell.outlive(failure);
+    cell.reportIfUnobserved(failure);
     return directive.kind === "restart" ? this.#restart(directive.backoffMs) : undefined;
   }
 
   /** Stops because of a failure. The first failure stays the reason, so that errors during the stop cannot hide it. */
   #endWith(reason: StopReason, failure: Failure): undefined {
-    if (this.stop !== undefined && isFailure(this.stop.reason)) return void this.#cell.outlive(failure);
+    if (this.stop !== undefined && isFailure(this.stop.reason)) return void this.#cell.reportIfUnobserved(failure);
     this.#cell.requestStop(reason);
     Object.assign(this.#lane.stop!, { reason, error: failure.error, isKnown: failure.isKnown });
   }
@@ -385,7 +392,7 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Ends the incarnation for a group restart, and starts a new one when the group revives the actor. */
-  async #rest(suspension: Suspension): Promise<void> {
+  async #runSuspension(suspension: Suspension): Promise<void> {
     const lane = this.#lane;
     await this.#endIncarnation();
     suspension.ended.resolve();
@@ -412,12 +419,12 @@ export class RunLoop implements Resumable, Waiting {
     const hook = incarnation.hasBegun && !this.#control?.isAbandoned && "stopped" in incarnation.actor
       ? STOPPED
       : undefined;
-    if (hook !== undefined || this.#cell.hasChildrenToEnd) return this.#endSlowly(incarnation, hook);
+    if (hook !== undefined || this.#cell.hasChildrenToEnd) return this.#endAsync(incarnation, hook);
     this.#ended();
     return undefined;
   }
 
-  async #endSlowly(incarnation: Incarnation, hook: LocalEnvelope | undefined): Promise<void> {
+  async #endAsync(incarnation: Incarnation, hook: LocalEnvelope | undefined): Promise<void> {
     const cell = this.#cell;
     await cell.endChildren(this.stop?.reason === "shutdown" ? "shutdown" : "parent");
     for (const failure of this.#control?.takeFailures() ?? []) cell.survive(failure);
@@ -429,7 +436,7 @@ export class RunLoop implements Resumable, Waiting {
       const failure = this.#control?.takeFailure();
       if (failure !== undefined) {
         cell.report(failure.error);
-        if (this.stop === undefined) cell.outlive(failure);
+        if (this.stop === undefined) cell.reportIfUnobserved(failure);
         else this.#endWith("failed", failure);
       }
     }
@@ -548,7 +555,7 @@ export class RunLoop implements Resumable, Waiting {
     }
     if (this.stop !== undefined && !incarnation.isClosed) cell.handlerWait.limit(this.stop.limitMs);
     const turn = this.#openTurn = new OpenTurn(incarnation, work);
-    if (handlerTimeout !== Infinity && work.turn !== STOPPED.turn) this.#limit(turn, handlerTimeout);
+    if (handlerTimeout !== Infinity && work.turn !== STOPPED.turn) this.#startHandlerTimeout(turn, handlerTimeout);
     cell.handlerWait.wait(result, scheduler.recentTime());
     return true;
   }
@@ -557,7 +564,7 @@ export class RunLoop implements Resumable, Waiting {
    * Enforces `handlerTimeout`. The ask fails at once, but the strategy waits for the handler, which may still use
    * resources that `stopped` closes. The handler's signal aborts, and it then has the stop time-out to finish.
    */
-  #limit(turn: OpenTurn, timeoutMs: number): void {
+  #startHandlerTimeout(turn: OpenTurn, timeoutMs: number): void {
     const cell = this.#cell;
     turn.timer = cell.runtime.timers.schedule(timeoutMs, () => {
       turn.isLate = true;
@@ -574,7 +581,7 @@ export class RunLoop implements Resumable, Waiting {
       if (!turn.isLate) succeed(this.#cell, turn.incarnation, turn, value);
       this.#endTurn(turn);
     } catch (error) {
-      this.breakOff(error);
+      this.#crash(error);
     }
   }
 
@@ -587,7 +594,7 @@ export class RunLoop implements Resumable, Waiting {
       else if (!turn.incarnation.isAbortReason(error)) this.#cell.survive({ error, isKnown: false });
       this.#endTurn(turn);
     } catch (error) {
-      this.breakOff(error);
+      this.#crash(error);
     }
   }
 
@@ -601,18 +608,18 @@ export class RunLoop implements Resumable, Waiting {
     if (turn.timer !== undefined) turn.timer.cancel();
     if (turn.then !== undefined) return turn.then();
     if (this.#idle !== undefined) this.#idle.ranAfter(turn);
-    this.goOn();
+    this.#runInContext();
   }
 }
 
 // Module-level callbacks for `runAs`, to avoid a closure per call.
-function advance(loop: RunLoop): void {
-  loop.advance();
+function runUntilBlocked(loop: RunLoop): void {
+  loop.runUntilBlocked();
 }
 
 /** Leaves the active trace, because this microtask may belong to the sender that woke another actor. */
-function advanceDetached(loop: RunLoop, cell: Cell): void {
-  cell.runtime.instrument!.detached(() => loop.advance());
+function runDetached(loop: RunLoop, cell: Cell): void {
+  cell.runtime.instrument!.detached(() => loop.runUntilBlocked());
 }
 
 /** The work of one turn: a tell, an ask or a runtime turn. */

@@ -10,7 +10,7 @@ import { Queue } from "./queue.ts";
 import { queueInRootContext } from "./root_context.ts";
 
 /** How many microtasks a run polls for more actors before it ends. Polling is cheaper than starting a new run. */
-const LOOKS = 5;
+const IDLE_POLLS = 5;
 
 /** How many actors that are launched during a microtask may still run in it. */
 const LAUNCHED_MORE = 8;
@@ -28,7 +28,7 @@ export class Scheduler {
   readonly #clock: Clock;
   #turnsLeft = TURNS_PER_YIELD;
   /** The value of `#turnsLeft` at which the clock is next read. The gap between reads doubles up to a bound. */
-  #lookAt = TURNS_PER_YIELD - 2;
+  #checkAt = TURNS_PER_YIELD - 2;
   #gap = 2;
   #since: number;
   /** The last clock reading, and the run in which it was taken. */
@@ -71,7 +71,7 @@ export class Scheduler {
 
   /** Takes one turn from the budget; false when it is used up and the actor must `pause()` first. */
   spend(): boolean {
-    if (--this.#turnsLeft === this.#lookAt) this.#look();
+    if (--this.#turnsLeft === this.#checkAt) this.#checkClock();
     return this.#turnsLeft > 0;
   }
 
@@ -110,8 +110,8 @@ export class Scheduler {
   // Made once, because it is needed whenever an actor wakes.
   readonly #run = async (): Promise<void> => {
     const launched = this.#launched;
-    for (let looks = 0; looks < LOOKS || launched.length > 0; looks++) {
-      if (launched.length > 0) looks = 0;
+    for (let polls = 0; polls < IDLE_POLLS || launched.length > 0; polls++) {
+      if (launched.length > 0) polls = 0;
       // Also runs a few actors that these launch. The rest wait a microtask, so that other promises make progress.
       for (let left = launched.length + LAUNCHED_MORE; left > 0 && launched.length > 0; left--) {
         launched.shift()!.resume();
@@ -128,7 +128,7 @@ export class Scheduler {
       await this.#clock.yield();
       this.#earlier = this.turns;
       this.#turnsLeft = TURNS_PER_YIELD;
-      this.#lookAt = TURNS_PER_YIELD - 2;
+      this.#checkAt = TURNS_PER_YIELD - 2;
       this.#gap = 2;
       this.#since = this.#clock.now();
       this.#isForUrgent = !this.#isForUrgent;
@@ -151,9 +151,9 @@ export class Scheduler {
     waiting.splice(0, woken);
   }
 
-  #look(): void {
+  #checkClock(): void {
     this.#gap = Math.min(2 * this.#gap, TURNS_PER_LOOK);
-    this.#lookAt -= this.#gap;
+    this.#checkAt -= this.#gap;
     const left = Math.max(0, this.#turnsLeft);
     this.#time = this.#clock.now();
     if (this.#time - this.#since >= YIELD_AFTER_MS) this.#turnsLeft = 0;

@@ -16,14 +16,14 @@ import type { AnyActor } from "./dispatch.ts";
 
 /** As much of an `AsyncLocalStorage` as is used here. */
 interface Contexts {
-  run<T>(cell: Cell, callback: (life: T, cell: Cell) => void, life: T, same: Cell): void;
+  run<T>(cell: Cell, callback: (loop: T, cell: Cell) => void, loop: T, same: Cell): void;
   enterWith(cell: Cell | undefined): void;
   getStore(): Cell | undefined;
 }
 
 /** For platforms that have none. */
 const NO_CONTEXTS: Contexts = {
-  run: (cell, callback, life) => callback(life, cell),
+  run: (cell, callback, loop) => callback(loop, cell),
   enterWith: () => {},
   getStore: () => undefined,
 };
@@ -61,7 +61,7 @@ let contexts: Contexts | undefined;
 let hasEntered = false;
 
 /** Call before each send. The first send from an async handler loads `AsyncLocalStorage`. */
-export function followSender(): void {
+export function trackSender(): void {
   if (contexts !== undefined) return;
   const sender = runningCell();
   if (sender === undefined || !sender.loop.isAsync) return;
@@ -82,9 +82,9 @@ export function hasContexts(): boolean {
 }
 
 /** Calls `callback`, which runs the actor of `cell`, so that {@linkcode currentSender} knows it. */
-export function runAs<T>(cell: Cell, callback: (life: T, cell: Cell) => void, life: T): void {
-  if (contexts === undefined || !cell.loop.isAsync || contexts.getStore() === cell) callback(life, cell);
-  else contexts.run(cell, callback, life, cell);
+export function runAs<T>(cell: Cell, callback: (loop: T, cell: Cell) => void, loop: T): void {
+  if (contexts === undefined || !cell.loop.isAsync || contexts.getStore() === cell) callback(loop, cell);
+  else contexts.run(cell, callback, loop, cell);
 }
 
 function loadContexts(): Contexts {

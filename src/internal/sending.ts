@@ -14,7 +14,7 @@ import type { Cell } from "./cell.ts";
 import { checkNumber } from "./check_number.ts";
 import { probeOf, type Ticket } from "./instrument.ts";
 import { isInDeadlock, noteWait } from "./deadlocks.ts";
-import { currentSender, followSender, runningCell } from "./sender.ts";
+import { currentSender, runningCell, trackSender } from "./sender.ts";
 import { showAs } from "./shown.ts";
 
 /** See {@linkcode Addr}. */
@@ -105,7 +105,7 @@ export function doSend(cell: Cell, message: AnyMessage, options?: SendOptions): 
   const { mailbox } = cell;
   const size = sizeOf(cell, mailbox, message);
   if (typeof size !== "number") return unsent(cell, message, "refused", size);
-  if (runningCell() !== undefined) followSender();
+  if (runningCell() !== undefined) trackSender();
   if (!mailbox.hasRoom) return sendToFull(cell, message, size, options ?? {});
   accept(cell, mailbox, message, size);
   return SENT;
@@ -124,8 +124,8 @@ export function offer(cell: Cell, message: AnyMessage, settled: (result: SendRes
     accept(cell, mailbox, message, size);
     return settled("sent");
   }
-  const waiter = new Waiter(packed(cell, message, size), cell);
-  if (!line(cell, waiter, undefined)) return settled("full");
+  const waiter = new Waiter(entryFor(cell, message, size), cell);
+  if (!enqueueWaiter(cell, waiter, undefined)) return settled("full");
   waiter.onLeave = settled;
 }
 
@@ -148,7 +148,7 @@ export function ask(cell: Cell, message: AnyMessage, options?: SendOptions): Pro
     return promise;
   }
   const ticket = probeOf(cell)?.asked(typeOf(message));
-  followSender();
+  trackSender();
   const sender = currentSender(signal);
   const promise = asked.promiseTo(sender, ticket);
   submit(cell, message, asked, sender, ticket);
@@ -180,7 +180,7 @@ export function submit(
     admitted?.();
   } else {
     const waiter = new Waiter(envelope, cell);
-    if (!line(cell, waiter, sender)) return void asked.fail(fullError(cell, message));
+    if (!enqueueWaiter(cell, waiter, sender)) return void asked.fail(fullError(cell, message));
     asked.place = waiter;
     waiter.onLeave = (result) => {
       if (result === "sent") admitted?.();
@@ -192,7 +192,7 @@ export function submit(
 
 /** A stream into the mailbox. */
 export function writable(cell: Cell): WritableStream<AnyMessage> {
-  // A cell may outlive thousands of streams, so a finished stream must remove its callback.
+  // A cell may reportIfUnobserved thousands of streams, so a finished stream must remove its callback.
   let forget: () => void;
   return new WritableStream<AnyMessage>({
     start: (controller) => {
@@ -214,7 +214,7 @@ export function writable(cell: Cell): WritableStream<AnyMessage> {
 function accept(cell: Cell, mailbox: Mailbox, message: AnyMessage, size: number): void {
   if (size === 1 && cell.runtime.instrument === undefined) mailbox.accept(message, 1);
   else {
-    const queued = packed(cell, message, size);
+    const queued = entryFor(cell, message, size);
     mailbox.accept(queued, size);
     if (queued instanceof TracedEnvelope) queued.ticket.admitted();
   }
@@ -222,7 +222,7 @@ function accept(cell: Cell, mailbox: Mailbox, message: AnyMessage, size: number)
 }
 
 /** The mailbox entry for a tell, with a ticket if the actor is traced. */
-function packed(cell: Cell, message: AnyMessage, size: number): Queued {
+function entryFor(cell: Cell, message: AnyMessage, size: number): Queued {
   if (cell.runtime.instrument === undefined) return size === 1 ? message : new LocalEnvelope(message, size);
   const ticket = probeOf(cell)?.posted();
   return ticket === undefined ? new LocalEnvelope(message, size) : new TracedEnvelope(message, size, undefined, ticket);
@@ -239,12 +239,12 @@ function keepResolve(resolve: (result: SendResult) => void): void {
 function sendToFull(cell: Cell, message: AnyMessage, size: number, options: SendOptions): Promise<SendResult> {
   const { timeout, signal } = options;
   const sender = currentSender(signal);
-  if (sender !== undefined && isLetIn(cell.mailbox, sender)) {
+  if (sender !== undefined && mayOverflow(cell.mailbox, sender)) {
     accept(cell, cell.mailbox, message, size);
     return SENT;
   }
-  const waiter = new Waiter(packed(cell, message, size), cell, timeout);
-  if (!line(cell, waiter, sender)) return unsent(cell, message, "full");
+  const waiter = new Waiter(entryFor(cell, message, size), cell, timeout);
+  if (!enqueueWaiter(cell, waiter, sender)) return unsent(cell, message, "full");
   const promise = new Promise(keepResolve);
   waiter.isTell = true;
   waiter.onLeave = resolveNew;
@@ -254,7 +254,7 @@ function sendToFull(cell: Cell, message: AnyMessage, size: number, options: Send
 }
 
 /** Queues a waiter, and records the sending actor's wait for deadlock detection; false if too many are waiting. */
-function line(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
+function enqueueWaiter(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
   waiter.from = sender;
   if (!cell.mailbox.wait(waiter)) return false;
   if (cell.mailbox.waiting === 1) cell.loop.hurry();
@@ -264,7 +264,7 @@ function line(cell: Cell, waiter: Waiter, sender: Cell | undefined): boolean {
 }
 
 /** Whether a sender may exceed the bound of a full mailbox, because waiting would deadlock it with the receiver. */
-function isLetIn(mailbox: Mailbox, sender: Cell): boolean {
+function mayOverflow(mailbox: Mailbox, sender: Cell): boolean {
   return mailbox.isOpen && isInDeadlock(sender) && mailbox.makeRoom();
 }
 

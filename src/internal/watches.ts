@@ -42,7 +42,7 @@ export class Watches {
   readonly #targets: Set<Cell> = new Set();
   readonly #watchers: Set<Cell> = new Set();
   // Actors of other processes; made with the first of them.
-  #distant: Map<Watchable, { cancel(): void }> | undefined;
+  #remote: Map<Watchable, { cancel(): void }> | undefined;
 
   constructor(cell: Cell) {
     this.#cell = cell;
@@ -73,17 +73,17 @@ export class Watches {
   }
 
   /** Watches an actor of another process, whose address is `ref`. */
-  watchDistant(target: Watchable, ref: ActorRef<never>): void {
-    const distant = this.#distant ??= new Map();
-    if (distant.has(target)) return;
-    const watch = target.watch((reason) => queue(this.#cell, { addr: ref, reason }, () => distant.delete(target)));
-    distant.set(target, watch);
+  watchRemote(target: Watchable, ref: ActorRef<never>): void {
+    const remote = this.#remote ??= new Map();
+    if (remote.has(target)) return;
+    const watch = target.watch((reason) => queue(this.#cell, { addr: ref, reason }, () => remote.delete(target)));
+    remote.set(target, watch);
   }
 
   /** Removes the watch of a remote actor, which also cancels a queued notice. */
-  unwatchDistant(target: Watchable): void {
-    this.#distant?.get(target)?.cancel();
-    this.#distant?.delete(target);
+  unwatchRemote(target: Watchable): void {
+    this.#remote?.get(target)?.cancel();
+    this.#remote?.delete(target);
   }
 
   /** A target has ended. */
@@ -96,7 +96,7 @@ export class Watches {
     this.#watchers.clear();
     for (const target of this.#targets) target.watchesIfAny?.forget(this.#cell);
     this.#targets.clear();
-    for (const target of this.#distant?.keys() ?? []) this.unwatchDistant(target);
+    for (const target of this.#remote?.keys() ?? []) this.unwatchRemote(target);
   }
 }
 
@@ -123,7 +123,7 @@ export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): v
   const { parent, watchesIfAny: watches } = cell;
   // A parent without a `terminated` hook needs no turn.
   const isParentTold = !cell.isUnwatched && parent !== undefined && parent.terminated === undefined &&
-    parent.loop.hearsOfEnds;
+    parent.loop.hasTerminatedHook;
   const watchers = watches?.watchers ?? [];
   let hearing: Hearing | undefined;
   if (unheard !== undefined) {
@@ -138,7 +138,7 @@ export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): v
 
 /** Whether a watcher's `terminated` hook will run. It will not if the watcher is stopping without a drain. */
 function willHear({ isAlive, loop }: Cell): boolean {
-  return loop.hearsOfEnds && (isAlive || loop.stop?.drain === true);
+  return loop.hasTerminatedHook && (isAlive || loop.stop?.drain === true);
 }
 
 /** Queues a notice; `isWanted` takes the watch away, and says whether there still was one. */
@@ -157,10 +157,10 @@ function queue(watcher: Cell, notice: Terminated, isWanted: () => boolean, heari
 /** Whether an actor ended with a failure that nobody observes, not counting watchers. */
 export function isUnobserved(cell: Cell, reason: StopReason): boolean {
   if (!isFailure(reason) || cell.isFailureKnown || cell.runtime.events.isObserved) return false;
-  return reason !== "escalated" || !isHandedUp(cell);
+  return reason !== "escalated" || !canEscalate(cell);
 }
 
 /** Whether an escalation reaches the parent. It does not if the parent has ended or is ending its children. */
-export function isHandedUp({ parent }: Cell): boolean {
+export function canEscalate({ parent }: Cell): boolean {
   return parent !== undefined && parent.terminated === undefined && parent.childrenIfAny?.ending === undefined;
 }

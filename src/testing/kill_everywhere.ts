@@ -103,7 +103,7 @@ async function play(story: Story, killAt: readonly number[]): Promise<number> {
   const clock = new ManualClock();
   const counter = { places: 0 };
   for (;;) {
-    const process = new Mortal(clock, counter, killAt);
+    const process = new KillableProcess(clock, counter, killAt);
     const system = new ActorSystem({ clock: process, onUnobservedFailure: isSeenByTheStory });
     const entities = await Entities.open(system, { store: process.storeOf(store) });
     let end: { readonly error?: unknown } | undefined;
@@ -152,7 +152,7 @@ function openIn(system: ActorSystem): string {
 }
 
 /** A simulated process. Once it is killed, its timers, yields and commits never complete, so it does nothing more. */
-class Mortal implements Clock {
+class KillableProcess implements Clock {
   readonly tickMs = 0;
   isDead = false;
   readonly #clock: ManualClock;
@@ -199,12 +199,12 @@ class Mortal implements Clock {
       return result;
     };
     // The other methods have no kill points.
-    const mortal: Record<string, unknown> = { forgets: engine.forgets, name: engine.name };
+    const wrapped: Record<string, unknown> = { forgets: engine.forgets, name: engine.name };
     for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(engine))) {
       const value: unknown = engine[name as keyof EngineStore];
-      if (typeof value === "function") mortal[name] = value.bind(engine);
+      if (typeof value === "function") wrapped[name] = value.bind(engine);
     }
-    return { "~engine": { ...mortal, commit }, [Symbol.asyncDispose]: () => Promise.resolve() };
+    return { "~engine": { ...wrapped, commit }, [Symbol.asyncDispose]: () => Promise.resolve() };
   }
 
   async #place(): Promise<void> {

@@ -82,7 +82,7 @@ class Pg implements Client {
 
   constructor(pool: PgPool) {
     this.#pool = pool;
-    pool.on("error", isFoundOut);
+    pool.on("error", ignoreIdleError);
   }
 
   async run(text: string, values: readonly Parameter[], options: RunOptions): Promise<readonly Row[]> {
@@ -95,7 +95,7 @@ class Pg implements Client {
   }
 
   leave(): void {
-    this.#pool.off("error", isFoundOut);
+    this.#pool.off("error", ignoreIdleError);
   }
 
   /**
@@ -110,7 +110,7 @@ class Pg implements Client {
 }
 
 /** Without a listener, an error on an idle connection would end the process. The pool replaces the connection. */
-function isFoundOut(): void {}
+function ignoreIdleError(): void {}
 
 /** 64 bits of a text, by FNV-1a. */
 function digest(text: string): string {

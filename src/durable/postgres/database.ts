@@ -25,10 +25,10 @@ const ASKS_MAX = 3;
 const LONG_MS = 3_600_000;
 
 /** Outcomes after which any statement can be retried, because it had no effect. */
-const ALWAYS: readonly StatementOutcome[] = ["unsent", "again"];
+const RETRY_ALWAYS: readonly StatementOutcome[] = ["unsent", "again"];
 
 /** Outcomes after which an idempotent statement can be retried. */
-const WHERE_HARMLESS: readonly StatementOutcome[] = [...ALWAYS, "lost"];
+const RETRY_IF_IDEMPOTENT: readonly StatementOutcome[] = [...RETRY_ALWAYS, "lost"];
 
 /** What a {@linkcode Database} needs. */
 export interface DatabaseOptions {
@@ -55,8 +55,8 @@ export class Database {
   /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
   /** Set while the server is unreachable: the fault that all callers get, and the running probe loop. */
-  #away: { readonly answer: Failed; readonly search: Promise<void> } | undefined;
-  #isHurried = false;
+  #outage: { readonly answer: Failed; readonly search: Promise<void> } | undefined;
+  #isClosing = false;
 
   /** Connects when it is first asked. */
   constructor(options: DatabaseOptions) {
@@ -65,7 +65,7 @@ export class Database {
 
   /** Runs a statement that must not be done twice. */
   write(text: string, parameters: readonly Parameter[]): Promise<Answer> {
-    return this.#repeat(ALWAYS, (options) => this.#once(text, parameters, options));
+    return this.#retry(RETRY_ALWAYS, (options) => this.#once(text, parameters, options));
   }
 
   /**
@@ -81,10 +81,10 @@ export class Database {
     parameters: readonly Parameter[],
     isPlannedAnew = false,
   ): Promise<readonly Row[]> {
-    const answer = await this.#repeat(WHERE_HARMLESS, (options) => {
+    const answer = await this.#retry(RETRY_IF_IDEMPOTENT, (options) => {
       const isPrepared = options.isPrepared && !isPlannedAnew;
       return this.#asks.run(async () =>
-        this.#away?.answer ?? await this.#once(text, parameters, { ...options, isPrepared })
+        this.#outage?.answer ?? await this.#once(text, parameters, { ...options, isPrepared })
       );
     });
     if (answer.rows !== undefined) return answer.rows;
@@ -97,9 +97,9 @@ export class Database {
   }
 
   /** Stops retrying, so that waiting callers get their errors without further attempts. */
-  async hurry(): Promise<void> {
-    this.#isHurried = true;
-    await this.#away?.search;
+  async stopRetrying(): Promise<void> {
+    this.#isClosing = true;
+    await this.#outage?.search;
   }
 
   /** Detaches from the client without closing it. */
@@ -107,28 +107,28 @@ export class Database {
     this.#options.client.leave();
   }
 
-  async #repeat(repeated: readonly StatementOutcome[], run: (options: RunOptions) => Promise<Answer>): Promise<Answer> {
+  async #retry(repeated: readonly StatementOutcome[], run: (options: RunOptions) => Promise<Answer>): Promise<Answer> {
     const { clock, timeoutMs } = this.#options;
     const end = clock.now() + timeoutMs;
     for (;;) {
-      await this.#found(end);
+      await this.#untilReachable(end);
       const isPrepared = this.#isPrepared;
-      const answer = this.#away?.answer ?? await run({ isPrepared, timeoutMs: timeoutMs * SILENCE });
+      const answer = this.#outage?.answer ?? await run({ isPrepared, timeoutMs: timeoutMs * SILENCE });
       if (answer.rows !== undefined) return answer;
       const { outcome } = answer.fault;
-      if (outcome === "unsent" || outcome === "lost") this.#seek(answer.fault);
+      if (outcome === "unsent" || outcome === "lost") this.#startProbing(answer.fault);
       if (outcome === "unprepared" && isPrepared) this.#isPrepared = false;
-      else if (!repeated.includes(outcome) || this.#isHurried || clock.now() >= end) return answer;
+      else if (!repeated.includes(outcome) || this.#isClosing || clock.now() >= end) return answer;
     }
   }
 
   /** Waits until the server is reachable, but not beyond `end`. */
-  async #found(end: number): Promise<void> {
-    if (this.#away === undefined) return;
+  async #untilReachable(end: number): Promise<void> {
+    if (this.#outage === undefined) return;
     const { clock } = this.#options;
     const late = Promise.withResolvers<void>();
     const timer = clock.schedule(Math.max(0, end - clock.now()), late.resolve);
-    await Promise.race([this.#away.search, late.promise]);
+    await Promise.race([this.#outage.search, late.promise]);
     timer.cancel();
   }
 
@@ -136,19 +136,19 @@ export class Database {
    * Starts one probe loop for all callers. No other statement is sent meanwhile, because a client that fails often
    * backs off for a long time before it reconnects.
    */
-  #seek(fault: Fault): void {
-    if (this.#away !== undefined || this.#isHurried) return;
-    const search = this.#look().finally(() => this.#away = undefined);
-    this.#away = { answer: { fault: { ...fault, outcome: "unsent" } }, search };
+  #startProbing(fault: Fault): void {
+    if (this.#outage !== undefined || this.#isClosing) return;
+    const search = this.#probe().finally(() => this.#outage = undefined);
+    this.#outage = { answer: { fault: { ...fault, outcome: "unsent" } }, search };
   }
 
-  async #look(): Promise<void> {
+  async #probe(): Promise<void> {
     const { clock, timeoutMs } = this.#options;
-    for (let pauseMs = PAUSE_MIN_MS; !this.#isHurried; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+    for (let pauseMs = PAUSE_MIN_MS; !this.#isClosing; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
       await new Promise<void>((resolve) => void clock.schedule(pauseMs, resolve));
       const answer = await this.#once("select 1", [], { isPrepared: false, timeoutMs: timeoutMs * SILENCE });
       // Any other error shows that the server is reachable.
-      if (answer.rows !== undefined || !WHERE_HARMLESS.includes(answer.fault.outcome)) return;
+      if (answer.rows !== undefined || !RETRY_IF_IDEMPOTENT.includes(answer.fault.outcome)) return;
     }
   }
 

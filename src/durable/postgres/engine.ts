@@ -9,6 +9,7 @@ import { COMMIT_LENGTH_MAX } from "../limits.ts";
 import type { Heard, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
 import type { Commit, KeyRange } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
+import { Batcher } from "./batcher.ts";
 import type { Parameter, Row } from "./client.ts";
 import { parametersOf, type ShardCommit } from "./commit.ts";
 import type { Answer, Database } from "./database.ts";
@@ -16,7 +17,6 @@ import { PostgresShard } from "./shard.ts";
 import * as sql from "./statements.ts";
 import { type Fault, storeError } from "./store_error.ts";
 import { FENCED, HANDLED, inSchema } from "./tables.ts";
-import { Together } from "./together.ts";
 
 /** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
 export const EPOCHS_KEPT = 1_000;
@@ -39,8 +39,8 @@ export class PostgresEngine implements SharedStore {
   #closed: StoreError | undefined;
   /** Caches the statements rewritten for this schema, keyed by their original text. */
   readonly #texts: Map<string, string> = new Map();
-  readonly #writes: Together<ShardCommit, Commit>;
-  readonly #checks: Together<ShardCommit, Commit>;
+  readonly #writes: Batcher<ShardCommit, Commit>;
+  readonly #checks: Batcher<ShardCommit, Commit>;
 
   /** The tables must already exist. */
   constructor({ database, clock, schema, shards }: EngineOptions) {
@@ -49,12 +49,12 @@ export class PostgresEngine implements SharedStore {
     this.#database = database;
     this.#schema = schema;
     const bounds = { clock, sizeMax: COMMIT_LENGTH_MAX };
-    this.#writes = new Together({
+    this.#writes = new Batcher({
       ...bounds,
       sizeOf: ({ batch }) => batch.length,
       act: (commits) => this.#write(commits),
     });
-    this.#checks = new Together({ ...bounds, sizeOf: () => 1, act: (commits) => this.#check(commits) });
+    this.#checks = new Batcher({ ...bounds, sizeOf: () => 1, act: (commits) => this.#check(commits) });
   }
 
   shard(kind: string, index: number): SharedShard {
@@ -90,7 +90,7 @@ export class PostgresEngine implements SharedStore {
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
   commit(commit: ShardCommit): Promise<Commit> {
     if (this.#closed !== undefined) return Promise.resolve({ kind: "failed", error: this.#closed });
-    return this.#track((commit.batch.turns === 0 ? this.#checks : this.#writes).do(commit));
+    return this.#track((commit.batch.turns === 0 ? this.#checks : this.#writes).add(commit));
   }
 
   /** Runs a statement that may be done twice; `action` says what for, as in "read the keys". */
@@ -108,7 +108,7 @@ export class PostgresEngine implements SharedStore {
   /** Refuses new calls, and resolves when all pending ones have finished. */
   async close(): Promise<void> {
     this.#closed ??= new StoreError("closed", `Cannot use ${this.name}: the store is closed`);
-    await this.#database.hurry();
+    await this.#database.stopRetrying();
     await Promise.allSettled(this.#underWay);
     this.#database.leave();
   }

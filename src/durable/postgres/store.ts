@@ -87,7 +87,7 @@ export class PostgresStore implements Store {
       const shards = await prepareTables(database, options);
       return new PostgresStore(new PostgresEngine({ database, clock, schema, shards }));
     } catch (error) {
-      await database.hurry();
+      await database.stopRetrying();
       database.leave();
       throw error;
     }

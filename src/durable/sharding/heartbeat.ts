@@ -101,7 +101,7 @@ export class Heartbeat {
 
   /** The node ends: others can take its shards at once. */
   async end(): Promise<void> {
-    await this.#store.left(this.#node).catch(isFoundOut);
+    await this.#store.left(this.#node).catch(letLeaseExpire);
   }
 
   /** The lease counts from when the store was asked: it cannot have begun earlier. */
@@ -113,4 +113,4 @@ export class Heartbeat {
 }
 
 /** Ignores the error: the lease expires anyway. */
-function isFoundOut(): void {}
+function letLeaseExpire(): void {}

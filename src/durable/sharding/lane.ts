@@ -51,7 +51,7 @@ const PRUNE_MIN = 64;
 export class Lane<in out T> {
   readonly #clock: Clock;
   readonly #find: () => T | undefined;
-  readonly #underWay: Set<Item<T>> = new Set();
+  readonly #inFlight: Set<Item<T>> = new Set();
   #line: Item<T>[] = [];
   #last = 0;
   /** How many in-flight items were sent after the first queued one. */
@@ -78,7 +78,7 @@ export class Lane<in out T> {
     if (this.#isClosed) return outgoing.close();
     const item = { outgoing, number: ++this.#last, isBehind: false };
     const to = this.#line.length === 0 ? this.#find() : undefined;
-    if (to !== undefined) return this.#hand(item, to);
+    if (to !== undefined) return this.#deliver(item, to);
     this.#line.push(item);
     if (this.#line.length >= this.#pruneAt) this.#prune();
   }
@@ -88,7 +88,7 @@ export class Lane<in out T> {
     this.#pause?.cancel();
     this.#pause = undefined;
     this.#tries = 0;
-    this.#look();
+    this.#retry();
   }
 
   /** Sends nothing any more. */
@@ -99,7 +99,7 @@ export class Lane<in out T> {
   }
 
   /** Resends the queue once no later item is in flight, with back-off after repeated attempts. */
-  #look(): void {
+  #retry(): void {
     if (this.#line.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
     if (this.#tries < QUICK_TRIES) return this.#sendLine();
     const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** (this.#tries - QUICK_TRIES), PAUSE_MAX_MS);
@@ -116,25 +116,25 @@ export class Lane<in out T> {
     this.#tries++;
     const items = this.#line;
     this.#line = [];
-    for (const item of items) this.#hand(item, to);
+    for (const item of items) this.#deliver(item, to);
   }
 
-  #hand(item: Item<T>, to: T): void {
-    this.#underWay.add(item);
+  #deliver(item: Item<T>, to: T): void {
+    this.#inFlight.add(item);
     item.outgoing.deliver(to).then((tried) => {
-      this.#underWay.delete(item);
+      this.#inFlight.delete(item);
       if (item.isBehind) this.#behind--;
       item.isBehind = false;
       if (tried === "again" && this.#isClosed) item.outgoing.close();
       else if (tried === "again") this.#putBack(item);
       else this.#tries = 0;
-      this.#look();
+      this.#retry();
     });
   }
 
   #putBack(item: Item<T>): void {
     if (item.number < (this.#line[0]?.number ?? Infinity)) {
-      for (const other of this.#underWay) {
+      for (const other of this.#inFlight) {
         if (other.isBehind || other.number < item.number) continue;
         other.isBehind = true;
         this.#behind++;

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { hash } from "../../internal/rendezvous.ts";
+
 /** Names the mapping from keys to shards. A store refuses to open with a different one. */
 export const SHARD_HASH = "fnv1a-murmur3";
 
@@ -37,16 +39,4 @@ export function placesOf(kind: string, shards: number, nodes: readonly string[])
     loads.set(best, loads.get(best)! + 1);
     return best;
   });
-}
-
-/**
- * 32 bits that depend on every character: FNV-1a, then the finalizer of MurmurHash3, without which similar texts come
- * to similar numbers.
- */
-function hash(text: string): number {
-  let h = 0x811C9DC5;
-  for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193);
-  h = Math.imul(h ^ (h >>> 16), 0x85EBCA6B);
-  h = Math.imul(h ^ (h >>> 13), 0xC2B2AE35);
-  return (h ^ (h >>> 16)) >>> 0;
 }

@@ -5,8 +5,8 @@
 
 import type { Clock } from "../../clock.ts";
 
-/** What a {@linkcode Together} needs. */
-export interface TogetherOptions<Item, Result> {
+/** What a {@linkcode Batcher} needs. */
+export interface BatcherOptions<Item, Result> {
   readonly clock: Clock;
   /** Processes a batch, and returns the results in the order of the items. It must not reject. */
   readonly act: (items: readonly Item[]) => Promise<readonly Result[]>;
@@ -26,17 +26,17 @@ interface Waiting<Item, Result> {
 const MACROTASKS_MAX = 3;
 
 /** Runs one batch at a time. Items that arrive meanwhile go into the next one. */
-export class Together<Item, Result> {
-  readonly #options: TogetherOptions<Item, Result>;
+export class Batcher<Item, Result> {
+  readonly #options: BatcherOptions<Item, Result>;
   readonly #waiting: Waiting<Item, Result>[] = [];
   #isBusy = false;
 
-  constructor(options: TogetherOptions<Item, Result>) {
+  constructor(options: BatcherOptions<Item, Result>) {
     this.#options = options;
   }
 
   /** Adds an item to the next batch, and resolves with its result. */
-  do(item: Item): Promise<Result> {
+  add(item: Item): Promise<Result> {
     const { promise, resolve } = Promise.withResolvers<Result>();
     this.#waiting.push({ item, resolve });
     if (!this.#isBusy) this.#run();
