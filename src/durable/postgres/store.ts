@@ -33,32 +33,13 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
  * store. The tables are created when the store is first opened. If the database user may not create them, run the SQL
  * from {@linkcode PostgresStore.script} instead.
  *
- * @example
- * ```ts ignore
- * import postgres from "npm:postgres";
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+ * {@linkcode PostgresStore.open} shows a complete program.
  *
- * interface Add extends Message<number> {
- *   type: "add";
- *   n: number;
- * }
- * const Counters = entity<Add>("counter");
- * class Counter extends DurableActor<Add, { total: number }> {
- *   add({ n }: Add): number {
- *     return this.state.total += n;
- *   }
- * }
+ * @example The SQL that creates the tables
+ * ```ts
+ * import { PostgresStore } from "@cinema/cinema/durable";
  *
- * const sql = postgres("postgres://shop:secret@localhost/shop");
- * {
- *   await using system = new ActorSystem();
- *   await using store = await PostgresStore.open(sql);
- *   await using entities = await Entities.open(system, { store });
- *   entities.host(Counters, () => new Counter({ total: 0 }));
- *   console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
- * }
- * await sql.end();
+ * console.log(PostgresStore.script({ schema: "shop" }));
  * ```
  */
 export class PostgresStore implements Store {
@@ -74,6 +55,34 @@ export class PostgresStore implements Store {
    * Opens a store, and makes its tables where there are none.
    *
    * @throws {StoreError} When it cannot be used; its `reason` says why.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres";
+   * import { ActorSystem, type Message } from "@cinema/cinema";
+   * import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+   *
+   * interface Add extends Message<number> {
+   *   type: "add";
+   *   n: number;
+   * }
+   * const Counters = entity<Add>("counter");
+   * class Counter extends DurableActor<Add, { total: number }> {
+   *   add({ n }: Add): number {
+   *     return this.state.total += n;
+   *   }
+   * }
+   *
+   * const sql = postgres("postgres://shop:secret@localhost/shop");
+   * {
+   *   await using system = new ActorSystem();
+   *   await using store = await PostgresStore.open(sql);
+   *   await using entities = await Entities.open(system, { store });
+   *   entities.host(Counters, () => new Counter({ total: 0 }));
+   *   console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
+   * }
+   * await sql.end();
+   * ```
    */
   static async open(client: PostgresJsClient | PgPool, options: PostgresStoreOptions = {}): Promise<PostgresStore> {
     const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
@@ -96,13 +105,6 @@ export class PostgresStore implements Store {
   /**
    * Returns the SQL that creates the tables. Run it once, in one transaction, as a user who may create a schema. The
    * user who opens the store needs `usage` on the schema, and `select`, `insert`, `update` and `delete` on its tables.
-   *
-   * @example
-   * ```ts
-   * import { PostgresStore } from "@cinema/cinema/durable";
-   *
-   * console.log(PostgresStore.script({ schema: "shop" }));
-   * ```
    */
   static script(options: PostgresTablesOptions = {}): string {
     return scriptFor(options);
