@@ -1,6 +1,6 @@
 /**
- * The channel beside the actors' messages: payloads between the two layers above, which this one does not read. Nothing
- * there is confirmed or waits for room. What cannot be sent at once is dropped: gossip repeats itself.
+ * A side channel for opaque payloads of the cluster layer. It has no acknowledgements and no flow control. A payload
+ * that cannot be buffered is dropped, which is safe because gossip is repeated.
  * @module
  */
 
@@ -11,23 +11,23 @@ import { Link, type LinkSession } from "./link.ts";
 import type { Address } from "./transport/transport.ts";
 import type { Envelope } from "./wire/frame.ts";
 
-/** What frames of the channel are called: the name that Cinema-rs has for them. They name no actor. */
+/** The message type of channel frames, as in Cinema-rs. These frames have no target actor. */
 export const CHANNEL_TYPE = "cluster";
 
-/** Somebody at the other end of a channel. */
+/** The other end of a channel. */
 export interface ChannelPeer {
-  /** Its node, as the handshake says. */
+  /** The peer's node id, from the handshake. */
   readonly node: string;
-  /** Where it is. */
+  /** The peer's address. */
   readonly remote: Address;
-  /** Says something; false where it was dropped. */
+  /** Sends a payload. Returns false if it was dropped. */
   say(payload: Uint8Array): boolean;
 }
 
-/** Takes what a peer says. The bytes may be kept. */
+/** Receives a payload from a peer. The bytes may be retained. */
 export type ChannelReceiver = (payload: Uint8Array, peer: ChannelPeer) => void;
 
-/** Puts a payload of the channel into the writer of a link; false where too much waits there. */
+/** Sends a channel payload over a link. Returns false if the link is closed or its buffer is full. */
 export function sayOn(link: Link, payload: Uint8Array): boolean {
   if (link.isClosed || link.writer.length + payload.length > CHANNEL_BYTES_MAX) return false;
   link.writer.append({ messageType: CHANNEL_TYPE, payload });
@@ -40,7 +40,7 @@ export function isChannel({ messageType, targetActor, isResponse }: Envelope): b
   return messageType === CHANNEL_TYPE && targetActor === "" && !isResponse;
 }
 
-/** The end of a channel that has connected. It has no heartbeat: the cluster's failure detector notices silence. */
+/** The client end of a channel. It has no heartbeat, because the cluster's failure detector notices silence. */
 export class Channel implements LinkSession, ChannelPeer {
   readonly node: string;
   readonly remote: Address;
@@ -66,7 +66,7 @@ export class Channel implements LinkSession, ChannelPeer {
     return this.#isLeft;
   }
 
-  /** Reads until the connection has ended, and resolves with why: `undefined` when it was closed in order. */
+  /** Reads until the connection ends. Resolves with the error, or with `undefined` after a clean close. */
   run(): Promise<unknown> {
     return this.#link.run(this);
   }
@@ -75,7 +75,7 @@ export class Channel implements LinkSession, ChannelPeer {
     return sayOn(this.#link, payload);
   }
 
-  /** Resolves when everything that was said has been handed over, or never will be. */
+  /** Resolves when all buffered payloads have been written, or the connection has ended. */
   drained(): Promise<void> {
     return this.#link.drained();
   }
@@ -89,7 +89,7 @@ export class Channel implements LinkSession, ChannelPeer {
     if (isChannel(envelope)) return this.#receive(envelope.payload, this);
     if (envelope.fault !== undefined) throw new CinemaError("The other side is no node of a cluster");
     if (envelope.control !== "goodbye") return;
-    // Nothing here waits for an answer, so there is nothing to stay for.
+    // A channel has no replies to wait for, so it can close immediately.
     this.#isLeft = true;
     this.#link.close();
   }

@@ -6,8 +6,8 @@
 import { CinemaError, MessageError, type MessageErrorOptions } from "../mod.ts";
 
 /**
- * There is no connection: connecting failed, or the server did not greet. Nothing was sent. `cause` is the error of the
- * platform or a {@linkcode HandshakeError}.
+ * Connecting or the handshake failed. No message was sent. `cause` is the platform's error or a
+ * {@linkcode HandshakeError}.
  *
  * @example
  * ```ts
@@ -26,8 +26,8 @@ export class ConnectError extends CinemaError {
 }
 
 /**
- * A server cannot listen: the address is none or is taken, or others can reach it and nothing tells who calls. Nothing
- * was bound. `cause` is the error of the platform, where there is one.
+ * A server cannot listen: the address is invalid or in use, or other machines could reach it without authentication.
+ * Nothing was bound. `cause` is the platform's error, if any.
  *
  * @example
  * ```ts
@@ -43,15 +43,15 @@ export class BindError extends CinemaError {
   override name = "BindError";
 }
 
-/** What a {@linkcode ConnectionLostError} knows. */
+/** Options of a {@linkcode ConnectionLostError}. */
 export interface ConnectionLostErrorOptions extends MessageErrorOptions {
   /** Whether the message may have reached the other side. */
   readonly outcome: "not-delivered" | "unknown";
 }
 
 /**
- * The connection was lost or closed while a message was on its way. With the outcome `"not-delivered"` it never left
- * this process; with `"unknown"` it may have been handled. Nothing is sent again by itself.
+ * The connection was lost or closed while a message was pending. With the outcome `"not-delivered"` the message never
+ * left this process; with `"unknown"` it may have been handled. Messages are never resent automatically.
  *
  * @example
  * ```ts
@@ -86,7 +86,7 @@ export class ConnectionLostError extends MessageError {
   /** What became of the message. */
   readonly outcome: "not-delivered" | "unknown";
 
-  /** Creates the error; the runtime does. */
+  /** Called by the runtime. */
   constructor(message: string, options: ConnectionLostErrorOptions) {
     super(message, options);
     this.outcome = options.outcome;
@@ -94,7 +94,7 @@ export class ConnectionLostError extends MessageError {
 }
 
 /**
- * The server has routed no actor under this name, or not for this message. No handler has seen the message.
+ * The server has no route for this actor name and message type. No handler has seen the message.
  *
  * @example
  * ```ts
@@ -122,7 +122,8 @@ export class NoRouteError extends MessageError {
 }
 
 /**
- * The message was handled, but its reply could not be encoded there, was too large, or could not be decoded here.
+ * The message was handled, but the reply was too large, or the server could not encode it, or the client could not
+ * decode it.
  *
  * @example
  * ```ts
@@ -151,8 +152,8 @@ export class ReplyLostError extends MessageError {
 }
 
 /**
- * What was thrown in the other process, as the `cause` of an {@linkcode ActorFailedError}: its class and its text. Its
- * stack stays there.
+ * An error thrown in another process, found as the `cause` of an {@linkcode ActorFailedError}. It carries the original
+ * error's name and message, but not its stack.
  *
  * @example
  * ```ts
@@ -178,10 +179,10 @@ export class ReplyLostError extends MessageError {
 export class RemoteFailure extends CinemaError {
   /** The name of the class. */
   override name = "RemoteFailure";
-  /** The name of the class of what was thrown. */
+  /** The class name of the original error. */
   readonly remoteName: string;
 
-  /** Creates the error; the runtime does. */
+  /** Called by the runtime. */
   constructor(message: string, remoteName: string) {
     super(message);
     this.remoteName = remoteName;
@@ -192,18 +193,18 @@ export class RemoteFailure extends CinemaError {
  * Why a handshake failed:
  *
  * - `"version"`: the two sides have no version of the protocol in common;
- * - `"key"`: they have no secret in common, or only one of them has any, or one could not prove that it has it;
- * - `"epoch"`: the server has a session of this client already that is not older;
- * - `"connections"`: the server has as many connections as it takes;
+ * - `"key"`: they share no secret, only one side has a secret, or one side's proof was invalid;
+ * - `"epoch"`: the server already has the same or a newer session of this client;
+ * - `"connections"`: the server has reached its connection limit;
  * - `"closing"`: the server is closing;
- * - `"closed"`: the other side went away in the middle, without a word;
- * - `"malformed"`: the other side said what makes no sense; perhaps it speaks another protocol.
+ * - `"closed"`: the peer disconnected during the handshake without giving a reason;
+ * - `"malformed"`: the peer sent invalid data, and may be using another protocol.
  */
 export type HandshakeErrorCode = "version" | "key" | "epoch" | "connections" | "closing" | "closed" | "malformed";
 
 /**
- * Two processes could not agree to talk: the `cause` of a {@linkcode ConnectError}, and the `error` of a `refused`
- * event of the server. No message was sent or received.
+ * The handshake between two processes failed. This is the `cause` of a {@linkcode ConnectError}, and the `error` of a
+ * server's `refused` event. No message was sent or received.
  *
  * @example
  * ```ts
@@ -222,7 +223,7 @@ export class HandshakeError extends CinemaError {
   /** Why it failed. */
   readonly code: HandshakeErrorCode;
 
-  /** Creates an error with why it failed, and the same for people. */
+  /** Creates the error from a code and a human-readable message. */
   constructor(code: HandshakeErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;

@@ -1,5 +1,5 @@
 /**
- * What happens between processes, as streams of events.
+ * The events of clients and servers.
  * @module
  */
 
@@ -7,15 +7,16 @@ import type { AnyMessage, Outcome } from "../mod.ts";
 import type { Address } from "./transport/transport.ts";
 
 /**
- * Something that happened to a client; `kind` says what:
+ * An event of a client, by `kind`:
  *
  * - `"connected"`: there is a connection to `node`;
- * - `"disconnected"`: it was lost, for `error`, or never came to be; the next attempt is in `retryInMs` ms;
- * - `"closing"`: the server is closing and takes nothing new; what was sent still gets its answer;
- * - `"dead-letter"`: `message`, which was for the actor `target`, was not handled as far as is known: `outcome` says
- *   what is known, and `error` why. An ask that has failed is one only when nobody has looked at its promise; where an
- *   actor has asked, that is a `failed` event of its system instead;
- * - `"stray-reply"`: an answer came that nobody waits for any more, and was dropped;
+ * - `"disconnected"`: the connection or an attempt to connect failed with `error`; the next attempt is in `retryInMs`
+ *   ms;
+ * - `"closing"`: the server is closing and accepts no new messages; those already sent are still answered;
+ * - `"dead-letter"`: `message` to the actor `target` is not known to have been handled; see `outcome` and `error`. A
+ *   failed ask is reported only if its rejection is unhandled. If an actor sent that ask, its system emits a `failed`
+ *   event instead;
+ * - `"stray-reply"`: a reply was dropped because its ask is no longer open;
  * - `"missed"`: this subscriber was too slow, and the oldest `count` events it had not read are lost.
  */
 export type ClientEvent =
@@ -33,13 +34,13 @@ export type ClientEvent =
   | { readonly kind: "missed"; readonly count: number };
 
 /**
- * Something that happened to a server; `kind` says what:
+ * An event of a server, by `kind`:
  *
- * - `"connected"`: the node `node` at `remote` has shaken hands;
- * - `"disconnected"`: its connection has ended; for `error`, unless it closed it itself;
- * - `"refused"`: a connection was not taken, or its handshake failed, for `error`;
- * - `"dead-letter"`: a message could not be given to an actor, for `error`; where the peer can be told, it was. A
- *   Cinema-rs peer cannot be told, so its asks that have failed are events as well;
+ * - `"connected"`: the node `node` at `remote` has completed the handshake;
+ * - `"disconnected"`: the node's connection has ended; `error` is absent after a clean close;
+ * - `"refused"`: a connection was rejected, or its handshake failed, with `error`;
+ * - `"dead-letter"`: a message could not be delivered to an actor because of `error`. The sender was notified if
+ *   possible. Cinema-rs peers cannot be notified, so their failed asks are reported here too;
  * - `"missed"`: this subscriber was too slow, and the oldest `count` events it had not read are lost.
  */
 export type ServerEvent =

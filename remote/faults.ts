@@ -1,5 +1,5 @@
 /**
- * Errors as they travel: an error becomes a fault on the wire, and a fault an error again.
+ * Converts errors to faults, their form on the wire, and back.
  * @module
  */
 
@@ -20,10 +20,10 @@ import { NoRouteError, RemoteFailure, ReplyLostError } from "./errors.ts";
 import type { Fault } from "./wire/frame.ts";
 import { FAULT_TEXT_MAX, type FaultReason } from "./wire/server_session.ts";
 
-/** How many causes of an error are told: enough for any that is no circle. */
+/** The maximum depth of a `cause` chain that is followed, as a guard against cycles. */
 const CAUSES_MAX = 16;
 
-/** A fault for what `send` rejected with. */
+/** Converts a rejection of `send` to a fault. */
 export function faultOf(error: unknown): FaultReason {
   if (error instanceof Rejection) return rejected(error);
   if (error instanceof ActorFailedError) return describe("failed", error.cause);
@@ -44,18 +44,18 @@ export function faultOfResult(result: Exclude<SendResult, "sent">): FaultReason 
   return { code, message: `The mailbox has answered "${result}"`, name: "", detail: "" };
 }
 
-/** A fault with the name of an error, and its text with those of its causes. */
+/** Creates a fault from an error's name, its message, and the messages of its causes. */
 export function describe(code: Fault["code"], error: unknown): FaultReason {
   return { code, message: textWithCauses(error), name: nameOf(error), detail: "" };
 }
 
-/** The error for what cannot be encoded or is too large. */
+/** The error for a message that cannot be encoded or is too large. */
 export function refusedMessage(target: string, messageType: string, cause: unknown): MessageRefusedError {
   const why = cause === undefined ? "" : `: ${textOf(cause)}`;
   return new MessageRefusedError(`Cannot send "${messageType}" to ${target}${why}`, { target, messageType, cause });
 }
 
-/** The error that a fault is for whoever sent the message. */
+/** Converts a fault to the error that the sender sees. */
 export function errorOf(fault: Fault, about: MessageErrorOptions, timeoutMs: number): Error {
   const { message, code } = fault;
   const what = `"${about.messageType}" for ${about.target}`;
@@ -91,10 +91,10 @@ function rejected(error: Rejection<unknown>): FaultReason {
   try {
     detail = JSON.stringify(error.detail) ?? "";
   } catch {
-    // What is no JSON stays here; the text of the rejection still travels.
+    // A detail that cannot be serialized is dropped; the rejection's message is still sent.
     detail = "";
   }
-  // Its text may be meant for a user: nothing is added to it.
+  // The message may be shown to end users, so causes are not appended.
   return { code: "rejected", message: textOf(error), name: nameOf(error), detail };
 }
 
@@ -107,7 +107,7 @@ function rejection({ message, detail }: Fault): Rejection<unknown> {
   }
 }
 
-/** The text of what was thrown, which may be anything: of an error its message. */
+/** The message of an error, or any other thrown value as a string. */
 export function textOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message : error);
@@ -117,16 +117,15 @@ export function textOf(error: unknown): string {
 }
 
 /**
- * The text of an error, then what has caused it, down to the first cause: only texts travel, and an error that has come
- * through several actors says in its own text no more than that an actor has failed. Of several errors at once the
- * first one counts.
+ * Joins the messages of an error and its causes. Only text crosses the wire, and the top-level message of an error that
+ * passed through several actors says only that an actor failed. For an `AggregateError`, the first error is followed.
  */
 function textWithCauses(error: unknown): string {
   let text = textOf(error);
   let cause = causeOf(error);
   for (let depth = 0; cause !== undefined && depth < CAUSES_MAX; depth++, cause = causeOf(cause)) {
     const next = textOf(cause);
-    // Errors from other processes have the texts of their causes in their own already.
+    // The message of an error from another process already includes its causes.
     if (text.includes(next)) continue;
     const room = FAULT_TEXT_MAX / 2 - 100;
     text = `${keepStart(text, room)}: ${keepStart(nameOf(cause), 64)}: ${keepStart(next, room)}`;

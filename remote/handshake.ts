@@ -29,11 +29,11 @@ import { WireError } from "./wire/wire_error.ts";
 
 const NONCE_BYTES = 32;
 
-/** What is known of a server that has shaken hands. */
+/** A server's identity and limits, from the handshake. */
 export interface ServerPeer {
   /** Its node. */
   readonly node: string;
-  /** Which start of it; a Cinema-rs peer does not say. */
+  /** Identifies one start of the node. Absent for Cinema-rs peers. */
   readonly uid?: string;
   /** Bytes of the largest frame that it takes. */
   readonly frameBytesMax: number;
@@ -43,37 +43,35 @@ export interface ServerPeer {
   readonly windowBytes: number;
 }
 
-/** What is known of a client that has shaken hands. */
+/** A client's identity and limits, from the handshake. */
 export type ClientPeer = ClientIdentity;
 
-/** Why a client is not taken; undefined when it is. */
+/** The reason for refusing a client, or `undefined` to admit it. */
 export type Admission = Omit<Refusal, "step"> | undefined;
 
-/** What both sides need. */
+/** Options common to both sides. */
 interface HandshakeOptions {
   /** The secrets, if there are any. */
   readonly keys: KeyRing | undefined;
   /** Makes the nonce. */
   readonly random: Random;
-  /** Ends the handshake: it rejects with the reason. The time-out is the caller's. */
+  /** Aborts the handshake, which rejects with the signal's reason. The caller implements the timeout. */
   readonly signal: AbortSignal;
-  /** Blocks that one key of the connection seals; only tests have few of them. */
+  /** The number of blocks that one traffic key may encrypt. Only tests lower it. */
   readonly keyBlocksMax?: number;
 }
 
-/** What a client brings. */
+/** Options of {@linkcode shakeHandsWithServer}. */
 export interface ClientHandshakeOptions extends HandshakeOptions {
-  /** Who it is. */
   readonly identity: ClientIdentity;
-  /** Where the connection leads. */
+  /** The server's address. */
   readonly address: Address;
 }
 
-/** What a server brings. */
+/** Options of {@linkcode shakeHandsWithClient}. */
 export interface ServerHandshakeOptions extends HandshakeOptions {
-  /** Who it is. */
   readonly identity: ServerIdentity;
-  /** Decides about a client that has proved who it is, before it is welcomed. */
+  /** Admits or refuses an authenticated client, before the welcome is sent. */
   readonly admit: (peer: ClientPeer) => Admission;
 }
 
@@ -81,7 +79,7 @@ export interface ServerHandshakeOptions extends HandshakeOptions {
 export interface Connected<P> {
   /** The connection, encrypted where there is a key. */
   readonly connection: Connection;
-  /** Holds what came behind the handshake. */
+  /** May hold bytes that arrived right after the handshake. */
   readonly decoder: FrameDecoder;
   /** The other side. */
   readonly peer: P;
@@ -118,7 +116,7 @@ export function shakeHandsWithClient(
   return shaking.run([], identity.frameBytesMax) as Promise<Connected<Hello>>;
 }
 
-/** What performs the effects needs to know of the side that it performs for. */
+/** The parts of a handshake that differ between client and server. */
 interface Side {
   readonly machine: Pick<ClientHandshake, "receive" | "signed" | "verified">;
   readonly isClient: boolean;
@@ -186,7 +184,7 @@ class Handshake {
         return await this.#perform(decide!(effect.hello));
       case "done":
         this.#peer = effect.peer;
-        // The server says so only to a client that has said so before.
+        // The server sets `renewsKeys` only if the client did, so both sides agree.
         if (effect.peer.renewsKeys) this.#encrypted?.renewKeys();
         return;
       case "fail":
@@ -226,7 +224,7 @@ class Handshake {
   }
 }
 
-/** Says that the other side went away. A record that does not open is another failure, and is thrown as it is. */
+/** Throws the error for a peer that disconnected. A decryption failure (`WireError`) is rethrown unchanged. */
 function lost(cause?: unknown): never {
   if (cause instanceof WireError) throw cause;
   const options = cause === undefined ? {} : { cause };

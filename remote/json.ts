@@ -7,32 +7,31 @@ import { type JsonLook, jsonLoss, jsonWithoutAddress, keepEnd } from "../src/spi
 import type { Codec } from "./protocol.ts";
 
 const encoder = new TextEncoder();
-// Bytes that are no UTF-8 are a broken message, not one with question marks in it.
+// Invalid UTF-8 must fail the message instead of turning into replacement characters.
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Characters of a refusal that say where it is: its end, for the innermost names tell the most. */
+/** The maximum length of the field path in an error. The end is kept, because the innermost names help most. */
 const LOSS_CHARS_MAX = 300;
 
-/** The codec that `json()` gives. A protocol takes it only for messages that JSON can carry, as far as types tell. */
+/** The codec returned by `json()`. `protocol()` accepts it only for message types that JSON can represent. */
 export interface JsonCodec<in out T> extends Codec<T> {
   /** Phantom: never present at run time. */
   readonly "~json"?: "JSON" | undefined;
 }
 
 /**
- * A codec for what JSON can carry: plain objects, arrays, strings, finite numbers, booleans, `null`, and as a whole
- * value `undefined`. The quickest way to begin; protobufjs makes smaller messages, and has a schema that others can
- * read.
+ * A codec for JSON values: plain objects, arrays, strings, finite numbers, booleans, `null`, and a top-level
+ * `undefined`. It is the quickest way to start; protobufjs gives smaller messages and a schema that others can read.
  *
- * What would not arrive as it was sent is refused, by name: a `Date`, a `Map`, a `Set`, bytes, a `bigint`, a function,
- * the address of an actor, any other object of a class, `NaN`, `undefined` among the items of an array, a circle. Where
- * the types of the messages say so, `protocol()` does not compile; where only the values show it, the message is
- * refused with a `MessageRefusedError` (`ReplyLostError`, where it was a reply) that says which field it is. A field
- * that is `undefined` arrives as none. A message may be of a class that has fields and nothing else.
+ * Values that would not survive the round trip are refused: a `Date`, `Map` or `Set`, bytes, a `bigint`, a function, an
+ * actor address, any other class instance, `NaN`, `undefined` in an array, and circular references. If the message
+ * types reveal such a value, `protocol()` does not compile. Otherwise sending fails with a `MessageRefusedError`
+ * (`ReplyLostError` for a reply) that names the field. Fields set to `undefined` are omitted. The message itself may be
+ * an instance of a class that has only fields.
  *
- * What a peer sends is not checked unless you say how: `json(check)`.
+ * Incoming values are not validated unless you pass a validator: `json(check)`.
  *
- * @typeParam T What travels.
+ * @typeParam T The type of the encoded values.
  *
  * @example
  * ```ts
@@ -53,11 +52,11 @@ export interface JsonCodec<in out T> extends Codec<T> {
  */
 export function json<T>(): JsonCodec<T>;
 /**
- * The same with a check of what a peer sends: `check` is given what was parsed, and returns it as what it should be, or
- * throws, and then the message is refused and no handler sees it. The `parse` of a schema of Zod, Valibot or ArkType is
- * one. It can also make whole what writes itself with `toJSON()`, as a `Date` does; so that is sent then.
+ * A JSON codec that validates incoming values. `check` receives the parsed value and returns it as a `T`. If `check`
+ * throws, the message is refused and no handler sees it. The `parse` function of a Zod, Valibot or ArkType schema fits
+ * here. Because `check` can also revive values, objects with `toJSON()`, such as a `Date`, may be sent with this codec.
  *
- * @typeParam T What travels.
+ * @typeParam T The type of the encoded values.
  *
  * @example
  * ```ts
@@ -88,7 +87,7 @@ function textOf(value: unknown, isMadeWhole: boolean): string {
   const look: JsonLook = { hasNegativeZero: false, length: 0 };
   const loss = jsonLoss(value, look, isMadeWhole);
   if (loss === undefined) return jsonWithoutAddress(value, look.hasNegativeZero ? keepNegativeZero : undefined) ?? "";
-  // Of an address there is more to say.
+  // Throws a more specific error if the value is an actor address.
   if (look.instance !== undefined) jsonWithoutAddress(look.instance);
   throw new TypeError(`Cannot write this as JSON: ${keepEnd(loss, LOSS_CHARS_MAX)}`);
 }

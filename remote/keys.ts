@@ -1,20 +1,20 @@
 /**
- * Secrets, and what is made from them.
+ * Shared secrets, and the keys derived from them.
  * @module
  */
 
 import { cleanText } from "./typed_text.ts";
 
 /**
- * A secret that both sides of a connection have: at least 32 random bytes, as they are or as text. Text counts by its
- * bytes in UTF-8: 64 hexadecimal digits or 44 characters of base64 hold 32 random bytes. Text from a file may have a
- * byte-order mark, blanks or line ends around it: with and without them it is the same secret.
+ * A secret shared by both sides of a connection: at least 32 random bytes, raw or as text. Text is used as its UTF-8
+ * bytes; it takes 64 hexadecimal digits or 44 base64 characters to hold 32 random bytes. A byte-order mark and
+ * surrounding whitespace, as in text read from a file, are ignored.
  */
 export type Secret = string | Uint8Array;
 
-/** The fewest bytes of a secret. A password has far less to guess; this cannot be guessed. */
+/** The minimum size of a secret. Unlike a password, 32 random bytes cannot be guessed. */
 const SECRET_BYTES_MIN = 32;
-/** The most secrets at a time: two are enough for a change. */
+/** The maximum number of secrets. Two are enough for a rotation. */
 const SECRETS_MAX = 16;
 const KEY_ID_BITS = 64;
 
@@ -26,10 +26,10 @@ export interface TrafficKeys {
   readonly fromServer: CryptoKey;
 }
 
-/** Gives the keys of one direction of a connection, one after the other, from 0. */
+/** Derives the nth key for one direction of a connection, counted from 0. */
 export type KeySeries = (number: number) => Promise<CryptoKey>;
 
-/** What is derived from one secret: the name that may be told, and keys that cannot be exported. */
+/** The values derived from one secret: a public id, and non-extractable keys. */
 interface Key {
   readonly id: Uint8Array;
   readonly base: CryptoKey;
@@ -47,18 +47,18 @@ export class KeyRing {
   /**
    * Takes one secret, or several in order of preference.
    *
-   * @throws {TypeError} When there is none, or one is neither text nor bytes.
+   * @throws {TypeError} When the list is empty, or a secret is neither text nor bytes.
    * @throws {RangeError} When one has fewer than 32 bytes, or there are more than 16.
    */
   static async import(secrets: Secret | readonly Secret[]): Promise<KeyRing> {
     const asGiven = checkSecrets(secrets);
     const clean = asGiven.map(withoutBlanks);
-    // Nodes of earlier versions know a secret from a file only with the line end that stands there.
+    // Earlier versions do not trim secrets, so also offer the untrimmed form.
     const others = asGiven.filter((bytes, at) => bytes.length !== clean[at]!.length);
     return new KeyRing(await Promise.all([...clean, ...others].slice(0, SECRETS_MAX).map(deriveKey)));
   }
 
-  /** The names of the secrets: what may be known of them. */
+  /** The public ids of the secrets. */
   get ids(): readonly Uint8Array[] {
     return this.#keys.map(({ id }) => id);
   }
@@ -68,7 +68,7 @@ export class KeyRing {
     return new Uint8Array(await crypto.subtle.sign("HMAC", this.#keys[key]!.mac, owned(data)));
   }
 
-  /** Whether a MAC was made with a secret; it takes the same time for every wrong one. */
+  /** Verifies a MAC in constant time. */
   verify(key: number, data: Uint8Array, proof: Uint8Array): Promise<boolean> {
     return crypto.subtle.verify("HMAC", this.#keys[key]!.mac, owned(proof), owned(data));
   }
@@ -99,9 +99,9 @@ export class KeyRing {
 }
 
 /**
- * The bytes of one secret or of several.
+ * Validates one or more secrets, and returns their bytes.
  *
- * @throws {TypeError} When there is none, or one is neither text nor bytes.
+ * @throws {TypeError} When the list is empty, or a secret is neither text nor bytes.
  * @throws {RangeError} When one has fewer than 32 bytes, or there are more than 16.
  */
 export function checkSecrets(secrets: Secret | readonly Secret[]): Uint8Array[] {
@@ -118,13 +118,13 @@ export function checkSecrets(secrets: Secret | readonly Secret[]): Uint8Array[] 
   });
 }
 
-/** A secret that was saved as text, without what an editor puts around it; any other as it is. */
+/** Strips the byte-order mark and surrounding whitespace from a text secret. Binary secrets are unchanged. */
 function withoutBlanks(secret: Uint8Array): Uint8Array {
   let text: string;
   try {
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(secret);
   } catch {
-    return secret; // Random bytes, as nearly all of them.
+    return secret; // Not text: random bytes are almost never valid UTF-8.
   }
   const clean = new TextEncoder().encode(cleanText(text));
   return clean.length >= SECRET_BYTES_MIN ? clean : secret;
@@ -145,7 +145,7 @@ function label(purpose: string): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(`cinema/1 ${purpose}`);
 }
 
-/** A copy that is surely on a buffer of its own, as the platform wants it. */
+/** Copies bytes into a plain `ArrayBuffer`, as Web Crypto requires. */
 function owned(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);
 }

@@ -3,42 +3,39 @@
  * @module
  */
 
-/** Bytes of the largest frame: far above any sane message, far below what could hurt. */
+/** The maximum frame size: far above any reasonable message, yet small enough to buffer safely. */
 export const FRAME_BYTES_MAX = 16_777_216;
 
-/** Messages that may be on their way to one actor before the first grant: enough to fill a round trip of small ones. */
+/** The initial window per actor: enough small messages to fill one round trip. */
 export const WINDOW_MESSAGES = 32;
 
-/** Messages that may be on their way to one actor that keeps up: beyond it a longer window gains nothing measurable. */
+/** The largest window, for an actor that keeps up. A larger one gives no measurable gain. */
 export const WINDOW_MESSAGES_MAX = 1_024;
 
-/**
- * Bytes of payload that may be on their way to one actor, one message over: what a fast link carries in a round trip.
- */
+/** Payload bytes in flight per actor, exceeded by at most one message. A fast link carries this much per round trip. */
 export const WINDOW_BYTES = 262_144;
 
 /**
- * Ms after which accepted messages are acknowledged although few came since the last grant: what a loss leaves unknown.
+ * The longest delay before accepted messages are acknowledged. If the connection is lost, the outcome of messages from
+ * this period is unknown.
  */
 export const GRANT_DELAY_MS = 20;
 
-/**
- * Bytes received on one connection that no mailbox has accepted; beyond it nothing more is read from that connection.
- */
+/** A server pauses reading a connection when this many of its bytes are waiting for a mailbox. */
 export const RECEIVE_BYTES_MAX = 4_194_304;
 
 /** The same for all connections of a server. */
 export const SERVER_RECEIVE_BYTES_MAX = 67_108_864;
 
-/** Bytes that wait on one connection to be sent; beyond it senders wait, and a server reads no more. */
+/** The write buffer limit of a connection. At the limit, senders wait and a server pauses reading. */
 export const SEND_BYTES_MAX = 16_777_216;
 
 /** Asks of one connection that may wait for their answer: enough for a thousand callers, but not for a runaway loop. */
 export const ASKS_MAX = 4_096;
 
 /**
- * Bytes of payload from which on a message between nodes has a connection of its own, where it holds up no smaller
- * ones. A link of 100 Mbit/s carries as much in 5 ms.
+ * Between cluster nodes, larger payloads use a separate connection so that they do not delay small messages. This size
+ * takes 5 ms on a 100 Mbit/s link.
  */
 export const LARGE_BYTES = 65_536;
 
@@ -48,10 +45,10 @@ export const WAITING_MAX = 10_000;
 /** Connections that a server takes. */
 export const CONNECTIONS_MAX = 1_024;
 
-/** Connections that a server shakes hands with at a time; beyond it new ones are closed at once. */
+/** Concurrent handshakes per server. A further one aborts the oldest. */
 export const HANDSHAKES_MAX = 128;
 
-/** Ms that a client has to connect again when it is asked to; then it is disconnected as soon as nothing is open. */
+/** How long a client has to reconnect when asked. After that, the server disconnects it once the session is idle. */
 export const RENEWAL_MS = 1_000;
 
 /** Ms that a handshake may take: several round trips to the other side of the world. */
@@ -60,7 +57,7 @@ export const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** Ms that an attempt to connect may take, the handshake included. */
 export const CONNECT_TIMEOUT_MS = 10_000;
 
-/** Ms of silence after which a peer is asked whether it is there. */
+/** A peer is pinged after this much silence. */
 export const HEARTBEAT_MS = 5_000;
 
 /** Ms of silence after which a connection counts as lost: three heartbeats, so that one that is late does no harm. */
@@ -87,7 +84,5 @@ export const POOL_MAX = 64;
 /** Bytes of a frame during the handshake, while the peer has not proved who it is. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 4_096;
 
-/**
- * Bytes that may wait to be written; beyond it what is said is dropped. A peer that reads nothing must not cost more.
- */
+/** A channel's write buffer limit. Further payloads are dropped, so a peer that never reads uses bounded memory. */
 export const CHANNEL_BYTES_MAX = 4_194_304;

@@ -1,6 +1,5 @@
 /**
- * Drives one connection after the handshake, on either side: reads frames, writes those that have gathered, and sends
- * heartbeats.
+ * Drives one connection after the handshake, on either side: reads frames, batches writes, and sends heartbeats.
  * @module
  */
 
@@ -11,40 +10,40 @@ import { Heartbeat } from "./wire/heartbeat.ts";
 import { StringCache } from "./wire/string_cache.ts";
 import { WireError } from "./wire/wire_error.ts";
 
-/** What a link needs of the session that it drives. */
+/** The receiver of a link's frames: a `ClientLink`, `ServerLink` or `Channel`. */
 export interface LinkSession {
-  /** Takes a frame of the peer; throws a `WireError` when it makes no sense. */
+  /** Handles a frame from the peer. Throws a `WireError` on a protocol violation. */
   receive(envelope: Envelope): void;
-  /** Everything that was gathered is being written. */
+  /** Called when the buffered frames are handed to the connection. */
   flushed(): void;
-  /** So many bytes of a frame have come whose end has not; throws when that is too much. */
+  /** Reports how many bytes of an incomplete frame are buffered. Throws if that exceeds a limit. */
   unfinished(bytes: number): void;
-  /** Asked after each frame: resolves when more may be read; `undefined` where that is now. */
+  /** Called after each frame. Returns a promise that reading must wait for, or `undefined` to continue. */
   pauseReading(): Promise<void> | undefined;
 }
 
 /** How a link watches its connection. */
 export interface LinkOptions {
-  /** The time. */
   readonly clock: Clock;
-  /** Ms between two beats; 0 for a peer that knows none. */
+  /** The heartbeat interval; 0 disables heartbeats. */
   readonly heartbeatMs: number;
   /** Ms without a whole frame after which the connection is lost. */
   readonly silenceMs: number;
   /**
-   * True for clients: a server stops reading while its actors are behind, so a write that stalls is no sign of death.
+   * Set by clients. A server stops reading while its actors are behind, so a stalled write does not mean that it is
+   * dead.
    */
   readonly toleratesStalledWrites?: boolean;
-  /** Who hears of what goes over it, for metrics. */
+  /** Counts frames and bytes for metrics. */
   readonly probe?: ConnectionProbe | undefined;
 }
 
-/** Frames that are taken before the actors that they are for get their turn, so that a burst does not overrun them. */
+/** The read loop yields to the actors after this many frames, so that a burst does not overrun them. */
 const FRAMES_PER_TURN = 64;
 
-/** See the module. */
+/** The read loop, write queue and heartbeat of one connection. */
 export class Link {
-  /** Gathers the frames to send; {@linkcode Link.wantFlush} sends them. */
+  /** Buffers outgoing frames; {@linkcode Link.wantFlush} sends them. */
   readonly writer: FrameWriter = new FrameWriter();
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;
@@ -79,19 +78,19 @@ export class Link {
     });
   }
 
-  /** Whether it was closed, from whichever side. */
+  /** Whether either side has closed the connection. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Whether it watches the connection itself. */
+  /** False once {@linkcode Link.stopBeating} has been called. */
   get isBeating(): boolean {
     return this.#isBeating;
   }
 
   /**
-   * Asks the peer now, because there is reason to think that the connection is dead: it is lost when no whole frame
-   * comes within `withinMs`. While this side reads nothing on purpose, silence means nothing.
+   * Pings a peer that is suspected dead, and closes the connection if no complete frame arrives within `withinMs`. Has
+   * no effect while reading is paused, because an answer would go unread.
    */
   check(withinMs: number): void {
     if (this.#isClosed || this.#check !== undefined || !this.#isListening) return;
@@ -102,23 +101,23 @@ export class Link {
     this.#say("ping");
   }
 
-  /** Lets what was gathered be sent. */
+  /** Schedules a write of the buffered frames. */
   wantFlush(): void {
     this.#writes.schedule();
   }
 
-  /** Stops the heartbeat, where the layer above watches the connection itself. */
+  /** Stops the heartbeat, for connections that the layer above monitors itself. */
   stopBeating(): void {
     this.#isBeating = false;
     this.#timer?.cancel();
   }
 
-  /** Resolves when everything that was gathered has been handed over, or never will be. */
+  /** Resolves when all buffered frames have been written, or the connection has ended. */
   drained(): Promise<void> {
     return this.#writes.drained();
   }
 
-  /** Closes the connection; `error` says why, where that is no plain end. Everything that was not written is lost. */
+  /** Closes the connection and discards unwritten frames. `error` is the cause of an abnormal close. */
   close(error?: unknown): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -131,7 +130,7 @@ export class Link {
     this.#closed.resolve();
   }
 
-  /** Reads until the connection has ended, and resolves with why: `undefined` when it was closed in order. */
+  /** Reads until the connection ends. Resolves with the error, or with `undefined` after a clean close. */
   async run(session: LinkSession): Promise<unknown> {
     this.#session = session;
     if (this.#options.heartbeatMs > 0 && this.#isBeating) this.#beat();
@@ -141,7 +140,7 @@ export class Link {
     } catch (error) {
       this.close(error);
     }
-    // The write that is under way may still be encrypting: wait for it, so that nothing runs on after the end.
+    // A write may still be encrypting. Wait for it, so that no work outlives the link.
     await this.#writes.stop();
     return this.#error;
   }
@@ -220,18 +219,17 @@ export class Link {
   }
 }
 
-/** Large writes go in pieces: each that is taken shows that a slow peer is alive. */
+/** Large writes are split into pieces of this size, so that each completed piece shows that a slow peer is alive. */
 const PIECE_BYTES = 262_144;
 
-/** Who hears of the writes. */
 interface WriteListener {
-  /** Everything in the writer is being written: so many bytes. */
+  /** The writer's contents are being handed to the connection. */
   flushed(bytes: number): void;
-  /** The connection takes no more bytes. */
+  /** A write failed. */
   failed(error: unknown): void;
 }
 
-/** Writes frames. While a write is under way, they gather for the next: a burst becomes a few large writes. */
+/** Writes frames in batches. Frames appended during a write go into the next one, so a burst needs few writes. */
 export class WriteQueue {
   readonly #connection: Connection;
   readonly #writer: FrameWriter;
@@ -243,21 +241,20 @@ export class WriteQueue {
   #lastWrite: Promise<void> = Promise.resolve();
   #hasMoved = true;
 
-  /** Creates an idle one. */
   constructor(connection: Connection, writer: FrameWriter, listener: WriteListener) {
     this.#connection = connection;
     this.#writer = writer;
     this.#listener = listener;
   }
 
-  /** Whether the peer has taken nothing since the last call although something waits for it. */
+  /** Whether a write is pending and has made no progress since the last call. */
   isStuck(): boolean {
     const isStuck = this.#isWriting && !this.#hasMoved;
     this.#hasMoved = false;
     return isStuck;
   }
 
-  /** Lets what was gathered be written soon. */
+  /** Schedules a write of the buffered frames. */
   schedule(): void {
     if (this.#isWriting || this.#isScheduled || this.#isOver) return;
     this.#isScheduled = true;
@@ -272,7 +269,7 @@ export class WriteQueue {
     return this.#drained.promise;
   }
 
-  /** Writes nothing more; resolves when the write that is under way has ended, one way or the other. */
+  /** Stops writing. Resolves when the current write has finished or failed. */
   stop(): Promise<void> {
     this.#isOver = true;
     this.#drained?.resolve();

@@ -1,12 +1,12 @@
 /**
- * A node: what a process is called among others, and what it offers them.
+ * The identity of this process, and the handlers through which it exposes actors.
  * @module
  */
 
 import type { ActorRef, AnyMessage } from "../mod.ts";
 
 /**
- * An actor that a {@linkcode MessageRouter} may route to, under the name that others know it by.
+ * An actor and its public name, for use with a {@linkcode MessageRouter}.
  *
  * @typeParam M The messages that the actor takes.
  */
@@ -19,7 +19,7 @@ export interface RemoteHandler<in M extends AnyMessage> {
   readonly node: string;
 }
 
-/** What {@linkcode LocalNode.handler} returns: the same, with what only this layer sees. */
+/** Implements {@linkcode RemoteHandler}, and keeps the actor's address private to this layer. */
 export class Handler {
   readonly #ref: ActorRef<AnyMessage>;
   readonly name: string;
@@ -42,7 +42,7 @@ export class Handler {
 const NAME_MAX = 255;
 
 /**
- * The identity of this process among others.
+ * The identity that this process presents to other processes.
  *
  * @example
  * ```ts
@@ -58,23 +58,23 @@ const NAME_MAX = 255;
  * ```
  */
 export class LocalNode {
-  /** What others call this node. */
+  /** The id by which other nodes know this one. */
   readonly id: string;
 
   /**
    * Creates a node. Its id should be unique among the nodes that know each other.
    *
-   * @throws {TypeError} When the id is none: it has 1 to 255 whole characters.
+   * @throws {TypeError} When the id is not a well-formed string of 1 to 255 characters.
    */
   constructor(id: string) {
     this.id = checkName("a node", id);
   }
 
   /**
-   * Offers an actor to other nodes. They reach it under `name`, and only once a router routes to it. The actor may be
-   * of this process or of another.
+   * Creates a handler that exposes an actor under `name`. Other nodes can reach the actor only after the handler is
+   * added to a router. The actor may be local or remote.
    *
-   * @throws {TypeError} When the name is none: it has 1 to 255 whole characters.
+   * @throws {TypeError} When the name is not a well-formed string of 1 to 255 characters.
    */
   handler<M extends AnyMessage>(addr: ActorRef<M>, options: { readonly name: string }): RemoteHandler<M> {
     const name = checkName("an actor", options.name);
@@ -82,9 +82,9 @@ export class LocalNode {
   }
 }
 
-/** Gives a name back that is one. */
+/** Returns `name` if it is valid, and throws a `TypeError` otherwise. */
 export function checkName(what: string, name: string): string {
-  // Half a character would become another one in UTF-8, and so would every other half.
+  // UTF-8 encodes every lone surrogate as U+FFFD, so different names would collide.
   if (typeof name === "string" && name !== "" && name.length <= NAME_MAX && name.isWellFormed()) return name;
   const text = String(name).slice(0, 64);
   throw new TypeError(`Cannot name ${what} "${text}": it must have 1 to ${NAME_MAX} whole characters`);

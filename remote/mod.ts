@@ -1,10 +1,10 @@
 /**
- * Typed messages to actors of another process, over TCP or TLS: the same address, the same words and errors, and
- * back-pressure that crosses the wire.
+ * Typed messages to actors in other processes, over TCP or TLS. Remote addresses have the same methods and errors as
+ * local ones, and back-pressure works across the connection.
  *
- * {@linkcode protocol} says how messages travel, {@linkcode MessageRouter} what others may reach, {@linkcode
- * RemoteServer} offers it, and {@linkcode RemoteClient} has the addresses. The guide, `examples/guide/remote.md` in the
- * repository, shows the rest by task: routing, failures, reconnecting, keys and TLS, limits.
+ * {@linkcode protocol} declares how messages are encoded, {@linkcode MessageRouter} selects the reachable actors,
+ * {@linkcode RemoteServer} serves them, and {@linkcode RemoteClient} creates their addresses. For routing, failures,
+ * reconnecting, keys, TLS and limits, see `examples/guide/remote.md` in the repository.
  *
  * ```ts
  * import { Actor, ActorSystem, type Message } from "@cinema/cinema";

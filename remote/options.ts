@@ -10,50 +10,50 @@ import type { TlsOptions } from "./transport/tls.ts";
 import type { Address, Transport } from "./transport/transport.ts";
 import { shown } from "./typed_text.ts";
 
-/** What both ends of a connection are set up with. */
+/** Options common to clients and servers. */
 export interface EndpointOptions extends Address {
   /**
-   * A secret that both sides have: at least 32 random bytes, as bytes or as text. Each proves to the other that it has
-   * it, and everything that follows is encrypted. A list is for changing it: all of them are valid, the first one that
-   * both sides have is used. A side with a key refuses one without it.
+   * A shared secret of at least 32 random bytes, raw or as text. Each side proves that it has the secret, and all
+   * further traffic is encrypted. To rotate secrets, pass a list: all are valid, and the server picks the first of its
+   * own that the client also has. A side with a key refuses a peer without one.
    */
   readonly key?: Secret | readonly Secret[];
-  /** Certificates: everything is encrypted, and who presents one is who it says. Not together with `transport`. */
+  /** Encrypts traffic with TLS, and authenticates each side that has a certificate. Cannot be used with `transport`. */
   readonly tls?: TlsOptions;
   /**
-   * What carries the bytes.
+   * A custom transport, such as a `MemoryNetwork`.
    *
    * @default {TCP, or TLS with `tls`}
    */
   readonly transport?: Transport;
   /**
-   * `"cinema-rs-0.1"` to talk to a node of Cinema-rs 0.1, in its words: no handshake, so neither key nor credit nor
-   * deadlines; a failure over there is silence. It is never found out by itself. What comes in is for the actor that it
-   * names, and where none of that name takes it, for the only one that does.
+   * Set to `"cinema-rs-0.1"` to use the protocol of Cinema-rs 0.1, which is never detected automatically. That protocol
+   * has no handshake, and therefore no key, credit or deadlines; a failed message gets no response. An incoming message
+   * goes to the actor that it names or, if there is no such route, to the only actor that handles its type.
    */
   readonly compat?: "cinema-rs-0.1";
   /**
-   * Bytes of the largest frame that is taken. A larger one ends the connection it comes on.
+   * The maximum size of an incoming frame, in bytes. A larger frame closes the connection.
    *
    * @default {16_777_216}
    */
   readonly frameBytesMax?: number;
   /**
-   * Ms of silence after which a connection counts as lost. Each side says something at least three times as often.
-   * Where it is shortened, shorten it on both sides: a server whose actors are behind reads nothing, and says so at its
-   * own pace.
+   * Milliseconds of silence after which a connection counts as lost. Heartbeats run at least three times per timeout.
+   * If you shorten it, do so on both sides: a server whose actors are behind stops reading pings, and only sends
+   * heartbeats at its own interval.
    *
    * @default {15_000}
    */
   readonly silenceTimeout?: number;
   /**
-   * The time; a `ManualClock` from `@cinema/cinema/testing` makes it virtual.
+   * The clock for all timers. Pass a `ManualClock` from `@cinema/cinema/testing` for virtual time.
    *
    * @default {systemClock}
    */
   readonly clock?: Clock;
   /**
-   * Where nonces, ids and jitter come from. Only tests should give another: a handshake is as safe as its nonces.
+   * The source of nonces, ids and jitter. Override it only in tests: predictable nonces make the handshake insecure.
    *
    * @default {systemRandom}
    */
@@ -63,46 +63,46 @@ export interface EndpointOptions extends Address {
 /** Options of `RemoteClient.connect`. */
 export interface ConnectOptions extends EndpointOptions {
   /**
-   * Who connects, as the server is told and its events say.
+   * The client's identity, which is sent to the server and appears in the server's events.
    *
    * @default {a name with random digits}
    */
   readonly node?: LocalNode;
-  /** Ends the attempt of `connect` when it aborts; later it means nothing. */
+  /** Aborts `connect`. Has no effect once the client is connected. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Ms that one attempt to connect may take, the handshake included.
+   * The timeout of one connection attempt, including the handshake, in ms.
    *
    * @default {10_000}
    */
   readonly connectTimeout?: number;
   /**
-   * Ms that an ask may take where it names no `timeout` of its own.
+   * The timeout of asks that set no `timeout` of their own, in ms.
    *
    * @default {5_000}
    */
   readonly askTimeout?: number;
   /**
-   * Ms that senders wait while the connection is lost. After that they fail, and new ones fail at once, until
-   * there is a connection again.
+   * How long senders wait for a lost connection to return, in ms. After that, queued and new messages fail immediately
+   * until the client has reconnected.
    *
    * @default {5_000}
    */
   readonly outageTimeout?: number;
   /**
-   * Senders that may wait, for credit or a connection; to further ones the actor is `"full"`.
+   * The maximum number of messages waiting for credit or for a connection. Further senders get `"full"`.
    *
    * @default {10_000}
    */
   readonly maxWaiting?: number;
   /**
-   * Bytes that waiting senders may hold, and that may wait to be written.
+   * The maximum bytes of waiting messages. The same limit applies separately to the write buffer.
    *
    * @default {16_777_216}
    */
   readonly sendBytesMax?: number;
   /**
-   * Asks that may be on their way at a time; further ones wait.
+   * The maximum number of asks in flight. Further asks wait.
    *
    * @default {4_096}
    */
@@ -112,51 +112,51 @@ export interface ConnectOptions extends EndpointOptions {
 /** Options of `RemoteServer.bind`. */
 export interface BindOptions extends EndpointOptions {
   /**
-   * Whether an address that others can reach may be used although nothing tells who calls: without `key`, and without
-   * `tls` or with one that has no `ca`.
+   * Allows listening on a non-loopback address without authenticating clients, that is, with neither `key` nor
+   * `tls.ca`.
    *
    * @default {false}
    */
   readonly insecure?: boolean;
   /**
-   * Connections that are taken; a further one is refused.
+   * The maximum number of connections. Further ones are refused.
    *
    * @default {1_024}
    */
   readonly maxConnections?: number;
   /**
-   * Handshakes that may be under way; a further one ends the oldest.
+   * The maximum number of concurrent handshakes. A further one aborts the oldest.
    *
    * @default {128}
    */
   readonly maxHandshakes?: number;
   /**
-   * Ms that a handshake may take.
+   * The timeout of a handshake, in ms.
    *
    * @default {5_000}
    */
   readonly handshakeTimeout?: number;
   /**
-   * Asks of one connection that may wait for their answer; a further one is refused.
+   * The maximum number of open asks per connection. Further ones are refused.
    *
    * @default {4_096}
    */
   readonly maxAsks?: number;
   /**
-   * Bytes received on one connection that no mailbox has accepted yet; at that many it is not read until there are
-   * fewer.
+   * The maximum received bytes per connection that no mailbox has accepted yet. At the limit, the server pauses reading
+   * that connection.
    *
    * @default {4_194_304}
    */
   readonly receiveBytesMax?: number;
   /**
-   * The same for all connections together.
+   * Like `receiveBytesMax`, but for all connections together.
    *
    * @default {67_108_864}
    */
   readonly serverReceiveBytesMax?: number;
   /**
-   * Bytes of replies that may wait to be sent on one connection; at that many it is not read until there are fewer.
+   * The maximum bytes of unsent replies per connection. At the limit, the server pauses reading that connection.
    *
    * @default {16_777_216}
    */
@@ -166,7 +166,7 @@ export interface BindOptions extends EndpointOptions {
 /** Options of a close or a shutdown. */
 export interface CloseOptions {
   /**
-   * Ms that messages on their way have to be answered or acknowledged; the rest is given up.
+   * How long to wait for pending messages to be answered or acknowledged, in ms. The rest are abandoned.
    *
    * @default {10_000}
    */
@@ -175,10 +175,10 @@ export interface CloseOptions {
 
 type Options = Partial<ConnectOptions & BindOptions>;
 
-/** Ms, or counts of what may be none. */
+/** Options that may be zero. */
 const NOT_NEGATIVE = ["silenceTimeout", "connectTimeout", "askTimeout", "outageTimeout", "maxWaiting"] as const;
 
-/** What must be at least one, or nothing would ever happen. */
+/** Options for which zero would block all progress. */
 const POSITIVE = [
   "handshakeTimeout",
   "maxConnections",
@@ -192,14 +192,14 @@ const POSITIVE = [
 /** A handshake must fit into a frame. */
 const FRAME_BYTES_LEAST = 4_096;
 
-/** What travels as 32 bits. */
+/** A frame's length is sent as 32 bits. */
 const FRAME_BYTES_MOST = 2 ** 32 - 1;
 
 /**
  * Checks the options of a client or a server.
  *
- * @throws {RangeError} When a number is none or out of bounds, or a key is too short.
- * @throws {TypeError} When a key is none, or two options exclude each other.
+ * @throws {RangeError} When a numeric option is not a number or out of range, or a key is too short.
+ * @throws {TypeError} When a key is invalid, or two options exclude each other.
  */
 export function checkOptions(action: "connect" | "listen", options: Options): void {
   const expect = (name: keyof Options, isRight: (value: number) => boolean, what: string): void => {

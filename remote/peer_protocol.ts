@@ -1,6 +1,6 @@
 /**
- * What the two sides of a connection speak: the protocol of Cinema, or that of Cinema-rs 0.1. The rest of this layer
- * uses the one that it is given and does not ask which.
+ * One interface for the protocols of Cinema and Cinema-rs 0.1, so that the rest of this layer need not distinguish
+ * them.
  * @module
  */
 
@@ -27,9 +27,9 @@ import {
   type ServerSide,
 } from "./wire/server_session.ts";
 
-/** See the module. `node` is the id of the node of this side. */
+/** The protocol-specific parts of a connection. `node` is always the id of the local node. */
 export interface PeerProtocol {
-  /** Whether each side says that it is there when it has nothing else to say. */
+  /** Whether idle connections exchange heartbeats. */
   readonly hasHeartbeat: boolean;
   /** Shakes hands over a connection that this side has made; where that fails, the connection is closed. */
   shakeHandsWithServer(connection: Connection, options: ClientHandshakeOptions): Promise<Connected<ServerPeer>>;
@@ -50,7 +50,7 @@ export interface PeerProtocol {
     options: ServerSessionOptions,
     node: string,
   ): ServerSide;
-  /** The route of a message for an actor that has none, where clients may name any actor. */
+  /** Finds a fallback route by message type, for protocols whose clients may send arbitrary actor names. */
   reroute(routes: Routes, messageType: string): Route | undefined;
 }
 

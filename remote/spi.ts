@@ -1,5 +1,5 @@
 /**
- * The door of the remote layer for the cluster: the parts of the wire that both need. The package does not export it.
+ * The internals of the remote layer that the cluster layer may use. The package does not export this module.
  * @module
  */
 export { Channel, type ChannelPeer, type ChannelReceiver } from "./channel.ts";

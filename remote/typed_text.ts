@@ -1,6 +1,6 @@
 /**
- * Hosts, ports, certificates and secrets as people type and save them: what an editor or a copy has added is taken off,
- * and what cannot be meant is refused with the text in it.
+ * Normalizes hosts, ports, certificates and secrets from user input. Strips characters added by editors or by copy and
+ * paste, and rejects invalid addresses with an error that quotes the input.
  * @module
  */
 
@@ -9,33 +9,33 @@ import type { Address } from "./transport/transport.ts";
 
 const PORT_MAX = 65_535;
 
-/** Characters of a wrong text that its error shows. */
+/** The maximum length of an invalid value that is quoted in an error. */
 const SHOWN_CHARS_MAX = 80;
 
 /**
- * An address without blanks around its host, and with its port as a number.
+ * Trims the host, and converts the port to a number.
  *
- * @throws {TypeError} When the host is none, or has a scheme or a port in it.
- * @throws {RangeError} When the port is none.
+ * @throws {TypeError} When the host is invalid, or includes a scheme or a port.
+ * @throws {RangeError} When the port is invalid.
  */
 export function cleanAddress(address: Address, portMin: 0 | 1): Address {
   return { hostname: cleanHost(address.hostname), port: cleanPort(address.port, portMin) };
 }
 
-/** A text without a byte-order mark, without blanks around it, and with plain line ends. */
+/** Strips a byte-order mark and surrounding whitespace, and converts CRLF to LF. */
 export function cleanText(text: string): string {
   return text.replaceAll("\r\n", "\n").trim();
 }
 
-/** The text of certificates or a key. In a variable of the environment its line ends are often written as `\n`. */
+/** Normalizes PEM text, including the literal `\n` sequences that are common in environment variables. */
 export function cleanPem(text: string): string {
   const clean = cleanText(text);
   const lines = clean.includes("\n") ? clean : clean.replaceAll("\\r", "").replaceAll("\\n", "\n").trim();
-  // In YAML they are indented, too.
+  // PEM text from YAML may be indented.
   return `${lines.replace(/^[ \t]+|[ \t]+$/gm, "")}\n`;
 }
 
-/** A wrong value for its error: a text in quotes, with every sign visible, and cut where it is long. */
+/** Formats an invalid value for an error message. Strings are truncated, quoted and escaped. */
 export function shown(value: unknown): string {
   return typeof value === "string" ? JSON.stringify(keepStart(value, SHOWN_CHARS_MAX)) : String(value);
 }

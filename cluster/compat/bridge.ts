@@ -1,6 +1,5 @@
 /**
- * A listener in the mode of Cinema-rs 0.1, by which nodes of such a cluster and this one find and call each other's
- * actors.
+ * A bridge through which this node and the nodes of a Cinema-rs 0.1 cluster find and call each other's actors.
  * @module
  */
 
@@ -40,27 +39,26 @@ import { type CompatEvent, type Peer, Peers } from "./peers.ts";
 export interface CompatBridgeOptions extends Address {
   /** The id of this node. */
   readonly nodeId: string;
-  /** What peers are told to reach this node at, as `host:port`; without it the address where it listens. */
+  /** The `host:port` announced to peers. Defaults to the listening address. */
   readonly advertise?: string;
   /** The actors that peers may call. */
   readonly router: MessageRouter;
-  /** What carries the bytes; without it TCP. */
+  /** Defaults to TCP. */
   readonly transport?: Transport;
-  /** Says that an address that others can reach may be used, although such peers prove nothing. */
+  /** Allows a non-loopback address, although Cinema-rs peers cannot be authenticated. */
   readonly insecure?: boolean;
-  /** Such peers know neither keys nor certificates. */
+  /** Cinema-rs supports neither keys nor certificates. */
   readonly key?: never;
   /** See `key`. */
   readonly tls?: never;
-  /** The time. */
   readonly clock: Clock;
-  /** Spreads exchanges, and numbers connections. */
+  /** The source of gossip jitter and connection ids. */
   readonly random: Random;
   /** Ms between two exchanges of gossip with one peer. */
   readonly intervalMs: number;
   /** Ms after which a peer that was not heard is Suspect; after twice as long it is Down. */
   readonly suspectTimeoutMs: number;
-  /** Ms that an ask to a peer may take unless it says so itself. */
+  /** The default timeout of asks to peers. */
   readonly askTimeoutMs?: number;
   /** Bytes of the largest message. */
   readonly frameBytesMax?: number;
@@ -68,7 +66,7 @@ export interface CompatBridgeOptions extends Address {
   readonly ownMembers: () => Iterable<string>;
   /** The actors of this node that peers are told of. */
   readonly ownActors: () => Iterable<{ readonly name: string; readonly actorType: string }>;
-  /** Hears what happens. */
+  /** Receives the bridge's events. */
   readonly emit: (event: CompatEvent) => void;
 }
 
@@ -76,13 +74,13 @@ export interface CompatBridgeOptions extends Address {
 export interface PeerActorLocation {
   /** The id of the peer. */
   readonly node: string;
-  /** Where that is reached. */
+  /** The peer's address. */
   readonly addr: string;
   /** What kind of actor it is. */
   readonly actorType: string;
 }
 
-/** See the module. */
+/** Gossips with Cinema-rs peers, serves their messages, and keeps a client for each peer that is called. */
 export class CompatBridge implements AsyncDisposable {
   readonly #options: CompatBridgeOptions;
   readonly #transport: Transport;
@@ -112,10 +110,10 @@ export class CompatBridge implements AsyncDisposable {
   }
 
   /**
-   * Listens, and takes part from then on.
+   * Starts listening and gossiping.
    *
-   * @throws {BindError} When the address is taken or is none of this machine; or when others can reach it and
-   * `insecure` is not said.
+   * @throws {BindError} When the address is in use or not local, or other machines can reach it and `insecure` is not
+   * set.
    * @throws {TypeError | RangeError} When an option is wrong.
    */
   static async open(options: CompatBridgeOptions): Promise<CompatBridge> {
@@ -136,12 +134,12 @@ export class CompatBridge implements AsyncDisposable {
     return this.#peers.all;
   }
 
-  /** What happens to the connections of peers, and to the messages on them. */
+  /** The events of incoming connections and their messages. */
   get serverEvents(): ReadableStream<ServerEvent> {
     return this.#server.events;
   }
 
-  /** Wants the node at an address, `host:port`, to be a peer: asks it again and again. */
+  /** Adds a seed address, as `host:port`, which is retried indefinitely. */
   addPeer(addr: string): void {
     if (parseAddress(addr).port === 0) throw new TypeError(`Cannot reach a peer at ${addr}: port 0 is none`);
     this.#peers.seed(addr, this.#options.clock.now());
@@ -162,10 +160,10 @@ export class CompatBridge implements AsyncDisposable {
   }
 
   /**
-   * Stops listening, and closes when what is in hand has its answer; at the latest after `timeout` ms. Peers notice by
-   * silence.
+   * Stops listening, and closes once all open messages are answered, or after `timeout` ms. Peers are not notified;
+   * they detect the silence.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} Synchronously, when the timeout is not a number >= 0.
    */
   close({ timeout = 10_000 }: CloseOptions = {}): Promise<void> {
     checkTimeout(timeout);
@@ -173,7 +171,7 @@ export class CompatBridge implements AsyncDisposable {
     return this.#closing;
   }
 
-  /** Closes it, with the default time-out. */
+  /** Closes it, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -191,7 +189,7 @@ export class CompatBridge implements AsyncDisposable {
       connect: framing.connect.bind(framing),
       listen: async (address: Address): Promise<Listener> => {
         const listener = await framing.listen(address);
-        // Before the first gossip can come.
+        // Set this here, because gossip may arrive before `bindNode` resolves.
         this.#advertise = this.#options.advertise ?? formatAddress(listener.address);
         return listener;
       },
@@ -201,18 +199,18 @@ export class CompatBridge implements AsyncDisposable {
     this.#server = await bindNode(options, router, { node, uid: toHex(random.bytes(8)), channel: ignoreChannel });
   }
 
-  /** Looks who was not heard, and asks those whose turn it is. */
+  /** Updates the status of silent peers, and starts the gossip exchanges that are due. */
   #tick(): void {
     const { clock, intervalMs, suspectTimeoutMs } = this.#options;
     this.#tell(this.#peers.tick(clock.now()));
     const due = this.#peers.due(clock.now());
     const frame = due.length === 0 ? undefined : this.#frame();
     for (const addr of due) this.#ask(addr, frame!);
-    // Peers are watched closely enough to tell silence from a process that was not running.
+    // Tick often enough to distinguish a silent peer from a pause of this process.
     this.#timer = clock.schedule(Math.min(intervalMs, suspectTimeoutMs / 4), () => this.#tick());
   }
 
-  /** What is said to all peers that are asked now. Nobody may change it. */
+  /** Encodes this round's gossip. All exchanges share the bytes, so they must not be modified. */
   #frame(): Uint8Array {
     const writer = new ClusterFrameWriter(this.#options.nodeId, false);
     writer.appendGossip(this.#state());
@@ -227,7 +225,7 @@ export class CompatBridge implements AsyncDisposable {
   async #exchange(addr: string, frame: Uint8Array): Promise<void> {
     const { clock, suspectTimeoutMs } = this.#options;
     const { signal } = this.#stop;
-    // What comes later than the suspicion could not prevent it.
+    // A reply later than the suspicion timeout could not prevent the suspicion.
     const timeoutMs = Math.min(suspectTimeoutMs, EXCHANGE_MAX_MS);
     try {
       const transport = this.#transport;
@@ -240,7 +238,7 @@ export class CompatBridge implements AsyncDisposable {
 
   /** Answers gossip that has come in. */
   #gossiped(gossip: Gossip, sender: string, remote: Address): Gossip | undefined {
-    // This node itself, which was told to ask its own address: it shall find out.
+    // This node has its own address as a seed. Reply, so that the calling side notices and drops the address.
     if (sender === this.#options.nodeId && gossip.members[0]?.addr === this.#advertise) return this.#state();
     const heard = { gossip, sender, from: formatAddress(remote) };
     const { isRejected, events } = this.#peers.hear(heard, this.#options.clock.now());
@@ -248,7 +246,7 @@ export class CompatBridge implements AsyncDisposable {
     return isRejected ? undefined : this.#state();
   }
 
-  /** What this node says: itself, the peers that it sees Up, and its own actors. Nothing of the rest of our cluster. */
+  /** This node's gossip: itself, its own actors, and the peers that are Up. The rest of our cluster is not included. */
   #state(): Gossip {
     const { nodeId, ownActors } = this.#options;
     const self = { id: nodeId, addr: this.#advertise, status: "up" } as const;
@@ -281,7 +279,7 @@ export class CompatBridge implements AsyncDisposable {
   }
 }
 
-/** Nothing of ours beside messages travels by such a port. */
+/** A Cinema-rs port carries none of our channel payloads. */
 function ignoreChannel(): void {}
 
 function check(options: CompatBridgeOptions): void {
@@ -304,30 +302,27 @@ function check(options: CompatBridgeOptions): void {
   }
 }
 
-/** How an exchange is made. */
 interface ExchangeOptions {
-  /** What carries it. */
   readonly transport: Transport;
-  /** The time. */
   readonly clock: Clock;
-  /** Ms after which it is given up: the original may accept and say nothing, as any process that hangs. */
+  /** Needed because a hung peer may accept the connection and never reply. */
   readonly timeoutMs: number;
-  /** Gives it up. */
+  /** Aborts the exchange. */
   readonly signal: AbortSignal;
 }
 
-/** What a node has answered. */
+/** A peer's reply to gossip. */
 export interface Answer {
-  /** Who has. */
+  /** The peer's node id. */
   readonly sender: string;
-  /** What it knows. */
+  /** The peer's view of the cluster. */
   readonly gossip: Gossip;
 }
 
 /**
  * Sends an encoded frame with gossip and resolves with the answer.
  *
- * @throws {WireError} When the answer makes no sense.
+ * @throws {WireError} When the answer is malformed.
  * @throws {CinemaError} When none comes in time.
  */
 export async function exchange(address: Address, frame: Uint8Array, options: ExchangeOptions): Promise<Answer> {
@@ -345,7 +340,7 @@ export async function exchange(address: Address, frame: Uint8Array, options: Exc
     await connection.write(frame);
     return await readAnswer(connection);
   } catch (error) {
-    // Then the error is only what closing the connection has caused.
+    // After an abort, `error` is only a side effect of closing the connection, so throw the abort reason.
     stop.signal.throwIfAborted();
     throw error;
   } finally {

@@ -16,9 +16,9 @@ import {
 import { Writer } from "../wire/writer.ts";
 import { ACTORS_MAX, GOSSIP_MEMBERS_MAX } from "./limits.ts";
 
-/** What one frame says. */
+/** A decoded cluster frame. */
 export interface ClusterFrame {
-  /** The node that sent it, as it says. */
+  /** The node id that the sender claims. */
   readonly sender: string;
   /** Whether it answers something. */
   readonly isResponse: boolean;
@@ -27,16 +27,16 @@ export interface ClusterFrame {
 }
 
 /**
- * Decodes the current frame of a decoder. The name of its type counts for nothing, as in the original.
+ * Decodes the decoder's current frame. As in Cinema-rs, the message type is ignored.
  *
- * @throws {WireError} When it makes no sense.
+ * @throws {WireError} When the frame is malformed.
  */
 export function decodeClusterFrame(decoder: FrameDecoder, strings: StringCache): ClusterFrame {
   const { senderNode: sender, isResponse, payload } = decodeEnvelope(decoder, strings);
   return { sender, isResponse, content: readClusterMessage(payload, strings) };
 }
 
-/** A larger buffer is not used again: whoever once sent a large message should not keep its memory. */
+/** Larger buffers are not reused, so that one large message does not hold memory for the life of the connection. */
 const BUFFER_BYTES_KEPT = 262_144;
 
 /** Encodes the frames of one side of a connection, one behind the other. */
@@ -46,7 +46,7 @@ export class ClusterFrameWriter {
   readonly #frames: FrameWriter = new FrameWriter();
   #payload: Writer = new Writer();
 
-  /** Creates the writer of `node`, for answers or for what is asked. */
+  /** Creates a writer for either the responses or the requests of `node`. */
   constructor(node: string, isResponse: boolean) {
     this.#node = node;
     this.#isResponse = isResponse;
@@ -65,13 +65,13 @@ export class ClusterFrameWriter {
   }
 
   /**
-   * Takes out what was appended. It stays as it is until it is given back by {@linkcode ClusterFrameWriter.recycle}.
+   * Removes and returns the buffered bytes, which stay valid until passed to {@linkcode ClusterFrameWriter.recycle}.
    */
   take(): Uint8Array {
     return this.#frames.take();
   }
 
-  /** Gives back what was taken: its memory is used again. */
+  /** Makes a buffer from `take()` available for reuse. */
   recycle(taken: Uint8Array): void {
     this.#frames.recycle(taken);
   }
@@ -84,19 +84,19 @@ export class ClusterFrameWriter {
   }
 }
 
-/** What a node says about a node, by its number on the wire. */
+/** The node statuses, indexed by their number on the wire. */
 export const NODE_STATUSES = ["up", "suspect", "down"] as const;
 
-/** What a node says about a node. */
+/** A node's status in gossip. */
 export type NodeStatus = typeof NODE_STATUSES[number];
 
 /** A node, as another reports it. */
 export interface NodeInfo {
   /** Its name. */
   readonly id: string;
-  /** Where it says that it listens, as `host:port`. */
+  /** The node's advertised `host:port`. */
   readonly addr: string;
-  /** How the reporter believes it to be. */
+  /** The node's status, according to the reporter. */
   readonly status: NodeStatus;
 }
 
@@ -116,11 +116,11 @@ export interface Gossip {
   readonly members: readonly NodeInfo[];
   /** The actors, those of other nodes included. */
   readonly actors: readonly ActorLocation[];
-  /** Whether it named more than is taken, so that what is missing proves nothing. */
+  /** Whether the lists were truncated at our limits. If so, a missing entry may still exist. */
   readonly isCut?: boolean;
 }
 
-/** What a frame of the cluster holds; undefined where it is nothing that is known here. */
+/** The content of a cluster frame, or `undefined` if it is of an unknown kind. */
 export type ClusterContent =
   | { readonly kind: "envelope"; readonly bytes: Uint8Array }
   | { readonly kind: "gossip"; readonly gossip: Gossip }
@@ -156,10 +156,10 @@ export function writeGossip(writer: Writer, { members, actors }: Gossip): void {
 }
 
 /**
- * Reads a `ClusterMessage`. Of several contents the last one counts, merged with those of its kind right before it, as
- * Protocol Buffers want it.
+ * Reads a `ClusterMessage`. As Protocol Buffers require, the last content field wins, merged with directly preceding
+ * fields of the same kind.
  *
- * @throws {WireError} When it is none.
+ * @throws {WireError} When the message is malformed.
  */
 export function readClusterMessage(bytes: Uint8Array, strings: StringCache): ClusterContent {
   const reader = new Reader(bytes, 0, bytes.length);
@@ -179,7 +179,7 @@ export function readClusterMessage(bytes: Uint8Array, strings: StringCache): Clu
     const { members, actors, isCut } = gossip;
     return { kind: "gossip", gossip: isCut ? { members, actors, isCut } : { members, actors } };
   }
-  // The parts of a message, one behind the other, are the message in which they are merged.
+  // Concatenating encoded protobuf messages merges them.
   return envelope.length === 0 ? undefined : { kind: "envelope", bytes: joined(envelope) };
 }
 
@@ -223,7 +223,7 @@ function readNode(reader: Reader, strings: StringCache): NodeInfo {
     const tag = reader.tag();
     if (tag === (1 << 3 | DELIMITED)) id = text(reader, strings);
     else if (tag === (2 << 3 | DELIMITED)) addr = text(reader, strings);
-    // What the original does with a number that it does not know.
+    // Cinema-rs also treats an unknown status as down.
     else if (tag === (3 << 3 | VARINT)) status = NODE_STATUSES[reader.uint32()] ?? "down";
     else reader.skip(tag);
   }

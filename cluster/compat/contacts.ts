@@ -17,19 +17,17 @@ import {
 export interface ContactsOptions {
   /** Ms between two exchanges with one peer. */
   readonly intervalMs: number;
-  /** Spreads them. */
+  /** The source of jitter for that interval. */
   readonly random: Random;
-  /** Addresses that are only reported. */
+  /** The maximum number of candidates: addresses that are neither seeds nor pinned. */
   readonly candidatesMax?: number;
 }
 
 interface Contact {
   readonly addr: string;
-  /** Given by whoever runs this node: it is never given up. */
+  /** Whether the operator configured this address. Seeds never expire. */
   isSeed: boolean;
-  /**
-   * The address of a peer that is not Down: once it has answered it is asked at every interval, whatever becomes of it.
-   */
+  /** Whether the address belongs to a peer that is not Down. Once it has answered, it is retried without backoff. */
   isPinned: boolean;
   /** Whether it has answered once. */
   isProven: boolean;
@@ -41,8 +39,8 @@ interface Contact {
 }
 
 /**
- * The addresses to gossip with. Two lanes bound what is under way: one for those that answered the last time, one for
- * all others. So addresses that hang, however many, delay only each other.
+ * The addresses to gossip with. Concurrent exchanges are limited in two lanes: one for addresses that answered last
+ * time, and one for the rest. Unresponsive addresses therefore delay only each other.
  */
 export class Contacts {
   readonly #options: ContactsOptions;
@@ -59,32 +57,32 @@ export class Contacts {
     return this.#contacts.size;
   }
 
-  /** Whether an address was given by whoever runs this node. */
+  /** Whether the operator configured this address. */
   isSeed(addr: string): boolean {
     return this.#contacts.get(addr)?.isSeed === true;
   }
 
-  /** Whoever runs this node wants it to be asked. */
+  /** Adds an address configured by the operator. */
   seed(addr: string, now: number): void {
     this.#change(addr, now, (contact) => contact.isSeed = true);
   }
 
-  /** A peer that is not Down listens there. */
+  /** Marks an address as belonging to a peer that is not Down. */
   pin(addr: string, now: number): void {
     this.#change(addr, now, (contact) => contact.isPinned = true);
   }
 
-  /** The peer there is Down, or has moved. */
+  /** Unpins an address whose peer is Down or has moved. */
   unpin(addr: string, now: number): void {
     if (!this.#contacts.has(addr)) return;
     this.#change(addr, now, (contact) => {
       contact.isPinned = false;
-      // It begins anew to be asked less and less often.
+      // Restart the backoff.
       contact.failures = Math.min(contact.failures, 1);
     });
   }
 
-  /** Somebody says that a node listens there; false where there is no room for it. */
+  /** Adds an address learned from gossip. Returns false if there are too many candidates. */
   report(addr: string, now: number): boolean {
     const { candidatesMax = CANDIDATES_MAX } = this.#options;
     if (!this.#contacts.has(addr) && this.#candidates >= candidatesMax) return false;
@@ -92,7 +90,7 @@ export class Contacts {
     return true;
   }
 
-  /** Nobody who may be asked listens there. */
+  /** Removes an address. */
   drop(addr: string): void {
     const contact = this.#contacts.get(addr);
     if (contact === undefined) return;
@@ -100,7 +98,7 @@ export class Contacts {
     this.#contacts.delete(addr);
   }
 
-  /** The addresses whose turn it is, the one that waits longest first. Each counts as asked until it is settled. */
+  /** Returns the addresses that are due, longest overdue first. Each stays busy until `answered` or `failed`. */
   due(now: number): string[] {
     const waiting: Contact[] = [];
     const room = { steady: STEADY_EXCHANGES_MAX, doubtful: DOUBTFUL_EXCHANGES_MAX };
@@ -117,7 +115,7 @@ export class Contacts {
     return due.map(({ addr }) => addr);
   }
 
-  /** It has answered. */
+  /** Records a successful exchange. */
   answered(addr: string, now: number): void {
     const contact = this.#contacts.get(addr);
     if (contact === undefined) return;
@@ -128,7 +126,7 @@ export class Contacts {
     this.#plan(contact, this.#options.intervalMs);
   }
 
-  /** It has not. */
+  /** Records a failed exchange. */
   failed(addr: string): void {
     const contact = this.#contacts.get(addr);
     if (contact === undefined) return;
@@ -147,7 +145,7 @@ export class Contacts {
     }
   }
 
-  /** The next turn, counted from the last one. All nodes that start together would else ask at the same moments. */
+  /** Schedules the next exchange from the start of the last. Jitter spreads out nodes that started together. */
   #plan(contact: Contact, delayMs: number): void {
     contact.dueAt = contact.startedAt + delayMs * (0.9 + 0.2 * this.#options.random.next());
   }

@@ -1,6 +1,6 @@
 /**
- * Lets the remote layer speak on a cluster port of Cinema-rs 0.1: whatever it writes travels within cluster frames, and
- * what comes in such frames it reads as if they were not there. Gossip that comes in is answered on the way.
+ * Lets the remote layer use a Cinema-rs 0.1 cluster port. Outgoing frames are wrapped in cluster frames, and incoming
+ * ones are unwrapped. Incoming gossip is answered here, and never reaches the remote layer.
  * @module
  */
 
@@ -28,21 +28,20 @@ import {
 export interface ClusterFramingOptions {
   /** The node of this side. */
   readonly node: string;
-  /** The time. */
   readonly clock: Clock;
-  /** Gives the answer to gossip that came in; undefined to answer by closing the connection. */
+  /** Returns the reply to incoming gossip, or `undefined` to close the connection instead. */
   readonly gossiped: (gossip: Gossip, sender: string, remote: Address) => Gossip | undefined;
-  /** Hears why a connection that came in was broken off. */
+  /** Called when an incoming connection is closed through the peer's fault. */
   readonly failed: (remote: Address, error: CinemaError) => void;
   /** Bytes of the largest message. */
   readonly frameBytesMax?: number;
   /** Connections that are accepted. */
   readonly connectionsMax?: number;
-  /** Bytes of frames on accepted connections that are not whole. */
+  /** The maximum bytes of incomplete frames on all accepted connections. */
   readonly unfinishedBytesMax?: number;
 }
 
-/** See the module. It is a transport around a transport. */
+/** A transport that adds cluster framing to another transport. */
 export class ClusterFraming implements Transport {
   readonly #transport: Transport;
   readonly #options: ClusterFramingOptions;
@@ -66,7 +65,7 @@ export class ClusterFraming implements Transport {
   }
 }
 
-/** Accepts connections, and bounds what all of them may cost. */
+/** Accepts connections, and limits their number and total buffered bytes. */
 class FramedListener implements Listener, FramedHost {
   readonly address: Address;
   readonly clock: Clock;
@@ -126,31 +125,30 @@ interface FramedOptions {
   readonly node: string;
   /** The largest message that is taken, in bytes of its frame. */
   readonly frameBytesMax: number;
-  /** Who watches over a connection that was accepted; undefined for one that this side has opened. */
+  /** The listener that accepted the connection, or `undefined` for an outgoing connection. */
   readonly host: FramedHost | undefined;
 }
 
-/** What a connection that was accepted needs of whoever has accepted it. */
+/** Callbacks from an accepted connection to its listener. */
 interface FramedHost {
-  /** The time. */
   readonly clock: Clock;
-  /** Gives the answer to gossip; undefined where there shall be none. */
+  /** Returns the reply to gossip, or `undefined` to refuse it. */
   gossiped(gossip: Gossip, sender: string, remote: Address): Gossip | undefined;
   /** A whole frame has come. */
   heard(connection: FramedConnection): void;
-  /** So many more bytes are kept of frames that are not whole; false when that is too much. */
+  /** Adjusts the count of bytes in incomplete frames. Returns false if an increase exceeds the limit. */
   keep(bytes: number): boolean;
-  /** It was closed; with an error where the peer is at fault. */
+  /** The connection was closed. `error` is set if the peer is at fault. */
   ended(connection: FramedConnection, error: CinemaError | undefined): void;
 }
 
-/** See the module. A connection that was accepted answers gossip by itself; everything else in it is messages. */
+/** Wraps and unwraps the messages of one connection. An accepted connection also answers gossip. */
 export class FramedConnection implements Connection {
   readonly remote: Address;
   readonly #inner: Connection;
   readonly #host: FramedHost | undefined;
   readonly #incoming: FrameDecoder;
-  // What is written here was checked where it was made.
+  // No size limit: the remote layer has already checked outgoing frames.
   readonly #outgoing: FrameDecoder = new FrameDecoder(2 ** 32 - 1);
   readonly #strings: StringCache = new StringCache();
   readonly #frames: ClusterFrameWriter;
@@ -159,7 +157,7 @@ export class FramedConnection implements Connection {
   #leftMs = FIRST_FRAME_MS;
   #isSilent = true;
   #isClosed = false;
-  // What was wrong behind messages that are in order.
+  // An error that is thrown once the valid messages before it have been returned.
   #failure: { readonly error: unknown } | undefined;
 
   /** Wraps a connection. */
@@ -233,12 +231,12 @@ export class FramedConnection implements Connection {
   async #take(): Promise<Uint8Array | undefined> {
     const { sender, isResponse, content } = decodeClusterFrame(this.#incoming, this.#strings);
     if (content?.kind === "envelope") return content.bytes;
-    // On a connection that was opened for messages nobody has asked for gossip.
+    // Outgoing connections carry only messages, so gossip on them is ignored.
     if (content === undefined || isResponse || this.#host === undefined) return undefined;
     const answer = this.#host.gossiped(content.gossip, sender, this.remote);
-    // The original would wait for an answer for ever, and do nothing else: the end of the connection is one too.
+    // Cinema-rs would block forever waiting for a reply, so close the connection to release it.
     if (answer === undefined) {
-      // Who has refused it knows why.
+      // No error is passed, because the host has already reported its refusal.
       this.#end();
       throw new CinemaError(`Cannot answer the gossip of "${sender}": it was refused`);
     }
@@ -247,7 +245,7 @@ export class FramedConnection implements Connection {
     return undefined;
   }
 
-  /** Writes what was gathered, after what is being written. */
+  /** Writes the buffered frames once the previous write has finished. */
   #writeFrames(): Promise<void> {
     const bytes = this.#frames.take();
     this.#lastWrite = this.#lastWrite.then(async () => {
@@ -257,7 +255,7 @@ export class FramedConnection implements Connection {
     return this.#lastWrite;
   }
 
-  /** The next bytes. A frame that somebody may have begun only to hold the connection has a time to come. */
+  /** Reads a chunk. First and partial frames have a deadline, so that a stalling peer cannot hold the connection. */
   async #more(): Promise<Uint8Array | undefined> {
     if (this.#host === undefined || (!this.#isSilent && this.#incoming.buffered === 0)) return await this.#inner.read();
     const { clock } = this.#host;
@@ -295,7 +293,7 @@ export class FramedConnection implements Connection {
     this.#isClosed = true;
     this.#inner.close();
     this.#host?.keep(-this.#kept);
-    // Every other error is a loss, which is nobody's fault.
+    // Other errors come from the network, and are not the peer's fault.
     this.#host?.ended(this, error instanceof CinemaError ? error : undefined);
   }
 }

@@ -12,19 +12,19 @@ export const OUTER_BYTES_MAX = 1_024;
 /** Bytes of the largest gossip that is taken as an answer: a hundred thousand actors with names of usual length. */
 export const GOSSIP_BYTES_MAX = 8_388_608;
 
-/** Bytes of unfinished frames on all connections that were accepted: nobody there has proved anything. */
+/** Bytes of incomplete frames on all accepted connections. Limited because the peers are unauthenticated. */
 export const UNFINISHED_BYTES_MAX = 67_108_864;
 
 /** Connections that are accepted; beyond it the one that was silent the longest is closed. */
 export const CONNECTIONS_MAX = 1_000;
 
-/** Ms until the first frame of a connection must have come: Cinema-rs connects to say something. */
+/** The deadline for a connection's first frame. Cinema-rs connects only when it has something to send. */
 export const FIRST_FRAME_MS = 5_000;
 
-/** Ms that a later frame may take from its first byte to its last, as far as it is waited for. */
+/** The deadline for completing a later frame. Only time spent waiting for data counts. */
 export const FRAME_MS = 30_000;
 
-/** Peers that are known at a time. Cinema-rs does not work with a tenth of it. */
+/** The maximum number of known peers. Cinema-rs itself stops working at a tenth of this. */
 export const PEERS_MAX = 256;
 
 /** Addresses that others have reported and that have not answered yet. */
@@ -39,23 +39,23 @@ export const ACTORS_MAX = 100_000;
 /** The longest name, in characters, as in the remote layer. */
 export const NAME_MAX = 255;
 
-/** Exchanges that may be under way with peers that have answered the last time. */
+/** Concurrent exchanges with peers that answered last time. */
 export const STEADY_EXCHANGES_MAX = 16;
 
-/** Exchanges that may be under way with all others, so that those who hang delay nobody who answers. */
+/** Concurrent exchanges with all other addresses. A separate limit, so that hung peers do not delay healthy ones. */
 export const DOUBTFUL_EXCHANGES_MAX = 8;
 
-/** The most ms between two attempts to reach somebody who does not answer. */
+/** The maximum backoff for an unresponsive address. */
 export const RETRY_MAX_MS = 10_000;
 
 /** The most ms that an exchange may take, connecting included. */
 export const EXCHANGE_MAX_MS = 5_000;
 
-/** Ms after which a peer that is Down is forgotten: hours would help nobody, since others go on reporting it. */
+/** How long a Down peer is remembered. Longer would not help, because other peers keep reporting it. */
 export const FORGET_MS = 3_600_000;
 
 /** Ms after which an address is forgotten that has never answered and is not reported any more. */
 export const CANDIDATE_MS = 60_000;
 
-/** Ms during which the same is said once. */
+/** Identical events are reported only once within this period. */
 export const REPEAT_MS = 60_000;

@@ -1,5 +1,5 @@
 /**
- * The nodes of a Cinema-rs cluster as this node shows them: among its members, its actors and its events.
+ * Presents the nodes of a Cinema-rs cluster among this node's members, actors and events.
  * @module
  */
 
@@ -11,23 +11,23 @@ import type { ClusterEvent, ClusterMember } from "../node/events.ts";
 import { CompatBridge, type CompatBridgeOptions } from "./bridge.ts";
 import { type CompatEvent, Repeats } from "./peers.ts";
 
-/** What a peering needs, and who hears of it. */
+/** Options of {@linkcode Peering.open}. */
 export interface PeeringOptions extends Omit<CompatBridgeOptions, "emit"> {
-  /** Hears what users are told. */
+  /** Receives the user-visible events. */
   readonly emit: (event: ClusterEvent) => void;
-  /** An actor of a peer can be found. */
+  /** Called when a peer's actor becomes available. */
   readonly appeared: (location: Location) => void;
-  /** It cannot any more, for `reason`. */
+  /** Called when a peer's actor is no longer available. */
   readonly gone: (location: Location, reason: string) => void;
 }
 
-/** See the module. */
+/** Owns a {@linkcode CompatBridge}, and translates its events into cluster events and actor locations. */
 export class Peering {
   readonly #options: PeeringOptions;
   readonly #actors: Map<string, Location> = new Map();
   #bridge!: CompatBridge;
   readonly #repeats: Repeats = new Repeats();
-  // It ends with the bridge.
+  // Resolves when the bridge has closed.
   #telling: Promise<void> | undefined;
 
   private constructor(options: PeeringOptions) {
@@ -35,9 +35,9 @@ export class Peering {
   }
 
   /**
-   * Listens for such nodes.
+   * Starts listening for Cinema-rs nodes.
    *
-   * @throws {BindError} When the address is taken, or others can reach it and `insecure` is not said.
+   * @throws {BindError} When the address is in use, or other machines can reach it and `insecure` is not set.
    */
   static async open(options: PeeringOptions): Promise<Peering> {
     const peering = new Peering(options);
@@ -61,7 +61,7 @@ export class Peering {
     return this.#actors.values();
   }
 
-  /** Asks the node at an address again and again. */
+  /** Adds a seed address, which is retried indefinitely. */
   addPeer(addr: string): void {
     this.#bridge.addPeer(addr);
   }
@@ -76,13 +76,13 @@ export class Peering {
     return this.#bridge.client(node);
   }
 
-  /** Stops; what is in hand after `timeout` ms is cut off. */
+  /** Closes the bridge. Messages that are still open after `timeout` ms are abandoned. */
   async close(timeout: number): Promise<void> {
     await this.#bridge.close({ timeout });
     await this.#telling;
   }
 
-  /** Over there it is silence when a message reaches nobody: only here can anybody be told. */
+  /** Reports undelivered messages as local events, because a Cinema-rs sender cannot be notified. */
   async #tellUnhandled(): Promise<void> {
     for await (const event of this.#bridge.serverEvents) {
       if (event.kind === "dead-letter") {
@@ -93,7 +93,7 @@ export class Peering {
     }
   }
 
-  /** What was not taken of a message; the bridge has told of the frame around it already. */
+  /** Reports a rejected message, unless the same problem was reported recently, here or by the bridge. */
   #rejected(addr: string, reason: string): void {
     const { clock, emit } = this.#options;
     if (this.#repeats.isNews(subjectOf(addr, reason), clock.now())) emit({ kind: "rejected", addr, reason });
@@ -114,7 +114,7 @@ export class Peering {
     }
   }
 
-  /** The directory of such a cluster tells no more than where a name leads now. */
+  /** Cinema-rs reports only a name's current location, so the reason for a removal is inferred. */
   #moved(name: string, node: string | undefined): void {
     const { appeared, gone } = this.#options;
     const before = this.#actors.get(name);
@@ -132,7 +132,7 @@ export class Peering {
   }
 }
 
-/** Who connects has another port each time. */
+/** The key for deduplicating events. Omits the port, which differs for each incoming connection. */
 function subjectOf(addr: string, reason: string): string {
   return `${addr.slice(0, addr.lastIndexOf(":"))} ${reason}`;
 }

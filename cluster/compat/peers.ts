@@ -1,8 +1,8 @@
 /**
- * What is known of the nodes of a Cinema-rs 0.1 cluster: a state machine. Gossip and the time go in, events come out.
+ * The state machine that tracks the nodes of a Cinema-rs 0.1 cluster. Gossip and the time go in; events come out.
  *
- * Such nodes know no incarnations, so nothing that one says about another can be trusted to be new, or to be true. Each
- * is believed about itself alone.
+ * Cinema-rs has no incarnation numbers, so a node's reports about other nodes may be stale or wrong. Each node is
+ * therefore trusted only about itself.
  * @module
  */
 
@@ -12,15 +12,14 @@ import type { Gossip, NodeInfo, NodeStatus } from "./cluster_frame.ts";
 import { Contacts } from "./contacts.ts";
 import { ACTORS_MAX, FORGET_MS, NAME_MAX, PEERS_MAX, REPEAT_MS } from "./limits.ts";
 
-/** Gossip that was heard. */
+/** Received gossip and its origin. */
 export interface Heard {
-  /** What it says. */
   readonly gossip: Gossip;
-  /** Who says it. */
+  /** The sender's node id. */
   readonly sender: string;
-  /** Where it comes from, for whoever reads a report. */
+  /** The sender's address, for events. */
   readonly from: string;
-  /** The address that was asked; undefined for gossip that came by itself. */
+  /** The address that this node dialled, or `undefined` for unsolicited gossip. */
   readonly asked?: string;
 }
 
@@ -42,20 +41,20 @@ export interface PeersOptions {
   readonly actorsMax?: number;
 }
 
-/** A peer, with what others need not see. */
+/** The internal record of a peer. */
 interface Known {
   readonly id: string;
-  /** Where it was reached; until then what it says. */
+  /** The address at which the peer was reached; until then, its advertised address. */
   addr: string;
   moves: number;
-  /** Where it says that it listens. */
+  /** The peer's advertised address. */
   claim: string;
   status: NodeStatus;
-  /** When it was heard, in the time that this node has lived. */
+  /** The value of `#livedMs` when the peer was last heard. */
   heardAt: number;
 }
 
-/** See the module. {@linkcode Peers.tick} wants to be called at least four times within the suspicion time-out. */
+/** The known peers and their actors. Call {@linkcode Peers.tick} at least four times per suspicion timeout. */
 export class Peers {
   readonly #options: PeersOptions;
   readonly #peers: Map<string, Known> = new Map();
@@ -84,7 +83,7 @@ export class Peers {
     return this.#peers.get(id);
   }
 
-  /** What may be told to others: who is seen Up, and where it says that it listens. About the rest they know better. */
+  /** The peers to gossip about: those that are Up, at their advertised addresses. Others judge the rest themselves. */
   get known(): NodeInfo[] {
     const up = [...this.#peers.values()].filter(({ status }) => status === "up");
     return up.map(({ id, claim: addr, status }) => ({ id, addr, status }));
@@ -95,7 +94,7 @@ export class Peers {
     return this.#actors.lookup(name);
   }
 
-  /** Wants an address to be asked, again and again. */
+  /** Adds a seed address, which is retried indefinitely. */
   seed(addr: string, now: number): void {
     this.#pass(now);
     this.#contacts.seed(addr, this.#now);
@@ -107,11 +106,11 @@ export class Peers {
     return this.#contacts.due(this.#now);
   }
 
-  /** Nobody has answered at an address. */
+  /** Records a failed exchange. */
   missed(addr: string, error: unknown, now: number): CompatEvent[] {
     this.#pass(now);
     this.#contacts.failed(addr);
-    // Of a peer its status says enough.
+    // For a known peer, the status events already report this.
     const isPeer = this.#peers.values().some((peer) => peer.addr === addr);
     if (!isPeer && this.#contacts.isSeed(addr)) {
       this.#tellOnce(`unreachable ${addr}`, { kind: "unreachable", addr, error });
@@ -133,7 +132,7 @@ export class Peers {
       nodeId === sender && isName(actorId) && actorType.length <= NAME_MAX
     );
     const own = actors.map(({ actorId: name, actorType }) => ({ name, actorType }));
-    // Who has asked knows whom: others could only add to what a peer says, but not take from it.
+    // Unsolicited gossip could come from anyone, so it may add actors. Only a reply to our request may remove them.
     this.#moved(this.#actors.take(sender, own, asked !== undefined && gossip.isCut !== true));
     this.#consider(heard);
     if (gossip.isCut) {
@@ -142,7 +141,7 @@ export class Peers {
     return { isRejected: false, events: this.#take() };
   }
 
-  /** Time has passed. */
+  /** Marks silent peers as Suspect or Down, and forgets expired ones. */
   tick(now: number): CompatEvent[] {
     this.#pass(now);
     this.#contacts.expire(this.#now);
@@ -160,7 +159,7 @@ export class Peers {
     return this.#take();
   }
 
-  /** Why somebody is no peer at all. */
+  /** Returns the reason why `sender` cannot be a peer, if any. */
   #refuse(sender: string, asked: string | undefined): string | undefined {
     if (!isName(sender)) return `its id has ${sender.length} characters, not 1 to ${NAME_MAX}`;
     if (sender === this.#options.nodeId) {
@@ -172,7 +171,7 @@ export class Peers {
     return undefined;
   }
 
-  /** Takes gossip as a sign of life of its sender; says why not, where it is none. */
+  /** Records gossip as a sign of life from its sender, or returns the reason for rejecting it. */
   #believe({ gossip, sender, asked }: Heard): string | undefined {
     const said = gossip.members.find(({ id }) => id === sender)?.addr ?? "";
     const claim = isAddress(said) ? said : asked;
@@ -180,8 +179,8 @@ export class Peers {
     const peer = this.#peers.get(sender);
     if (peer === undefined) return this.#welcome(sender, asked ?? claim, claim);
     if (peer.claim !== claim && peer.addr !== asked) {
-      // Whether it has moved or another has its name shows when the one that is known falls silent, and the other
-      // answers.
+      // Either the peer has moved, or another node uses its id. It counts as a move only once the known address is
+      // silent and the new one answers.
       if (asked === undefined) this.#contacts.report(claim, this.#now);
       if (asked === undefined || peer.status === "up") {
         return `it claims to be "${sender}" at ${claim}, which is known at ${peer.claim}`;
@@ -218,12 +217,11 @@ export class Peers {
     if (isTaken) this.#contacts.answered(asked, this.#now);
     else this.#contacts.failed(asked);
     if (sender === this.#options.nodeId) this.#contacts.drop(asked);
-    // Who is reached at another address need not be asked twice, and who was refused is asked again when it is
-    // reported.
+    // Drop a peer's second address, to avoid asking it twice. A refused address is retried when it is next reported.
     else if (this.#peers.get(sender)?.addr !== asked && !this.#contacts.isSeed(asked)) this.#contacts.drop(asked);
   }
 
-  /** Members that others report are asked whether they are there. How they are said to be counts for nothing. */
+  /** Adds the reported members as candidates to contact. Their reported status is ignored. */
   #consider(heard: Heard): void {
     const own = new Set(this.#options.ownMembers()).add(this.#options.nodeId);
     for (const { id, addr } of heard.gossip.members) {
@@ -258,7 +256,7 @@ export class Peers {
   }
 
   #reject({ from, asked }: Pick<Heard, "from" | "asked">, reason: string): void {
-    // Who connects has another port each time.
+    // Omit the port, which differs for each incoming connection.
     const who = asked ?? from.slice(0, from.lastIndexOf(":"));
     this.#tellOnce(`rejected ${who} ${reason}`, { kind: "rejected", addr: asked ?? from, reason });
   }
@@ -274,7 +272,8 @@ export class Peers {
   }
 
   /**
-   * Time counts as lived up to half a suspicion: what this process has slept through is no evidence against anybody.
+   * Advances the time. A step counts for at most half the suspicion timeout, so that a pause of this process does not
+   * make peers look silent.
    */
   #pass(now: number): void {
     const passedMs = Math.max(0, now - this.#now);
@@ -321,8 +320,8 @@ interface PeerActorChange {
 }
 
 /**
- * Which peer hosts which actors. When several claim a name, the first one that did keeps it until it gives it up or
- * goes: such peers have nothing by which to agree, and so nobody takes a name away from a peer that lives.
+ * Tracks which peer hosts which actors. If several peers claim a name, the first keeps it until it releases the name or
+ * goes down. Cinema-rs has no way to resolve conflicts, so a live peer never loses a name.
  */
 export class PeerActors {
   readonly #actorsMax: number;
@@ -347,8 +346,8 @@ export class PeerActors {
   }
 
   /**
-   * Takes what a peer says of its own actors. Where that is `complete`, those that it does not name are gone; what the
-   * table has no room for is passed over.
+   * Records the actors that a peer reports as its own. If the list is `complete`, the peer's other actors are removed.
+   * Claims beyond the table's limit are ignored.
    */
   take(node: string, actors: Iterable<PeerActor>, complete: boolean): PeerActorChange[] {
     const changes: PeerActorChange[] = [];
@@ -397,14 +396,14 @@ export class PeerActors {
   }
 }
 
-/** The most different things that are remembered: who comes up with more may be told of again. */
+/** The maximum number of remembered events. At the limit all are forgotten, so some may be reported again. */
 const TOLD_MAX = 1_024;
 
-/** See the module. */
+/** Suppresses repeats of an event within `REPEAT_MS`. */
 export class Repeats {
   readonly #told: Map<string, number> = new Map();
 
-  /** Whether something is to be told now; asking counts as telling. */
+  /** Returns whether to report the event now and, if so, records it as reported. */
   isNews(what: string, now: number): boolean {
     const toldAt = this.#told.get(what);
     if (toldAt !== undefined && now - toldAt < REPEAT_MS) return false;
@@ -427,14 +426,14 @@ export interface Peer {
 }
 
 /**
- * Something that happened:
+ * An event of the bridge, by `kind`:
  *
- * - `"status"`: a peer is seen otherwise than before; `before` is undefined for one that is new;
- * - `"actor"`: the actor `name` is at the peer `node` now; at none where that is undefined;
- * - `"rejected"`: what came from `addr` was not taken, or in part; `reason` says why;
- * - `"unreachable"`: nobody answers at the address `addr` that this node was told to ask, for `error`. It keeps trying.
+ * - `"status"`: a peer's status changed; `before` is undefined for a new peer;
+ * - `"actor"`: the actor `name` is now on the peer `node`, or gone if `node` is undefined;
+ * - `"rejected"`: data from `addr` was rejected, wholly or in part, for `reason`;
+ * - `"unreachable"`: contacting the seed `addr` failed with `error`. The bridge keeps trying.
  *
- * What would be the same again is told once a minute.
+ * Identical `"rejected"` and `"unreachable"` events are reported once a minute.
  */
 export type CompatEvent =
   | {

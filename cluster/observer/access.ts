@@ -1,5 +1,5 @@
 /**
- * Who may look: whoever knows the token; or, where there is none, whoever sits at this machine.
+ * Access control. With a token, requests must present it. Without one, only local requests are allowed.
  * @module
  */
 
@@ -9,38 +9,38 @@ import { TOKEN_CHARS_MAX, TOKEN_CHARS_MIN } from "./limits.ts";
 import { redirect, refreshed, text } from "./responses.ts";
 import type { Route } from "./routes.ts";
 
-/** What `Deno.serve` tells of the one who asks, as far as it matters here. */
+/** The part of `Deno.serve`'s connection info that the observer uses. */
 export interface ObserverRequestInfo {
   /** Where the connection comes from. */
   readonly remoteAddr?: { readonly transport?: string; readonly hostname?: string };
 }
 
-/** Headers that say that the request has passed a proxy: then the connection says nothing of who asks. */
+/** Headers that reveal a proxy. Behind a proxy, the remote address does not identify the client. */
 const PROXY_HEADER = /^(?:forwarded|via|x-forward.*|x-real-ip|cf-connecting-ip|(?:.+-)?client-ip|x-envoy-.+)$/;
 
-/** See the module. */
+/** Authorizes requests to the observer. */
 export class Access {
   readonly #token: string | undefined;
   #cookie: Promise<string> | undefined;
 
   /**
-   * Lets those in who know `token`.
+   * Requires `token` from every client, if it is set.
    *
-   * @throws {RangeError} When it is too short or too long.
-   * @throws {TypeError} When a header could not carry it.
+   * @throws {RangeError} When the token is too short or too long.
+   * @throws {TypeError} When the token is not valid in an HTTP header.
    */
   constructor(token: string | undefined) {
     if (token !== undefined) checkToken(token);
     this.#token = token;
   }
 
-  /** Why a request gets nothing, or how it goes on once it has shown the token; undefined where it may look. */
+  /** Returns an error response or a login redirect, or `undefined` if the request may proceed. */
   async refusal(request: Request, route: Route, info: ObserverRequestInfo | undefined): Promise<Response | undefined> {
     if (isForeign(request)) return text(403, "Refused: another site asks");
     if (this.#token === undefined) return strangerRefusal(request, route, info);
     const bearer = /^bearer +(.+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
     if (bearer !== undefined) return await isSame(bearer, this.#token) ? undefined : unauthorized();
-    // In the query of a URL, "+" means a space, and no token has one.
+    // Query parsing turns "+" into a space. Tokens contain no spaces, so undo that.
     const shown = route.url.searchParams.get("token")?.replaceAll(" ", "+");
     if (shown !== undefined) {
       return await isSame(shown, this.#token) ? await this.#login(request, route) : unauthorized();
@@ -48,7 +48,7 @@ export class Access {
     return await this.#hasCookie(request) ? undefined : unauthorized();
   }
 
-  /** Puts the token, of which the URL is a bad keeper, into a cookie. */
+  /** Exchanges the token in the URL for a cookie, because URLs leak easily. */
   async #login(request: Request, route: Route): Promise<Response> {
     const { url, directory, segment } = route;
     const cookie = await (this.#cookie ??= cookieOf(this.#token!));
@@ -57,8 +57,8 @@ export class Access {
     const headers = {
       "set-cookie": `${cookie}; Path=${path}; HttpOnly; SameSite=Strict${isSecure ? "; Secure" : ""}`,
     };
-    // Where a link on another site led here, a browser would not send the cookie after a redirect: so the page itself
-    // goes on. Over plain HTTP it does not say where the link was, but it says that it is a browser.
+    // After a link from another site, a browser would not send the cookie with an HTTP redirect, so use a meta refresh.
+    // Over plain HTTP browsers omit `Sec-Fetch-Site`, so treat any request for HTML as cross-site.
     const unsaid = request.headers.get("accept")?.includes("text/html") ? "cross-site" : "none";
     const site = request.headers.get("sec-fetch-site") ?? unsaid;
     return site === "cross-site" || site === "same-site" ? refreshed(segment, headers) : redirect(segment, headers);
@@ -88,7 +88,8 @@ function checkToken(token: string): void {
 }
 
 /**
- * A page of another site may make the browser of whoever may look ask. A link that is followed shows that site nothing.
+ * Whether another site's page made the request through the user's browser. Following a link is allowed, because the
+ * other site cannot read the response.
  */
 function isForeign({ headers }: Request): boolean {
   const site = headers.get("sec-fetch-site") ?? "none";
@@ -110,7 +111,7 @@ function strangerRefusal(
   if (isProxied || from.hostname === undefined || !isLoopbackAddress(from.hostname)) {
     return text(403, "Refused: without a token, only this machine is answered, and no proxy");
   }
-  // The name of another site may lead to this machine: its pages must not read what they get (DNS rebinding).
+  // Check the host name too, because another site's name may resolve to this machine (DNS rebinding).
   const host = request.headers.get("host");
   if (isLoopbackName(url.hostname) && (host === null || isLoopbackName(nameOf(host)))) return undefined;
   return text(403, "Refused: without a token, only localhost and the addresses of it are answered");
@@ -127,13 +128,13 @@ function unauthorized(): Response {
   });
 }
 
-/** A cookie of which nobody learns the token. Hosts share cookies among ports, so each token has a name of its own. */
+/** Derives a cookie that does not reveal the token. Cookies are shared across ports, so the name is per token too. */
 async function cookieOf(token: string): Promise<string> {
   const name = toHex((await hash(`name of the cookie for ${token}`)).slice(0, 4));
   return `cinema_observer_${name}=${toHex(await hash(`value of the cookie for ${token}`))}`;
 }
 
-/** Compares in a time that says nothing of how far they are the same. */
+/** Compares two strings without leaking through timing how much of them matches. */
 async function isSame(shown: string, expected: string): Promise<boolean> {
   if (shown.length > TOKEN_CHARS_MAX) return false;
   const [a, b] = await Promise.all([hash(shown), hash(expected)]);

@@ -1,5 +1,5 @@
 /**
- * The event streams: everybody who looks gets the same states, made once.
+ * The server-sent event streams.
  * @module
  */
 
@@ -8,15 +8,14 @@ import { INTERVAL_MS, RECONNECT_MS, STREAMS_MAX, STUCK_MS } from "./limits.ts";
 
 /** What a broadcast needs. */
 export interface BroadcastOptions {
-  /** The time. */
   readonly clock: Clock;
   /** The data of the next event, as JSON. */
   readonly next: () => string;
-  /** The first one looks, or the last one has gone. */
+  /** Called when the first viewer connects, and when the last one leaves. */
   readonly watched: (isWatched: boolean) => void;
 }
 
-/** One who looks: what it has not read when something newer comes, it need not read. */
+/** One client's stream. A newer event replaces an unread one. */
 class Viewer {
   readonly readable: ReadableStream<Uint8Array>;
   /** When it was opened. */
@@ -47,12 +46,12 @@ class Viewer {
     this.#flush();
   }
 
-  /** Whether it has not read for so long that nobody may be there. */
+  /** Whether an event has been unread for so long that the client is probably gone. */
   isStuck(now: number): boolean {
     return this.#unread !== undefined && now - this.#unreadSince >= STUCK_MS;
   }
 
-  /** Sends `last` after what it has not read, and ends. */
+  /** Sends any unread event, then `last`, and closes the stream. */
   end(last: Uint8Array | undefined): void {
     for (const event of [this.#unread, last]) if (event !== undefined) this.#controller.enqueue(event);
     this.#controller.close();
@@ -72,28 +71,28 @@ class Viewer {
   }
 }
 
-/** See the module. */
+/** Computes each state once, and sends it to all viewers. */
 export class Broadcast {
   readonly #options: BroadcastOptions;
   readonly #viewers: Set<Viewer> = new Set();
   #timer: ClockTimer | undefined;
   #latest: string | undefined;
 
-  /** Has no viewers. */
   constructor(options: BroadcastOptions) {
     this.#options = options;
   }
 
-  /** The data of the event that was sent last; undefined where nobody looks. */
+  /** The data of the latest event, or `undefined` if there are no viewers. */
   get latest(): string | undefined {
     return this.#latest;
   }
 
   /**
-   * A stream of the events from now on, one at once; undefined where too many look. Whoever goes cancels it.
+   * Opens a stream that starts with the current state, or returns `undefined` if there are too many viewers. Cancel the
+   * stream to leave.
    *
-   * What a viewer does not read, its connection takes for minutes, and then it seems to read. So where all places are
-   * taken, the oldest stream makes room once it has had its time: a browser that is still there opens a new one.
+   * Socket buffers can absorb events for minutes, so a dead viewer may appear to be reading. At the limit, the oldest
+   * stream is therefore closed if it is at least `STUCK_MS` old. A live browser simply reconnects.
    */
   open(): ReadableStream<Uint8Array> | undefined {
     const { clock, next, watched } = this.#options;
@@ -134,10 +133,7 @@ export class Broadcast {
     });
   }
 
-  /**
-   * Does something for all viewers. What that throws, whoever serves the streams hears: no process ends because
-   * somebody looked.
-   */
+  /** Runs `act`. If it throws, all streams fail with the error, so that observing can never crash the process. */
   #tryAll(act: () => void): void {
     try {
       act();

@@ -8,7 +8,7 @@ import type { CauseState } from "./state.ts";
 
 /** Counts by cause. Beyond the limit, the cause that has not occurred for the longest time is forgotten. */
 export class Causes<T extends { readonly at: number }> {
-  /** The one that occurred last stands last. */
+  /** Ordered by latest occurrence, oldest first. */
   readonly #causes: Map<string, CauseState<T>> = new Map();
 
   /** Counts one. */

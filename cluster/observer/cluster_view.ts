@@ -1,5 +1,5 @@
 /**
- * The cluster as a state: no more members and names than the bounds.
+ * The cluster's part of the observer state, with a limited number of members and names.
  * @module
  */
 
@@ -13,15 +13,14 @@ import type { ClusterState, EntryState, MemberState } from "./state.ts";
 /** Shows a node and what it knows of the others. */
 export class ClusterView {
   readonly #node: ClusterNode;
-  // A directory may have 250,000 names, and a node gives no part of its list.
+  // Cached, because a directory may have 250,000 names and a node only returns complete lists.
   readonly #members: Paced<Pick<ClusterState, "members" | "membersOmitted">>;
   readonly #directory: Paced<Pick<ClusterState, "directory" | "directoryOmitted">>;
-  /** What members have become, and when; whoever changed last stands last. */
+  /** Each member's latest status change, oldest first. */
   readonly #changes: Map<string, { readonly status: NodeStatus; readonly at: number }> = new Map();
   /** By name, the node that had it when it went down. */
   readonly #lost: Map<string, string> = new Map();
 
-  /** Looks at nothing yet. */
   constructor(node: ClusterNode, clock: Clock) {
     this.#node = node;
     this.#members = new Paced(clock, () => {
@@ -37,7 +36,7 @@ export class ClusterView {
     });
   }
 
-  /** A member has become what it is now. */
+  /** Records a member's status change. */
   changed({ id, status }: ClusterMember): void {
     if (this.#changes.get(id)?.status === status) return;
     if (status === "up") { for (const [name, node] of this.#lost) if (node === id) this.#lost.delete(name); }
@@ -46,7 +45,7 @@ export class ClusterView {
     if (this.#changes.size > MEMBERS_MAX) this.#changes.delete(this.#changes.keys().next().value!);
   }
 
-  /** A name has gone down with its node. Of a group it is lost with the last member. */
+  /** Records a name whose node went down. A group's name is lost only with its last member. */
   lost(name: string, node: string): void {
     if (this.#node.lookupActor(name) !== undefined) return;
     this.#lost.set(name, node);
@@ -73,7 +72,7 @@ export class ClusterView {
   }
 
   #memberOf({ id, addr, status, roundTripMs }: ClusterMember, self: string): MemberState {
-    // The news of a change may come a moment after the change.
+    // The event for a change may arrive slightly after the change itself.
     const change = this.#changes.get(id);
     const since = change?.status === status ? change.at : null;
     const isSelf = id === self;
@@ -81,7 +80,7 @@ export class ClusterView {
   }
 }
 
-/** Where there are too many: this node and those who are not well first, and then in the order of their names again. */
+/** Selects the members to show, preferring this node and then suspect and down ones. Keeps the original order. */
 function shownOf(members: readonly ClusterMember[], self: string): readonly ClusterMember[] {
   if (members.length <= MEMBERS_MAX) return members;
   const rank = ({ id, status }: ClusterMember) =>

@@ -1,5 +1,5 @@
 /**
- * The durable actors of a system as a state, and what went wrong with them since the observer was made.
+ * The durable actors' part of the observer state, including their errors since the observer was created.
  * @module
  */
 
@@ -29,7 +29,7 @@ const TROUBLES = [
   "closed",
 ] as const;
 
-/** What is counted anew for each look. */
+/** The counters from which rates are computed. */
 interface Counts {
   readonly commits: number;
   readonly turns: number;
@@ -42,11 +42,10 @@ export class DurableStoresView implements Disposable {
   readonly #stores: DurableStores;
   readonly #troubles: Recent<DurableTroubleState> = new Recent(STORE_TROUBLES_MAX);
   readonly #listening: Disposable;
-  // There may be very many, and to find those that need somebody all are looked at.
+  // Cached, because finding the held workflows scans all workflows, and there may be very many.
   readonly #workflows: Paced<Pick<DurableState, "workflows" | "workflowsOmitted">>;
   #before: Counts = { commits: 0, turns: 0 };
 
-  /** Looks at nothing yet. */
   constructor(stores: DurableStores, clock: Clock) {
     this.#stores = stores;
     this.#listening = stores.listen((event) => this.#hear(event));
@@ -59,7 +58,7 @@ export class DurableStoresView implements Disposable {
     });
   }
 
-  /** How it is now; undefined where no store was opened and nothing went wrong. `rate` makes figures "each second". */
+  /** The current state, or `undefined` if there are no stores and no errors. `rate` converts a count to per second. */
   look(rate: (count: number) => number): DurableState | undefined {
     const { views } = this.#stores;
     const sum = (figure: "commits" | "turns" | "waiting" | "recoveries" | "deliveries") =>
@@ -71,7 +70,7 @@ export class DurableStoresView implements Disposable {
     const projections = views.flatMap((view) => view.projections);
     return {
       stores: views.map(({ store }) => nameText(store)),
-      // Where a store was closed there is less than before.
+      // The totals decrease when a store is closed.
       commitsPerSecond: rate(Math.max(0, now.commits - before.commits)),
       turnsPerSecond: rate(Math.max(0, now.turns - before.turns)),
       waiting: sum("waiting"),
@@ -89,7 +88,7 @@ export class DurableStoresView implements Disposable {
     };
   }
 
-  /** Keeps nothing from now on. */
+  /** Stops listening. */
   [Symbol.dispose](): void {
     this.#listening[Symbol.dispose]();
   }
@@ -105,7 +104,7 @@ export class DurableStoresView implements Disposable {
 
 const URGENCY = { held: 0, undoing: 1, running: 1, waiting: 2 };
 
-/** What an event is about, and what was wrong; undefined where nothing was. */
+/** Extracts the subject and error of an event, or returns `undefined` if the event is not an error. */
 function troubleOf(
   event: DurableEvent,
 ): { readonly kind: DurableTroubleState["kind"]; readonly about: string; readonly error: unknown } | undefined {

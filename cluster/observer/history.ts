@@ -1,5 +1,6 @@
 /**
- * The key figures of the last two minutes. They are noted while nobody looks, so that a page has them when it opens.
+ * The key metrics of the last two minutes. They are recorded even without viewers, so that a newly opened page has
+ * them.
  * @module
  */
 
@@ -12,7 +13,7 @@ import type { HistorySample } from "./state.ts";
 import { treeOf } from "./tree.ts";
 import type { Troubles } from "./troubles.ts";
 
-/** What is looked at. */
+/** The data sources of a {@linkcode History}. */
 export interface HistoryOptions {
   readonly inspection: Inspection;
   readonly troubles: Troubles;
@@ -22,14 +23,13 @@ export interface HistoryOptions {
   readonly sampled: () => void;
 }
 
-/** See the module. */
+/** Samples the key metrics once a second. */
 export class History {
   readonly #options: HistoryOptions;
   readonly #samples: Recent<HistorySample> = new Recent(HISTORY_SAMPLES_MAX);
   readonly #lag: LagMeter;
   #timer: ClockTimer | undefined;
 
-  /** Notes nothing yet. */
   constructor(options: HistoryOptions) {
     this.#options = options;
     this.#lag = new LagMeter(options.clock);
@@ -46,7 +46,7 @@ export class History {
     this.#schedule();
   }
 
-  /** Takes no more, and keeps those that it has. */
+  /** Stops sampling, and keeps the existing samples. */
   stop(): void {
     this.#timer?.cancel();
     this.#lag.stop();

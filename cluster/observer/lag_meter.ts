@@ -1,12 +1,12 @@
 /**
- * How late timers are: how long the event loop was held up.
+ * Measures event loop lag.
  * @module
  */
 
 import type { Clock, ClockTimer } from "../../src/spi.ts";
 import { LAG_TICK_MS } from "./limits.ts";
 
-/** Sets a timer again and again, and remembers by how much one was late at most. */
+/** Runs a repeating timer, and records its longest delay. */
 export class LagMeter {
   readonly #clock: Clock;
   #timer: ClockTimer | undefined;
@@ -36,7 +36,7 @@ export class LagMeter {
     this.#worstMs = 0;
   }
 
-  /** Ms by which a timer was late at most since this was called last, one that is due now included. */
+  /** Returns the longest delay in ms since the last call, including that of a timer that is overdue now. */
   take(): number {
     const worstMs = Math.max(this.#worstMs, this.#clock.now() - this.#dueAt);
     this.#worstMs = 0;

@@ -1,5 +1,5 @@
 /**
- * What is this machine, and nothing else.
+ * Recognizes loopback addresses and host names.
  * @module
  */
 
@@ -7,7 +7,7 @@
 export function isLoopbackAddress(address: string): boolean {
   const bare = address.toLowerCase();
   const v4 = bare.startsWith("::ffff:") ? bare.slice("::ffff:".length) : bare;
-  // Mapped into IPv6 it may be written either way.
+  // An IPv4-mapped IPv6 address may be written in dotted or hexadecimal form.
   return bare === "::1" || isV4Loopback(v4) || (v4 !== bare && /^7f[0-9a-f]{2}:[0-9a-f]{1,4}$/.test(v4));
 }
 

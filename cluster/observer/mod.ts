@@ -8,7 +8,7 @@
  * await using system = new ActorSystem();
  * const page = observer(system);
  * await using _server = Deno.serve({ hostname: "127.0.0.1", port: 0 }, page); // usually a fixed port, for your browser
- * using _streams = page; // ends before the server, which would wait for whoever still looks
+ * using _streams = page; // ends before the server, which would wait for open event streams
  * ```
  *
  * @module

@@ -1,5 +1,5 @@
 /**
- * The handler: takes requests for the page and for what it shows.
+ * The HTTP handler that serves the observer page and its data.
  * @module
  */
 
@@ -24,49 +24,47 @@ import { nameText } from "./shown_text.ts";
 import type { ObserverEnd } from "./state.ts";
 import { Troubles } from "./troubles.ts";
 
-/** How a system is shown, and to whom. */
+/** Options of {@linkcode observer}. */
 export interface ObserverOptions {
-  /** The node of a cluster that this process is, so that the page shows the cluster as well. */
+  /** This process's cluster node. If set, the page also shows the cluster. */
   readonly cluster?: ClusterNode | undefined;
   /**
-   * A secret of at least 16 characters, random ones: whoever knows it may look, from anywhere. Use TLS, or it travels
-   * in the clear. Without it, only browsers on this machine are answered.
+   * A secret of at least 16 random characters that grants access from anywhere. Use TLS, or the token is sent in clear
+   * text. Without a token, only requests from this machine are answered.
    */
   readonly token?: string | undefined;
   /**
-   * What the page calls the system.
+   * The system's name on the page.
    *
    * @default {the id of the node, or "Actor system"}
    */
   readonly name?: string;
   /**
-   * Whether the key figures and the moves of shards are noted while nobody looks, so that a page has them when it
-   * opens. The timers for that keep no process alive, and end with the observer or the system.
+   * Whether to record key metrics and shard moves even without viewers, so that a newly opened page has them. The
+   * timers do not keep the process alive, and stop with the observer or the system.
    *
    * @default {true, unless there is a `clock`}
    */
   readonly history?: boolean;
   /**
-   * Whether the observers of other nodes of the cluster may show this system, to whoever may look there.
+   * Whether observers on other nodes of the cluster may show this system. Their access control applies in that case.
    *
    * @default {true}
    */
   readonly share?: boolean;
   /**
-   * The time, for tests.
+   * The clock, for tests.
    *
    * @default {systemClock}
    */
   readonly clock?: Clock;
 }
 
-/** A handler for `Deno.serve`, or for any server that speaks in `Request` and `Response`. */
+/** A handler for `Deno.serve`, or for any server that uses `Request` and `Response`. */
 export interface Observer extends Disposable {
-  /**
-   * Answers a request for the page or for what it shows. The second argument is what `Deno.serve` hands to its handler.
-   */
+  /** Serves the page or its data. `info` is the second argument that `Deno.serve` passes to its handler. */
   (request: Request, info?: ObserverRequestInfo): Promise<Response>;
-  /** Ends all event streams, and keeps nothing of the system from then on. */
+  /** Ends all event streams, and stops recording. */
   [Symbol.dispose](): void;
 }
 
@@ -74,27 +72,28 @@ export interface Observer extends Disposable {
 type Why = ObserverEnd["reason"];
 
 /**
- * Shows what the actors of a system do, the durable ones and workflows among them, and its cluster, on a page that
- * stays up to date. It shows and changes nothing.
+ * Creates an HTTP handler for a live, read-only page that shows a system's actors, durable actors, workflows and
+ * cluster.
  *
- * Without a token only browsers on this machine are answered. With one, `Authorization: Bearer <token>` lets in, and so
- * does the page opened as `...?token=<token>` once, which puts it into a cookie.
+ * Without a token, only requests from this machine are answered. With a token, send `Authorization: Bearer <token>`, or
+ * open the page once with `?token=<token>`, which sets a cookie.
  *
- * The handler looks only at the last part of the path, so it can be mounted under any prefix: `/` is the page, `/state`
- * what it shows, as JSON ({@linkcode ObserverState}), and `/events` the same each second as server-sent events,
- * `event: state`, with `event: end` at the end ({@linkcode ObserverEnd}). `/history` has the key figures of the last
- * two minutes ({@linkcode HistorySample}), and `/metrics` is for Prometheus. With `?node=<id>`, the page, `/state` and
- * `/history` show another node that has an observer.
+ * The handler uses only the last path segment, so it can be mounted under any prefix. `/` is the page, and `/state` is
+ * its data as JSON ({@linkcode ObserverState}). `/events` sends that state every second as the server-sent event
+ * `state`, and finally `end` ({@linkcode ObserverEnd}). `/history` has the key metrics of the last two minutes
+ * ({@linkcode HistorySample}), and `/metrics` is for Prometheus. With `?node=<id>`, the page, `/state` and `/history`
+ * show another node that has an observer.
  *
- * What is in messages is never shown. What was thrown is, and so are the keys of durable actors: keep secrets out of
- * both.
+ * Message contents are never shown. Error messages and the keys of durable actors are, so keep secrets out of both.
  *
- * Dispose of it before the server shuts down, which waits for open streams; the end of the system ends them, too.
+ * Dispose of the observer before shutting down the HTTP server, which would wait for the open event streams. The
+ * streams also end when the system does.
  *
- * Looking costs a few ms a second, whoever lives. While nobody looks, it keeps dead letters, failures and the history.
+ * An open page costs a few ms per second, however many actors exist. Without viewers, the observer only records dead
+ * letters, failures and the history.
  *
- * @throws {RangeError} When the token is too short.
- * @throws {TypeError} When a header could not carry the token.
+ * @throws {RangeError} When the token has fewer than 16 or more than 1,000 characters.
+ * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII.
  *
  * @example
  * ```ts
@@ -116,7 +115,7 @@ type Why = ObserverEnd["reason"];
  *
  * const page = observer(system, { name: "greetings" });
  * await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, page);
- * using _streams = page; // ends before the server, which would wait for whoever still looks
+ * using _streams = page; // ends before the server, which would wait for open event streams
  * const state: ObserverState = await (await fetch(`http://127.0.0.1:${server.addr.port}/state`)).json();
  * assertEquals(state.system.name, "greetings");
  * assertEquals(state.actors.map(({ id, handled }) => `${id} ${handled}`), ["/greeter 1"]);
@@ -128,7 +127,7 @@ export function observer(system: ActorSystem, options?: ObserverOptions): Observ
   return Object.assign(handle, { [Symbol.dispose]: () => server.end("observer") });
 }
 
-/** What is behind the handler. */
+/** Implements {@linkcode Observer}. */
 class ObserverServer {
   readonly #access: Access;
   readonly #sampler: Sampler;
@@ -189,7 +188,7 @@ class ObserverServer {
   }
 
   end(why: Why): void {
-    // Of a system that has ended it goes on showing the last state, until it is disposed of.
+    // After the system ends, its final state is served until the observer is disposed of.
     if (this.#ended === "observer" || this.#ended === why) return;
     this.#ended = why;
     this.#history.stop();
@@ -223,7 +222,7 @@ class ObserverServer {
   }
 
   #stream(): Response {
-    // A browser would ask again and again; the last event tells it not to.
+    // Send the `end` event, or the browser would keep reconnecting.
     if (this.#ended !== undefined) {
       return events(eventOf("state", this.#sampler.glance()) + eventOf("end", endOf(this.#ended)));
     }
@@ -233,7 +232,7 @@ class ObserverServer {
       : events(stream);
   }
 
-  /** Keeps the messages and names that were lost, and since when members are what they are, until the node leaves. */
+  /** Records dead letters, lost names and member status changes, until the node leaves. */
   async #hear(news: ReadableStreamDefaultReader<ClusterEvent>, troubles: Troubles, view: ClusterView): Promise<void> {
     for (let next = await news.read(); !next.done; next = await news.read()) {
       const event = next.value;
@@ -257,9 +256,9 @@ function isJsonRoute(segment: string): segment is "state" | "history" {
 }
 
 function events(body: string | ReadableStream<Uint8Array> | null): Response {
-  // A proxy that gathers what it passes on would show nothing for a long time.
+  // Turn off proxy buffering, which would delay the events.
   return answer(200, body, { "content-type": "text/event-stream; charset=utf-8", "x-accel-buffering": "no" });
 }
 
-/** Nothing more is wanted of it, however it ends. */
+/** The stream is being discarded, so its errors do not matter. */
 function ignoreBrokenStream(): void {}

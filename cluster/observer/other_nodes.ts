@@ -1,6 +1,6 @@
 /**
- * Answers requests for what another node shows. It asks over the connections of the cluster, so a browser has to reach
- * only one node.
+ * Serves the state of other nodes. Requests go over the cluster's connections, so a browser needs to reach only one
+ * node.
  * @module
  */
 
@@ -10,12 +10,12 @@ import { OTHER_NODE_TIMEOUT_MS } from "./limits.ts";
 import { json, text } from "./responses.ts";
 import { errorText } from "./shown_text.ts";
 
-/** See the module. */
+/** Forwards requests to the observers of other nodes. */
 export class OtherNodes implements Disposable {
   readonly #node: ClusterNode;
   readonly #observers: Observers;
   readonly #sharing: Disposable | undefined;
-  /** All who want the same from a node share one ask, so that browsers cannot flood it. */
+  /** Identical concurrent requests share one ask, so that browsers cannot flood a node. */
   readonly #asks: Map<string, Promise<string | null>> = new Map();
 
   /** With `show`, other nodes can look at this one, too. */
@@ -25,7 +25,7 @@ export class OtherNodes implements Disposable {
     this.#sharing = show && this.#observers?.share(show);
   }
 
-  /** What the node `id` has at a route, or a sentence that says why there is nothing. */
+  /** Returns the response of node `id` for a route, or a plain-text error. */
   async answer(id: string, route: string): Promise<Response> {
     const status = this.#node.members.find((member) => member.id === id)?.status;
     if (status === undefined) return text(404, "There is no such node in this cluster");

@@ -1,18 +1,18 @@
 /**
- * A value that may be dear to make, made so seldom that it takes little of the time.
+ * Limits the share of time spent on recomputing an expensive value.
  * @module
  */
 
 import type { Clock } from "../../src/spi.ts";
 import { PAUSE_FACTOR } from "./limits.ts";
 
-/** Keeps a value for a while that depends on how long it took to make: cheap ones are made for each who asks. */
+/** Caches a value in proportion to the time it took to compute, so cheap values are effectively always fresh. */
 export class Paced<T> {
   readonly #clock: Clock;
   readonly #make: () => T;
   #kept: { readonly value: T; readonly until: number } | undefined;
 
-  /** Makes nothing until it is asked. */
+  /** `make` is first called when the value is read. */
   constructor(clock: Clock, make: () => T) {
     this.#clock = clock;
     this.#make = make;

@@ -15,7 +15,7 @@ export const PROMETHEUS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
-/** What is looked at. */
+/** The data sources of the metrics. */
 export interface PrometheusOptions {
   readonly inspection: Inspection;
   readonly troubles: Troubles;
@@ -30,13 +30,12 @@ export interface PrometheusOptions {
 /** A value, and the labels that go with it as text. */
 type Series = readonly [labels: string, value: number];
 
-/** See the module. */
+/** Renders the response of `/metrics`. */
 export class PrometheusText {
   readonly #options: PrometheusOptions;
-  // Every actor is looked at for them.
+  // Cached, because computing the totals visits every actor.
   readonly #mailboxes: Paced<MailboxTotals>;
 
-  /** Looks at nothing until it is asked. */
   constructor(options: PrometheusOptions) {
     this.#options = options;
     this.#mailboxes = new Paced(options.clock, () => options.inspection.mailboxes());
@@ -104,7 +103,7 @@ function metric(name: string, help: string, values: number | readonly Series[]):
     series.map(([labels, value]) => `cinema_${name}${labels} ${value}\n`).join("");
 }
 
-/** One series for each name. Prometheus takes none twice, so values of several stores or shards are combined. */
+/** One series per name. Prometheus rejects duplicates, so the values of several stores or shards are combined. */
 function by(
   label: string,
   values: Iterable<readonly [name: string, value: number]>,

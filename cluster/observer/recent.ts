@@ -1,9 +1,9 @@
 /**
- * The latest of something.
+ * A ring buffer.
  * @module
  */
 
-/** Keeps the latest, no more than a bound; an older one goes for each that comes. */
+/** Keeps the most recent items. Once full, each new item replaces the oldest. */
 export class Recent<T> {
   readonly #max: number;
   readonly #items: T[] = [];
@@ -14,7 +14,7 @@ export class Recent<T> {
     this.#max = max;
   }
 
-  /** How many there were. */
+  /** The number of items ever added. */
   get total(): number {
     return this.#total;
   }

@@ -1,9 +1,9 @@
 /**
- * Answers, each with the headers that keep a browser from doing more than it should.
+ * HTTP responses with security headers.
  * @module
  */
 
-/** No script but that of the page, no frame around it, nothing kept, and no word to others about where somebody was. */
+/** Forbids foreign scripts, framing, caching and referrers. */
 const HEADERS: Readonly<Record<string, string>> = {
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; " +
@@ -23,23 +23,23 @@ export function answer(
   return new Response(body, { status, headers: { ...HEADERS, ...headers } });
 }
 
-/** A line for people. */
+/** A one-line plain-text response. */
 export function text(status: number, line: string, headers: Readonly<Record<string, string>> = {}): Response {
   return answer(status, `${line}\n`, { "content-type": "text/plain; charset=utf-8", ...headers });
 }
 
-/** A text that is JSON. */
+/** A JSON response; `body` is already serialized. */
 export function json(body: string): Response {
   return answer(200, body, { "content-type": "application/json; charset=utf-8" });
 }
 
-/** Leads to another segment of the same path, without the query. */
+/** Redirects to another segment of the same path, dropping the query. */
 export function redirect(segment: string, headers: Readonly<Record<string, string>> = {}): Response {
-  // With a dot before it, no segment is taken for another host or scheme.
+  // The "./" prefix keeps a segment from being read as a host or a scheme.
   return text(303, "See the other place", { location: `./${segment}`, ...headers });
 }
 
-/** The same, by a page that goes on: so the next request comes from here and not from whoever linked here. */
+/** Redirects with a meta refresh, so that the next request counts as same-origin even after a cross-site link. */
 export function refreshed(segment: string, headers: Readonly<Record<string, string>> = {}): Response {
   const to = /^[\w.-]*$/.test(segment) ? segment : "";
   const page = `<!doctype html><meta http-equiv="refresh" content="0; url=./${to}"><title>Observer</title>\n`;

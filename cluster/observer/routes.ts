@@ -5,7 +5,6 @@
 
 /** A URL, taken apart. */
 export interface Route {
-  /** The whole. */
   readonly url: URL;
   /** Its path up to the last slash, which is where the observer is mounted. */
   readonly directory: string;
@@ -13,19 +12,16 @@ export interface Route {
   readonly segment: string;
 }
 
-/** Takes the URL of a request apart; undefined where it is none. */
+/** Splits the URL of a request, or returns `undefined` if it is invalid. */
 export function routeOf(request: Request): Route | undefined {
-  // A server may make the URL when it is read, out of a header that is none.
+  // A server may build `request.url` lazily, which can throw if a header is invalid.
   const url = URL.parse(urlOf(request));
   if (url === null) return undefined;
   const at = url.pathname.lastIndexOf("/") + 1;
   return { url, directory: url.pathname.slice(0, at), segment: url.pathname.slice(at) };
 }
 
-/**
- * Whether a segment can be the last part of where the observer is mounted, without its slash: then a redirect adds
- * that.
- */
+/** Whether a segment could be the observer's mount point without its trailing slash, which a redirect then adds. */
 export function isMountPoint(segment: string): boolean {
   return /^[\w-]+$/.test(segment);
 }

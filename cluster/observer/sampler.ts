@@ -1,5 +1,5 @@
 /**
- * A look at everything: what is, and how much of it happened since the last look.
+ * Takes snapshots of the system.
  * @module
  */
 
@@ -14,7 +14,7 @@ import type { ObserverState } from "./state.ts";
 import { treeOf } from "./tree.ts";
 import type { Troubles } from "./troubles.ts";
 
-/** What is looked at. */
+/** The data sources of a {@linkcode Sampler}. */
 export interface SamplerOptions {
   /** What the operator calls the system. */
   readonly name: string;
@@ -30,27 +30,25 @@ export interface SamplerOptions {
   readonly durable: DurableStoresView;
   /** The shards, where there is a cluster. */
   readonly shards?: ShardsView | undefined;
-  /** The time. */
   readonly clock: Clock;
 }
 
-/** How far an actor was at a look. */
+/** An actor's message count at one snapshot. */
 interface Mark {
   readonly look: number;
   readonly taken: number;
 }
 
-/** See the module. */
+/** Builds the {@linkcode ObserverState}, with rates since the previous snapshot. */
 export class Sampler {
   readonly #options: SamplerOptions;
-  // Weak, so that nobody is kept who has ended while nobody looks.
+  // Weak, so that ended actors can be collected while no snapshots are taken.
   readonly #marks: WeakMap<AnyAddr, Mark> = new WeakMap();
   #look = 0;
   #turns = 0;
   #at: number | undefined;
   #json = "";
 
-  /** Has not looked yet. */
   constructor(options: SamplerOptions) {
     this.#options = options;
   }
@@ -64,7 +62,7 @@ export class Sampler {
     return this.#json = JSON.stringify(this.#make(elapsedMs));
   }
 
-  /** The same, or the last one, where that was made a moment ago. */
+  /** Returns the previous snapshot if it is recent, and takes a new one otherwise. */
   glance(): string {
     const isFresh = this.#at !== undefined && this.#options.clock.now() - this.#at < LOOK_GAP_MS;
     return isFresh ? this.#json : this.look();
@@ -72,7 +70,7 @@ export class Sampler {
 
   #make(elapsedMs: number): ObserverState {
     const { name, inspection, troubles, lag, cluster, durable } = this.#options;
-    // In a few ms hardly anything happens, or a lot does by chance.
+    // A rate over a few ms would be mostly noise.
     const rate = (count: number) => elapsedMs < LOOK_GAP_MS ? 0 : Math.round(count / elapsedMs * 10_000) / 10;
     const { actors, omitted, queued } = treeOf(inspection, {
       rateOf: (view) => rate(this.#newlyTaken(view)),
@@ -108,7 +106,7 @@ export class Sampler {
     };
   }
 
-  /** What an actor has taken since the last look; 0 for one that was not seen then, of which that is not known. */
+  /** The messages that an actor has taken since the previous snapshot, or 0 if it was not in that snapshot. */
   #newlyTaken({ addr, taken }: ActorView): number {
     const mark = this.#marks.get(addr);
     this.#marks.set(addr, { look: this.#look, taken });

@@ -9,7 +9,7 @@ import { MOVE_GAP_MS, MOVES_MAX, MOVING_MS, SHARDS_GAP_MS, SHARDS_MAX, SHARDS_QU
 import { errorText } from "./shown_text.ts";
 import type { ShardedKindState, ShardMoveState, ShardsState } from "./state.ts";
 
-/** See the module. */
+/** Polls the stores for the owners of shards. */
 export class ShardsView implements Disposable {
   readonly #stores: DurableStores;
   readonly #clock: Clock;
@@ -21,7 +21,6 @@ export class ShardsView implements Disposable {
   #askedAt = -Infinity;
   #movingUntil = 0;
 
-  /** Reads nothing yet. */
   constructor(stores: DurableStores, clock: Clock) {
     this.#stores = stores;
     this.#clock = clock;
@@ -31,23 +30,23 @@ export class ShardsView implements Disposable {
     this.expectMoves();
   }
 
-  /** What was read last, or undefined where there are no shards. It reads anew for the next look. */
+  /** Returns the latest result, or `undefined` if there are no shards, and starts a refresh for the next call. */
   look(): ShardsState | undefined {
     this.#readEvery(SHARDS_GAP_MS);
     return this.#state.kinds.length === 0 ? undefined : this.#state;
   }
 
-  /** Reads while nobody looks: often when shards may be moving, and seldom otherwise. */
+  /** Polls in the background: often while shards may be moving, and rarely otherwise. */
   keepUp(): void {
     this.#readEvery(this.#clock.now() < this.#movingUntil ? SHARDS_GAP_MS : SHARDS_QUIET_GAP_MS);
   }
 
-  /** Something has happened after which shards move. */
+  /** Polls more often for a while, after an event that may move shards. */
   expectMoves(): void {
     this.#movingUntil = this.#clock.now() + MOVING_MS;
   }
 
-  /** Hears nothing from now on. */
+  /** Stops listening. */
   [Symbol.dispose](): void {
     this.#listening[Symbol.dispose]();
   }
@@ -94,7 +93,7 @@ function* movesBetween(
   }
 }
 
-/** Puts a move first. Shards go a few at a time, so it is joined with a recent one between the same nodes. */
+/** Prepends a move. Shards move a few at a time, so a recent move between the same nodes is merged into it. */
 function withMove(moves: readonly ShardMoveState[], move: ShardMoveState): readonly ShardMoveState[] {
   const earlier = moves.find(({ kind, from, to, at }) =>
     kind === move.kind && from === move.from && to === move.to && move.at - at < MOVE_GAP_MS

@@ -1,5 +1,5 @@
 /**
- * Text from anywhere, so that it can be shown: it may be long, or no text at all.
+ * Converts arbitrary values to display strings of limited length.
  * @module
  */
 
@@ -11,18 +11,18 @@ export function errorText(error: unknown): string {
   try {
     return keepStart(String(error), ERROR_CHARS_MAX);
   } catch {
-    // Anything can be thrown, also what has no text.
+    // Any value can be thrown, including one that cannot be converted to a string.
     return "(what was thrown cannot be shown)";
   }
 }
 
-/** A name, from its start. */
+/** Truncates a name, keeping its start. */
 export function nameText(name: unknown): string {
-  // Whoever writes a class may put anything into its `name`.
+  // A class can override its static `name` with any value.
   return keepStart(typeof name === "string" ? name : typeof name, NAME_CHARS_MAX);
 }
 
-/** An id, or a name that has to stay one: two that differ stay two, however long they are. */
+/** Shortens an id or a unique name, keeping different ones distinct. */
 export function idText(id: string): string {
   return keepDistinct(id, NAME_CHARS_MAX);
 }

@@ -1,16 +1,16 @@
 /**
- * What the observer's page shows: one value, made anew for each look, that says everything.
+ * The data of the observer page. Each snapshot is complete in itself.
  * @module
  */
 
 import type { ActorStatus } from "../../src/spi.ts";
 import type { NodeStatus } from "../mod.ts";
 
-/** One actor, and those below it. */
+/** An actor and its descendants. */
 export interface ActorState {
   /**
-   * Its place in the tree, as in `addr.id`. One of more than 500 characters has `…`, and a checksum in brackets, in
-   * place of its start.
+   * The actor's path, as in `addr.id`. If it is longer than 500 characters, its start is replaced by `…` and a checksum
+   * in brackets.
    */
   readonly id: string;
   /** The last part of its id. */
@@ -21,32 +21,26 @@ export interface ActorState {
   readonly status: ActorStatus;
   /** Messages in its mailbox; ticks of timers, items of streams and notices count as well. */
   readonly queued: number;
-  /**
-   * The room in its mailbox that is taken, in the unit of its strategy: messages, or bytes, or whatever its `size`
-   * gives.
-   */
+  /** The used mailbox capacity, in the unit of the mailbox's strategy: messages, bytes, or whatever `size` returns. */
   readonly used: number;
-  /**
-   * The high-water mark of its mailbox, in the same unit: it is full where `used` has reached it. `null` where it has
-   * none.
-   */
+  /** The mailbox's high-water mark, or `null` if it has none. The mailbox is full when `used` reaches this value. */
   readonly capacity: number | null;
   /** Senders that wait for room. */
   readonly waiting: number;
   /** Messages that were taken out of its mailbox since it was spawned; ticks, items and notices count as well. */
   readonly handled: number;
-  /** The same each second, since the last look; `0` where it was not seen then. */
+  /** The rate of `handled` since the previous snapshot; `0` if the actor was not in that snapshot. */
   readonly handledPerSecond: number;
   /** How often it has restarted. */
   readonly restarts: number;
-  /** Ms for which the promise of its current handler or hook has been waited for; `null` where none is. */
+  /** How long the promise of the current handler or hook has been pending, in ms; `null` if there is none. */
   readonly busyMs: number | null;
   /**
-   * Its last failure since the observer was made; `null` where there was none, or 1,000 others have failed since. It
-   * goes by the id.
+   * The last failure of an actor with this id since the observer was created; `null` if there was none, or if 1,000
+   * other actors have failed since.
    */
   readonly lastFailure: FailureState | null;
-  /** Its children, in order of spawning: 200 at most, and 1,000 actors at 32 levels in all. */
+  /** Up to 200 children, in spawn order. The whole tree is limited to 1,000 actors and 32 levels. */
   readonly children: readonly ActorState[];
   /** How many of its children are left out. */
   readonly omitted: number;
@@ -68,9 +62,9 @@ export interface DeadLetterState {
   readonly at: number;
   /** The actor that it was for. */
   readonly id: string;
-  /** The type of the message. Never what is in it: that may be a secret. */
+  /** The message type. The content is never included, because it may be secret. */
   readonly type: string;
-  /** Why, as in `DeadLetterReason`, or what is known of a message to another node. */
+  /** A `DeadLetterReason`, or the outcome of a message to another node. */
   readonly reason: string;
 }
 
@@ -80,7 +74,7 @@ export interface DeadLetterState {
  * @typeParam T A failure, or a dead letter.
  */
 export interface CauseState<T> {
-  /** The text of the error with `#` for each word that has a digit; or the reason and the type of the message. */
+  /** For failures, the error text with `#` for each word that has a digit. For dead letters, the reason and type. */
   readonly cause: string;
   /** How many there were. */
   readonly count: number;
@@ -96,17 +90,18 @@ export interface MemberState {
   readonly id: string;
   /** Where others reach it, as `"host:port"`. */
   readonly addr: string;
-  /** How it is, as far as the node knows that serves the page. */
+  /** The member's status, as seen by the node that serves the page. */
   readonly status: NodeStatus;
   /**
-   * Since when it is so, in Unix ms; `null` where it was so before the observer was made, or many others have changed
-   * since.
+   * When the status last changed, in Unix ms; `null` if that was before the observer was created, or if many other
+   * members have changed since.
    */
   readonly since: number | null;
   /** Whether it is the node that serves the page. */
   readonly isSelf: boolean;
   /**
-   * Ms that its last answer to a probe of this node took; `null` where there was none, it is gone, or it is this node.
+   * The round-trip time of the last answered probe, in ms; `null` if there was none, the member is gone, or it is this
+   * node.
    */
   readonly roundTripMs: number | null;
 }
@@ -117,7 +112,7 @@ export interface EntryState {
   readonly name: string;
   /** The id of the node where the actor lives. */
   readonly node: string;
-  /** What kind of actor it is, for people. */
+  /** A human-readable description of the actor's type. */
   readonly actorType: string;
 }
 
@@ -136,8 +131,8 @@ export interface ShardedKindState {
   /** Into how many shards it is divided. */
   readonly count: number;
   /**
-   * The shards of each node, from 0. With a store, a dead node has its shards until others have taken them. `node` is
-   * `null` for those that nobody has needed yet, or that are being handed over.
+   * The shards of each node, numbered from 0. With a store, a dead node keeps its shards until others take them over.
+   * `node` is `null` for shards that have not been used yet or are being handed over.
    */
   readonly owners: readonly { readonly node: string | null; readonly shards: readonly number[] }[];
 }
@@ -160,9 +155,9 @@ export interface ShardMoveState {
 export interface ShardsState {
   /** When they were read, in Unix ms. */
   readonly at: number;
-  /** Why they could not be read since; `null` where nothing has failed. */
+  /** The error of the latest attempt to read the shards; `null` if it succeeded. */
   readonly error: string | null;
-  /** As many kinds as have 8,192 shards together. */
+  /** The kinds, up to a total of 8,192 shards. */
   readonly kinds: readonly ShardedKindState[];
   /** How many kinds are left out. */
   readonly kindsOmitted: number;
@@ -177,8 +172,8 @@ export interface ClusterState {
   /** The id of the node that serves the page. */
   readonly self: string;
   /**
-   * All nodes that are known, by id, those that are gone included; 1,000 at most, where those that are not well go
-   * first.
+   * All known nodes, including departed ones, sorted by id. Limited to 1,000, with priority for this node and for
+   * suspect and down ones.
    */
   readonly members: readonly MemberState[];
   /** How many members are left out. */
@@ -197,9 +192,9 @@ export interface KindState {
   readonly name: string;
   /** The name of the class of its actors; `"Workflow"` for workflows. */
   readonly className: string;
-  /** How many of its actors are in memory; the others rest in the store. */
+  /** The number of its actors in memory; the others exist only in the store. */
   readonly loaded: number;
-  /** How many workflows cannot go on; `null` where it is no kind of workflow. */
+  /** The number of held workflows, which cannot continue; `null` if this kind is not a workflow. */
   readonly held: number | null;
 }
 
@@ -207,13 +202,13 @@ export interface KindState {
 export interface ProjectionState {
   /** What it is called in the store. */
   readonly name: string;
-  /** The kind whose events it tells. */
+  /** The kind whose events the projection processes. */
   readonly kind: string;
-  /** How long ago in ms the oldest event happened that it has not dealt with; `0` where it has dealt with all. */
+  /** The age of the oldest unprocessed event, in ms; `0` if the projection has caught up. */
   readonly behindMs: number;
-  /** The id of the last event that it has dealt with. */
+  /** The id of the last processed event. */
   readonly toldId: number;
-  /** The event on which it fails, how often it has, and the last error; `null` where it goes on. */
+  /** The failing event, the number of attempts and the last error; `null` if the projection is not failing. */
   readonly failing: { readonly id: number; readonly tries: number; readonly error: string } | null;
 }
 
@@ -222,15 +217,15 @@ export interface WorkflowState {
   /** Its kind and key, as in `/order/17`. */
   readonly id: string;
   /**
-   * `"waiting"`: it has nothing to do until a time or a message comes; `"held"`: it cannot go on before other code is
-   * deployed, or a person helps.
+   * `"waiting"` means idle until a timer fires or a message arrives. `"held"` means blocked until new code is deployed
+   * or an operator intervenes.
    */
   readonly status: "running" | "waiting" | "undoing" | "held";
   /** The step that has begun last, or what it waits for; `null` before the first one. */
   readonly step: string | null;
   /** How many steps are done. */
   readonly done: number;
-  /** What was wrong last; `null` where nothing was. */
+  /** The latest error, or `null`. */
   readonly error: string | null;
   /** How often the step with this error has failed so far. */
   readonly tries: number;
@@ -240,7 +235,7 @@ export interface WorkflowState {
 export interface DurableTroubleState {
   /** When, in Unix ms. */
   readonly at: number;
-  /** What, as in the events of `Entities`. */
+  /** The kind of error, as in the events of `Entities`. */
   readonly kind:
     | "not-stored"
     | "unreadable"
@@ -252,25 +247,25 @@ export interface DurableTroubleState {
     | "closed";
   /** The actor, workflow or projection; empty where it is the store itself. */
   readonly about: string;
-  /** Why. */
+  /** The error, as text. */
   readonly error: string;
 }
 
 /** The durable actors of this process, those of all its stores together. */
 export interface DurableState {
-  /** What the stores are. */
+  /** A description of each store. */
   readonly stores: readonly string[];
-  /** Commits each second, since the last look. */
+  /** Commits per second since the previous snapshot. */
   readonly commitsPerSecond: number;
-  /** Turns that were stored each second, since the last look: a commit takes many. */
+  /** Stored turns per second since the previous snapshot. One commit can hold many turns. */
   readonly turnsPerSecond: number;
   /** Turns that wait to be stored. */
   readonly waiting: number;
   /** Actors that are being read from the store. */
   readonly recoveries: number;
-  /** Messages between actors, and timers that are due, on their way or before another try. */
+  /** Messages between actors, and due timers, that are in flight or waiting for a retry. */
   readonly deliveries: number;
-  /** What this process hosts; 100 at most. */
+  /** The kinds that this process hosts; 100 at most. */
   readonly kinds: readonly KindState[];
   /** How many kinds are left out. */
   readonly kindsOmitted: number;
@@ -279,8 +274,8 @@ export interface DurableState {
   /** How many projections are left out. */
   readonly projectionsOmitted: number;
   /**
-   * The workflows that this process works on, and the latest 100 of each kind that wait: those that are held first, 200
-   * at most.
+   * The workflows that this process is running, and the latest 100 waiting ones of each kind. Held workflows come
+   * first; 200 at most.
    */
   readonly workflows: readonly WorkflowState[];
   /** How many of them are left out. */
@@ -293,21 +288,19 @@ export interface DurableState {
 
 /** Everything that the page shows. */
 export interface ObserverState {
-  /** When it was made, in Unix ms. */
+  /** When the snapshot was taken, in Unix ms. */
   readonly at: number;
-  /** Ms since the last look; `0` at the first one. Within less than 250 ms all figures "each second" are `0`. */
+  /** Milliseconds since the previous snapshot; `0` for the first. Below 250 ms, all per-second rates are `0`. */
   readonly elapsedMs: number;
   /** The figures of the whole system. */
   readonly system: {
-    /** What the operator calls it. */
+    /** The system's display name. */
     readonly name: string;
-    /** Actors that live. */
+    /** The number of live actors. */
     readonly actors: number;
     /** Messages in the mailboxes of the actors that are shown. */
     readonly queued: number;
-    /**
-     * Turns of all actors each second, since the last look: messages, and also ticks, stream items, starts and ends.
-     */
+    /** Turns per second of all actors since the previous snapshot: messages, ticks, stream items, starts and ends. */
     readonly handledPerSecond: number;
     /** Failures since the observer was made. */
     readonly failures: number;
@@ -316,8 +309,8 @@ export interface ObserverState {
     /** Dead letters since the observer was made, those to other nodes of the cluster included. */
     readonly deadLetters: number;
     /**
-     * Ms by which a timer was late at most since the last look: how long the event loop was held up. Without
-     * `/events` it is that of the last second of the history.
+     * Event loop lag: the longest timer delay since the previous snapshot, in ms. If no `/events` stream is open, this
+     * is the value of the latest history sample.
      */
     readonly lagMs: number;
   };
@@ -349,10 +342,11 @@ export interface HistorySample extends Omit<ObserverState["system"], "name" | "r
   readonly nodesUp: number | null;
 }
 
-/** The data of `event: end`, after which a stream of events has no more. */
+/** The data of `event: end`, the last event of a stream. */
 export interface ObserverEnd {
   /**
-   * What has ended: the system, which `/state` and the last `event: state` show as it was then; or only the observer.
+   * Whether the system or only the observer has ended. After the system ends, `/state` and the last `event: state` show
+   * its final state.
    */
   readonly reason: "system" | "observer";
 }

@@ -1,5 +1,5 @@
 /**
- * The tree of actors as a state: level by level, no more than the bounds.
+ * Builds the actor tree of a snapshot breadth-first, within the size limits.
  * @module
  */
 
@@ -18,15 +18,15 @@ export interface Tree {
   readonly queued: number;
 }
 
-/** What a tree needs to know besides. */
+/** Per-actor data that the inspection does not provide. */
 export interface TreeOptions {
-  /** Messages each second that an actor has handled since the last look. */
+  /** The messages per second that an actor has handled since the previous snapshot. */
   readonly rateOf: (view: ActorView) => number;
   /** The last failure of the actor of an id. */
   readonly lastFailureOf: (id: string) => FailureState | undefined;
 }
 
-/** An actor whose children come later: the levels above have the room first. */
+/** An actor whose children are filled in later, because upper levels have priority. */
 type Open = ActorState & { readonly children: ActorState[]; omitted: number };
 
 /** Makes the tree as it is now. */

@@ -1,5 +1,5 @@
 /**
- * What went wrong since the observer was made. This is kept also while nobody looks.
+ * The failures, restarts and dead letters since the observer was created. They are recorded even without viewers.
  * @module
  */
 
@@ -25,7 +25,7 @@ export class Troubles implements TroubleListener<Trouble> {
   readonly #lastFailures: Map<string, FailureState> = new Map();
   readonly #ended: () => void;
 
-  /** Keeps nothing yet; `ended` is called when the system has ended. */
+  /** `ended` is called when the system has ended. */
   constructor(ended: () => void) {
     this.#ended = ended;
   }
@@ -58,7 +58,7 @@ export class Troubles implements TroubleListener<Trouble> {
     const failure = { at: unixMs(), id, error: copyOf(errorText(error)) };
     this.failures.add(failure);
     this.failureCauses.add(causeOf(failure.error), failure);
-    // Whoever failed last stands last, so that the oldest goes first.
+    // Reinsert the entry, so that the map stays ordered by time and the oldest failure is evicted first.
     this.#lastFailures.delete(id);
     this.#lastFailures.set(id, failure);
     if (this.#lastFailures.size > FAILED_ACTORS_MAX) {

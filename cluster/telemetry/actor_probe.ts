@@ -1,5 +1,5 @@
 /**
- * What is told of one actor: spans of the messages to it, and the metrics of its class.
+ * Telemetry for one actor: spans for its messages, and metrics for its class.
  * @module
  */
 
@@ -22,9 +22,9 @@ import type { OpenSpan, Spans } from "./spans.ts";
 export interface Recorders {
   /** Keeps failures of the SDK away from the actors. */
   readonly guard: Guard;
-  /** Starts spans; undefined where there are none. */
+  /** Undefined if spans are disabled. */
   readonly spans: Spans | undefined;
-  /** Takes metrics; undefined where there are none. */
+  /** Undefined if metrics are disabled. */
   readonly meters: Meters | undefined;
 }
 
@@ -71,13 +71,13 @@ class SentTicket implements AskTicket {
   }
 }
 
-/** One handler at work. */
+/** One running handler call. */
 export class OpenHandling implements Handling {
   readonly #recorders: Recorders;
   readonly #done: (outcome: HandlingOutcome) => void;
   readonly #span: OpenSpan | undefined;
 
-  /** It begins now; `done` is told how it has ended. */
+  /** `done` is called with the handler's outcome. */
   constructor(recorders: Recorders, span: OpenSpan | undefined, done: (outcome: HandlingOutcome) => void) {
     this.#recorders = recorders;
     this.#span = span;
@@ -100,7 +100,7 @@ export class OpenHandling implements Handling {
   }
 }
 
-/** See the module. */
+/** The OpenTelemetry implementation of {@linkcode ActorProbe}. */
 export class OpenProbe implements ActorProbe {
   readonly #recorders: Recorders;
   readonly #addr: AnyAddr;
@@ -183,7 +183,7 @@ export function countTimeout({ guard, meters }: Recorders, error: unknown, scope
   guard.attempt(() => meters.timeouts.add(1, { "cinema.scope": scope }));
 }
 
-/** Asks also end with the reason of their signal, which may be anything, as what is thrown. */
+/** An ask can fail with any abort reason, including a proxy for which `instanceof` throws. */
 function isTimeout(error: unknown): boolean {
   try {
     return error instanceof AskTimeoutError;

@@ -1,6 +1,6 @@
 /**
- * What is told of the durable actors of one store: metrics of commits and recoveries, and spans of what waits for the
- * store and of the steps of workflows.
+ * Telemetry for the durable actors of one store: metrics for commits and recoveries, and spans for store waits and
+ * workflow steps.
  * @module
  */
 
@@ -10,10 +10,10 @@ import { idText, nameText } from "./labels.ts";
 import type { Meters } from "./meters.ts";
 import { errorType } from "./spans.ts";
 
-/** Who waits where there are no spans. */
+/** The no-op used when spans are disabled. */
 const UNHEARD: Answer = { replied: () => {}, failed: () => {} };
 
-/** See the module. */
+/** The OpenTelemetry implementation of {@linkcode DurableProbe}. */
 export class OpenDurableProbe implements DurableProbe {
   readonly #recorders: Recorders;
   readonly #counted: Disposable | undefined;

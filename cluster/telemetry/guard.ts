@@ -1,20 +1,20 @@
 /**
- * What stands between the actors and whoever takes their traces and metrics: an SDK that throws fails nobody.
+ * Isolates actors from the OpenTelemetry SDK, so that an SDK error never fails an actor.
  * @module
  */
 
 import { type Context, context, diag } from "@opentelemetry/api";
 
-/** See the module. It tells of the first failure, to whoever listens to the diagnostics of OpenTelemetry. */
+/** Catches SDK errors, and reports the first one to OpenTelemetry's `diag` logger. */
 export class Guard {
   #hasReported = false;
 
-  /** Does something that may throw. */
+  /** Runs `act`, and catches its errors. */
   attempt(act: () => void): void {
     this.get<void>(act, undefined);
   }
 
-  /** Gets something, or `otherwise` where that throws. */
+  /** Returns the result of `make`, or `otherwise` if it throws. */
   get<T>(make: () => T, otherwise: T): T {
     try {
       return make();
@@ -24,7 +24,7 @@ export class Guard {
     }
   }
 
-  /** Calls something in a context, exactly once, whatever the context manager does; gives back what it gives. */
+  /** Runs `call` in a context and returns its result. `call` runs exactly once, even with a faulty context manager. */
   within<T>(active: Context, call: () => T): T {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined;
     this.attempt(() =>
@@ -42,7 +42,7 @@ export class Guard {
     return called.value;
   }
 
-  /** One that throws once does so for every message: one line says it, a million would not say more. */
+  /** Reports only the first error, because a broken SDK usually throws for every message. */
   #report(error: unknown): void {
     if (this.#hasReported) return;
     this.#hasReported = true;

@@ -1,5 +1,5 @@
 /**
- * Metrics: a fixed number of instruments, and attributes of few values.
+ * Metrics: a fixed set of instruments, with low-cardinality attributes.
  * @module
  */
 
@@ -17,24 +17,24 @@ import type { DurableCounts, MemberView } from "../../src/spi.ts";
 import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 
-/** Classes of actors that are told apart; the rest are one, `"other"`: a backend pays for every series. */
+/** Actor classes with their own series. The rest share `"other"`, because every series has a cost in the backend. */
 const CLASSES_MAX = 100;
 
-/** From a tenth of a millisecond, which is a busy mailbox, to ten seconds, where asks have timed out. */
+/** Histogram buckets from 0.1 ms (a busy mailbox) to 10 s (by which asks have timed out). */
 const SECONDS = [0.0001, 0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10];
 
-/** From one turn to as many as a commit takes. */
+/** Histogram buckets from one turn to the largest commit. */
 const TURNS = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000];
 
-/** All of them, so that one that nobody has any more is told as 0. */
+/** Every status is reported, so that one without members drops to 0. */
 const STATUSES: readonly NodeStatus[] = ["up", "suspect", "down", "left"];
 
 /** How a handler came to its end. */
 export type HandlingOutcome = "ok" | "failed" | "rejected" | "abandoned" | "unhandled";
 
-/** What is counted of the actors of one class: as they come and go, so that nobody ever walks through them. */
+/** The counters of one actor class. They are updated incrementally, so that collection never iterates over actors. */
 export interface ClassCounts {
-  /** The attributes of everything that is told of them. */
+  /** The attributes of all metrics of this class. */
   readonly attributes: { readonly "cinema.actor.class": string };
   /** How many are alive. */
   alive: number;
@@ -47,7 +47,7 @@ interface NodeView {
   readonly members: () => readonly MemberView[];
 }
 
-/** See the module. */
+/** Owns the metric instruments and their callbacks. */
 export class Meters implements Disposable {
   /** The classes. */
   readonly classes: Labels<ClassCounts> = new Labels<ClassCounts>(CLASSES_MAX, (name) => ({
@@ -123,26 +123,26 @@ export class Meters implements Disposable {
     this.#observeStores(meter);
   }
 
-  /** Takes a node of a cluster among those that are looked at; returns how to let it go. */
+  /** Includes a cluster node in the metrics until the result is disposed of. */
   node(node: NodeView): Disposable {
     this.#nodes.add(node);
     return { [Symbol.dispose]: () => void this.#nodes.delete(node) };
   }
 
-  /** Takes a store of durable actors among those that are looked at; returns how to let it go. */
+  /** Includes a durable store in the metrics until the result is disposed of. */
   store(counts: DurableCounts): Disposable {
     this.#stores.add(counts);
     return { [Symbol.dispose]: () => void this.#stores.delete(counts) };
   }
 
-  /** Is asked for nothing any more. */
+  /** Unregisters the callbacks of all observable metrics. */
   [Symbol.dispose](): void {
     for (const remove of this.#callbacks) this.#guard.attempt(remove);
     this.#nodes.clear();
     this.#stores.clear();
   }
 
-  /** What the stores of this process have, those of a kind together. */
+  /** Registers the metrics of this process's stores, summed by kind. */
   #observeStores(meter: Meter): void {
     const count = this.#upDownCounters(meter);
     const byKind = (attribute: string, figure: "loaded" | "held") => (result: ObservableResult) => {
@@ -161,7 +161,7 @@ export class Meters implements Disposable {
     count("cinema.workflow.held", "{workflow}", "Workflows that cannot go on", byKind("cinema.workflow.name", "held"));
   }
 
-  /** Makes metrics whose series can be added up, which a backend must not do with those of a gauge. */
+  /** Returns a factory for up-down counters. Unlike gauges, their series may be summed by a backend. */
   #upDownCounters(meter: Meter) {
     return (name: string, unit: string, description: string, look: (result: ObservableResult) => void): void =>
       this.#watch(meter.createObservableUpDownCounter(name, { unit, description }), look);

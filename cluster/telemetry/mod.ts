@@ -1,8 +1,8 @@
 /**
- * Traces and metrics of actors, by OpenTelemetry: an ask is a span, its handler is a span below it, also in another
- * process, and what a handler sends, fetches or measures is below that.
+ * OpenTelemetry traces and metrics for actors. An ask is a span, and its handler is a child span, even in another
+ * process. Anything that the handler sends, fetches or measures is nested under the handler's span.
  *
- * Nothing of this is loaded, and nothing is paid for it, unless this module is imported.
+ * Telemetry is not loaded, and costs nothing, unless this module is imported.
  *
  * ```ts
  * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
@@ -18,14 +18,14 @@
  *   }
  * }
  *
- * using _telemetry = startTelemetry(); // first of all: what is created before is not heard of
+ * using _telemetry = startTelemetry(); // call this first: objects created earlier are not instrumented
  * await using system = new ActorSystem();
  * const greeter = system.spawn(() => new Greeter());
  * assertEquals(await greeter.send({ type: "greet" }), "Hello!"); // the spans "ask greet" and "handle greet"
  * ```
  *
- * With `OTEL_DENO=true`, Deno exports them by itself, to where `OTEL_EXPORTER_OTLP_ENDPOINT` says. Any other SDK of
- * OpenTelemetry does, too, when it is registered before {@linkcode startTelemetry} is called.
+ * With `OTEL_DENO=true`, Deno exports the data to `OTEL_EXPORTER_OTLP_ENDPOINT`. Any other OpenTelemetry SDK also works
+ * if it is registered before {@linkcode startTelemetry} is called.
  *
  * @module
  */

@@ -22,64 +22,60 @@ import type { Guard } from "./guard.ts";
 import { Labels, nameText } from "./labels.ts";
 import { formatTraceparent, parseTraceparent } from "./traceparent.ts";
 
-/** Whether the message came from another process: only the handler's own span is of the kind that says so. */
+/** Marks a message from another process. Only the span of its handler gets the kind SERVER or CONSUMER. */
 const FROM_ELSEWHERE = createContextKey("cinema: the message came from another process");
 
-/** Names of steps that are part of a span's name: code may make them, as `mail of day 5`. */
+/** Distinct step names in span names. Limited because code may generate them, as in `mail of day 5`. */
 const STEP_NAMES_MAX = 1_000;
 
-/** Types of messages that are part of a span's name: more than any program has, so that a name is a name. */
+/** Distinct message types in span names: more than any program has, while still bounding cardinality. */
 const MESSAGE_TYPES_MAX = 1_000;
 
-/**
- * Characters of what was thrown that are told: somebody may have put a document into it, and a span has it three times.
- */
+/** The maximum length of an error message. It may embed a whole document, and a span stores it three times. */
 const ERROR_CHARS_MAX = 1_000;
 
-/** Characters of a stack that are told: more than the ten lines that there are. */
+/** The maximum length of a stack trace: enough for the default ten frames. */
 const STACK_CHARS_MAX = 4_000;
 
-/** A span that was started, and the context of what belongs to it. */
+/** A started span, and the context for its children. */
 export class OpenSpan {
-  /** What is done in here is below the span. */
+  /** Spans started in this context are children of this span. */
   readonly context: Context;
   readonly #span: Span;
   readonly #guard: Guard;
 
-  /** Holds a span. */
   constructor(guard: Guard, span: Span, parent: Context) {
     this.#guard = guard;
     this.#span = span;
     this.context = trace.setSpan(parent, span);
   }
 
-  /** How another process is told of it; empty where nobody records it. */
+  /** The W3C trace context to send to other processes; empty if the span has no valid context. */
   get traceparent(): string {
     return this.#guard.get(() => formatTraceparent(this.#span.spanContext()), "");
   }
 
-  /** Says something more of it. */
+  /** Sets an attribute. */
   set(name: string, value: string): void {
     this.#guard.attempt(() => this.#span.setAttribute(name, value));
   }
 
-  /** Ends it. */
   end(): void {
     this.#guard.attempt(() => this.#span.end());
   }
 
-  /** Ends it as failed, where nothing was thrown. */
+  /** Ends the span as failed, without an exception. */
   failAs(type: string): void {
     this.set("error.type", type);
     this.#guard.attempt(() => this.#span.setStatus({ code: SpanStatusCode.ERROR }));
     this.end();
   }
 
-  /** Ends it with an error; `isFault` says whether that is a failure of what it stands for. */
+  /** Records an exception and ends the span. Sets the status to ERROR only if `isFault`. */
   fail(error: unknown, isFault: boolean): void {
     const span = this.#span;
     this.#guard.attempt(() => {
-      // The text of a stack is dear to make.
+      // Formatting a stack trace is expensive.
       if (!span.isRecording()) return;
       const { exception, type, message } = shown(error);
       span.recordException(exception);
@@ -108,7 +104,7 @@ export class Spans {
     return this.#guard.get(() => context.active(), ROOT_CONTEXT);
   }
 
-  /** The span that is active, as another process is told of it. */
+  /** The W3C trace context of the active span. */
   activeTraceparent(): string {
     return this.#guard.get(() => formatTraceparent(trace.getSpanContext(context.active())), "");
   }
@@ -120,33 +116,33 @@ export class Spans {
     return span === undefined ? marked : trace.setSpanContext(marked, span);
   }
 
-  /** An ask begins, of an actor of this process or of another. */
+  /** Starts the span of a local or remote ask. */
   ask(messageType: string, isRemote: boolean, attributes: () => Attributes): OpenSpan | undefined {
     const kind = isRemote ? SpanKind.CLIENT : SpanKind.INTERNAL;
     return this.#start(`ask ${this.#names.of(nameText(messageType))}`, kind, unmarked(this.active()), attributes);
   }
 
-  /** A tell to another process begins. */
+  /** Starts the span of a remote tell. */
   tell(messageType: string, attributes: () => Attributes): OpenSpan | undefined {
     const name = `tell ${this.#names.of(nameText(messageType))}`;
     return this.#start(name, SpanKind.PRODUCER, unmarked(this.active()), attributes);
   }
 
-  /** A handler begins, for a message that was sent in `sentIn`. */
+  /** Starts the span of a handler, for a message sent in the context `sentIn`. */
   handle(messageType: string, sentIn: Context, isAsk: boolean, attributes: () => Attributes): OpenSpan | undefined {
     const isRemote = sentIn.getValue(FROM_ELSEWHERE) === true;
     const kind = !isRemote ? SpanKind.INTERNAL : isAsk ? SpanKind.SERVER : SpanKind.CONSUMER;
     return this.#start(`handle ${this.#names.of(nameText(messageType))}`, kind, unmarked(sentIn), attributes);
   }
 
-  /** What was done for a message waits for the store. */
+  /** Starts the span in which a turn waits to be stored. */
   store(attributes: () => Attributes): OpenSpan | undefined {
     return this.#start("store", SpanKind.INTERNAL, unmarked(this.active()), attributes);
   }
 
   /**
-   * A workflow begins, and with it a trace that may go on for weeks and in other processes. Gives a text that names
-   * that trace, and the one in which it was begun: `starter`, or else the one that is active.
+   * Starts a workflow's trace, which may continue for weeks and in other processes. Returns two traceparents in one
+   * string: that of the new trace, and that of its origin (`starter`, or else the active span).
    */
   begin(
     workflow: string,
@@ -159,7 +155,7 @@ export class Spans {
     return span === undefined ? undefined : `${span.traceparent} ${from}`;
   }
 
-  /** A step of a workflow is tried; `begun` is what {@linkcode Spans.begin} gave for it. */
+  /** Starts the span of one attempt at a workflow step. `begun` is the result of {@linkcode Spans.begin}. */
   step(name: string, isUndo: boolean, begun: string | undefined, attributes: () => Attributes): OpenSpan | undefined {
     const [own = "", starter = ""] = begun?.split(" ") ?? [];
     const workflow = parseTraceparent(own);
@@ -184,25 +180,25 @@ export class Spans {
   }
 }
 
-/** Another trace that has to do with a span. */
+/** A span link to `traceparent`, if that is valid. */
 function linksOf(traceparent: string): Link[] {
   const context = parseTraceparent(traceparent);
   return context === undefined ? [] : [{ context }];
 }
 
-/** What is done for a message from elsewhere does not itself come from there. */
+/** Removes the remote marker, so that messages sent while handling a remote message count as local. */
 function unmarked(sentIn: Context): Context {
   return sentIn.getValue(FROM_ELSEWHERE) === undefined ? sentIn : sentIn.deleteValue(FROM_ELSEWHERE);
 }
 
-/** Something that was thrown, in words. */
+/** A thrown value, prepared for a span. */
 interface Shown {
   readonly exception: Exception;
   readonly type: string;
   readonly message: string;
 }
 
-/** Shows what was thrown: that may be anything, also what throws when it is looked at. */
+/** Describes any thrown value, even one that throws when inspected. */
 function shown(error: unknown): Shown {
   try {
     if (!(error instanceof Error)) return textual(String(error), typeof error);
@@ -210,8 +206,8 @@ function shown(error: unknown): Shown {
     const isText = [name, message, stack].every((part) => typeof part === "string");
     if (!isText || name.length > ERROR_CHARS_MAX) return textual(String(error), "Error");
     const shortened = keepStart(message, ERROR_CHARS_MAX);
-    // Not the error itself: of that an SDK takes the `code` for its type, which may be anything, and of any length.
-    // A stack begins with the message, which may be long, and ends with where it was thrown.
+    // Pass a copy, because an SDK would use the error's `code`, which can be anything of any length, as its type. Keep
+    // the end of the stack, because the frames follow a message that may be long.
     const exception = { name, message: shortened, stack: keepEnd(stack, STACK_CHARS_MAX) };
     return { exception, type: name, message: shortened };
   } catch {

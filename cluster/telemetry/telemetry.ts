@@ -1,5 +1,5 @@
 /**
- * Turns telemetry on and off, and tells OpenTelemetry what the runtime says.
+ * Starts and stops telemetry, and forwards the runtime's instrumentation calls to OpenTelemetry.
  * @module
  */
 
@@ -29,33 +29,34 @@ import { Spans } from "./spans.ts";
 /** Options of {@linkcode startTelemetry}. */
 export interface TelemetryOptions {
   /**
-   * Whether asks, handlers and tells to other processes are spans, and the trace goes with messages to those.
+   * Whether to create spans for asks, handlers and remote tells, and to send the trace context to other processes.
    *
    * @default {true}
    */
   readonly spans?: boolean;
   /**
-   * Whether there are metrics.
+   * Whether to record metrics.
    *
    * @default {true}
    */
   readonly metrics?: boolean;
   /**
-   * Whether the direction of frames and bytes is called `network.io.direction`, as dashboards for 0.1.0 expect.
-   * OpenTelemetry defines that for network interfaces, so new programs say `false`, and get `cinema.io.direction`.
+   * Whether the direction attribute of frames and bytes is named `network.io.direction`, as dashboards for 0.1.0
+   * expect. OpenTelemetry defines that name for network interfaces, so new programs should pass `false` to get
+   * `cinema.io.direction`.
    *
    * @default {true}
    */
   readonly legacyAttributes?: boolean;
 }
 
-/** Telemetry that is on. `using` ends it for all that is created later, and gives back its callbacks. */
+/** A handle to running telemetry. Disposing of it, as `using` does, is the same as `stop()`. */
 export interface Telemetry extends Disposable {
-  /** Ends it; does nothing the second time. */
+  /** Stops instrumenting newly created objects, and unregisters the metric callbacks. Idempotent. */
   stop(): void;
 }
 
-/** Tells OpenTelemetry. */
+/** The OpenTelemetry implementation of {@linkcode Instrument}. */
 class OpenInstrument implements Instrument {
   readonly #recorders: Recorders;
   readonly #in: Attributes;
@@ -74,7 +75,7 @@ class OpenInstrument implements Instrument {
 
   detached(run: () => void): void {
     const { spans, guard } = this.#recorders;
-    // Without spans of its own it leaves those of others as they are.
+    // With spans disabled, leave the application's active context unchanged.
     if (spans === undefined) run();
     else guard.within(ROOT_CONTEXT, run);
   }
@@ -156,15 +157,15 @@ function attributesOf({ target, messageType, server }: RemoteMessage): Attribute
 }
 
 /**
- * Tells OpenTelemetry of what is created from now on: of every actor system, remote client and server, and of the
- * connections that a cluster node opens; the durable actors of a system belong to it. What was created before is not
- * told of. It holds for the whole process, as the
- * registered providers of OpenTelemetry do; register them first.
+ * Instruments everything created from now on: actor systems with their durable actors, remote clients and servers, and
+ * the connections that cluster nodes open. Objects created earlier are not instrumented. Like OpenTelemetry's
+ * providers, which you must register first, this applies to the whole process.
  *
- * Disposing of it ends it for what is created later. What was created in between goes on telling of its messages; its
- * mailboxes, actors and members are not asked for any more.
+ * After the result is disposed of, new objects are no longer instrumented. Those already instrumented keep reporting
+ * their messages, but mailbox depths and the counts of actors and members are no longer collected.
  *
- * A provider or exporter that throws fails no actor: its first failure is told through `diag` of OpenTelemetry.
+ * A provider or exporter that throws never fails an actor. The first such error is reported through OpenTelemetry's
+ * `diag`.
  *
  * @throws {CinemaError} When telemetry is on already.
  *

@@ -5,17 +5,17 @@
 
 import { isSpanContextValid, type SpanContext } from "@opentelemetry/api";
 
-// Later versions may have more behind what is known; `ff` is none.
+// Later versions may append fields. Version `ff` is invalid.
 const PATTERN = /^(?!ff)([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.{0,512})?$/;
 
-/** The text of a span; empty where that is none. */
+/** Formats a span context, or returns an empty string if it is missing or invalid. */
 export function formatTraceparent(span: SpanContext | undefined): string {
   if (span === undefined || !isSpanContextValid(span)) return "";
   const flags = (span.traceFlags & 0xFF).toString(16).padStart(2, "0");
   return `00-${span.traceId}-${span.spanId}-${flags}`;
 }
 
-/** The span that a text tells of; undefined where it tells of none. It comes from a peer: anything may be in it. */
+/** Parses an untrusted traceparent from a peer. Returns `undefined` if it is invalid. */
 export function parseTraceparent(text: string): SpanContext | undefined {
   const [, version, traceId, spanId, flags, more] = PATTERN.exec(text) ?? [];
   if (version === undefined || (version === "00" && more !== undefined)) return undefined;

@@ -1,5 +1,5 @@
 /**
- * A client: one connection to a server, kept up, and the addresses of the actors there.
+ * A client: keeps a connection to one server open, and creates addresses for the server's actors.
  * @module
  */
 
@@ -33,8 +33,8 @@ import { ClientAddr, type ClientContext, type KeyedAddr, type KeyedName, type Re
 // The following are assigned in the static block of `RemoteClient`, which reaches its private fields.
 
 /**
- * Opens a client that has not connected yet: what is sent waits until it has. With `forLarge`, large messages
- * have a connection of their own, which is made when the first one is sent.
+ * Creates a client that connects in the background and queues messages until then. With `forLarge`, large messages use
+ * a separate connection, which is opened on first use.
  */
 export let openClient: (
   dialler: Dialler,
@@ -43,25 +43,25 @@ export let openClient: (
   forLarge?: () => Dialler,
 ) => RemoteClient;
 
-/** Closes a client at once; what was asked fails with `cause`. */
+/** Closes a client immediately. Open asks fail with `cause`. */
 export let abortClient: (client: RemoteClient, cause: unknown) => Promise<void>;
 /**
- * Closes a client whose server ends for good. Open messages still get their answer; what waits fails with `cause` when
- * the connection ends.
+ * Closes a client whose server is shutting down permanently. In-flight messages are still answered; queued ones fail
+ * with `cause` when the connection ends.
  */
 export let finishClient: (client: RemoteClient, cause: unknown) => Promise<void>;
 /**
- * Asks the server now whether it is there, because there is reason to think that the connection is dead. Without an
- * answer within so many ms the client connects again; while it has no connection, nothing happens.
+ * Pings the server over a connection that is suspected dead. The client reconnects unless it gets an answer within
+ * `withinMs`. Does nothing while the client is disconnected.
  */
 export let checkClient: (client: RemoteClient, withinMs: number) => void;
 
-/** The address of a name behind which there are many things, with a key each. */
+/** Creates a {@linkcode KeyedAddr} for a name on the server. */
 export let keyedAddr: (client: RemoteClient, to: KeyedName, protocol: Protocol<AnyMessage>) => KeyedAddr;
 
 /**
- * A connection to a server. When it is lost, the client connects again, as often as it takes, and what waits is sent
- * then; what was on its way is answered with an error or becomes a dead letter, and nothing is sent twice.
+ * A connection to a server. If the connection is lost, the client keeps trying to reconnect, and then sends the queued
+ * messages. Messages that were in flight fail with an error or become dead letters. No message is sent twice.
  *
  * `await using` closes it at the end of the block.
  *
@@ -98,7 +98,7 @@ export class RemoteClient implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #options: ConnectOptions;
   readonly #context: ClientContext;
-  // Where its actors live, for people: in a cluster the node counts, which may come back at another address.
+  // The suffix of actor ids. In a cluster it includes the node id, because a node may return at another address.
   readonly #place: string;
   readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   readonly #stop: AbortController = new AbortController();
@@ -106,7 +106,7 @@ export class RemoteClient implements AsyncDisposable {
   #node: string;
   #frameBytesMax: number;
   #closing: Promise<void> | undefined;
-  // Has the connection for large messages.
+  // The second client, which carries large messages.
   #large: RemoteClient | undefined;
 
   static {
@@ -172,7 +172,7 @@ export class RemoteClient implements AsyncDisposable {
   }
 
   /**
-   * Connects to a server and resolves when it has greeted.
+   * Connects to a server, and resolves when the handshake is complete.
    *
    * @throws {ConnectError} When nobody listens there, or the handshake fails; `cause` says why.
    * @throws {TypeError | RangeError} When an option is wrong.
@@ -185,12 +185,12 @@ export class RemoteClient implements AsyncDisposable {
     return new RemoteClient(dialler, first, to, first.peer.node);
   }
 
-  /** The node at the other end, as it last introduced itself. */
+  /** The server's node id, from the latest handshake. */
   get node(): string {
     return this.#node;
   }
 
-  /** The node at this end, as the server was told. */
+  /** The node id that this client presents to the server. */
   get localNode(): string {
     return this.#dialler.node;
   }
@@ -206,18 +206,18 @@ export class RemoteClient implements AsyncDisposable {
   }
 
   /**
-   * What happens from now on. Each read of this property is a subscription of its own, with a buffer of 1,024 events; a
-   * reader that falls behind loses the oldest and gets a `missed` event with their number. It ends with the client.
+   * A stream of future events, which ends when the client closes. Each access creates a new subscription that buffers
+   * 1,024 events. A reader that falls behind loses the oldest events and gets a `missed` event with their count.
    */
   get events(): ReadableStream<ClientEvent> {
     return this.#outbox.events.subscribe();
   }
 
   /**
-   * The address of an actor of the server, by the name under which it is routed there. Whether it exists shows when a
-   * message is sent. A protocol may leave out messages that the actor takes.
+   * Returns the address of the actor that the server routes under `name`. Whether the actor exists is not checked until
+   * a message is sent. The protocol may cover a subset of the actor's messages.
    *
-   * @throws {TypeError} When the name is none, or the protocol was not made by `protocol()`.
+   * @throws {TypeError} When the name is invalid, or the protocol was not created by `protocol()`.
    */
   remoteAddr<M extends AnyMessage>(name: string, protocol: Protocol<M>): RemoteAddr<M> {
     const table = CodecTable.of(protocol);
@@ -226,11 +226,10 @@ export class RemoteClient implements AsyncDisposable {
   }
 
   /**
-   * Closes the client when what it has sent was answered or acknowledged, and what waits was sent; at the latest after
-   * `timeout` ms. From now on nothing new is taken. Calling it again returns the same promise: the first time-out
-   * counts.
+   * Stops accepting new messages, and closes the client once all queued and in-flight messages have been answered or
+   * acknowledged, or after `timeout` ms. Further calls return the same promise and do not change the timeout.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} Synchronously, when the timeout is not a number >= 0.
    */
   close(options?: CloseOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -238,7 +237,7 @@ export class RemoteClient implements AsyncDisposable {
     return this.#closing;
   }
 
-  /** Closes the client, with the default time-out. */
+  /** Closes the client, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -254,7 +253,7 @@ export class RemoteClient implements AsyncDisposable {
     this.#outbox.stopTaking();
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = timeoutMs === Infinity ? undefined : this.#clock.schedule(timeoutMs, resolve);
-    // Without a connection there is nothing to wait for but senders that a new one would let through.
+    // While disconnected, this only waits for queued messages, which a reconnect could still send.
     const idle = this.#outbox.whenIdle().then(() => this.#link?.drained());
     await Promise.race([idle, promise]);
     timer?.cancel();
@@ -297,7 +296,7 @@ export class RemoteClient implements AsyncDisposable {
     return error;
   }
 
-  /** Dials until there is a connection, or the client is closed; after a `loss`, not at once. */
+  /** Dials until connected or closed. After a `loss`, the first attempt is delayed too. */
   async #connect(loss?: { readonly error: unknown }): Promise<Dialled | undefined> {
     const { signal } = this.#stop;
     const { outageTimeout = OUTAGE_MS, random = systemRandom } = this.#options;
@@ -336,7 +335,7 @@ export class RemoteClient implements AsyncDisposable {
   }
 }
 
-/** The address that is meant; a transport of one's own may have others than TCP. */
+/** Validates and normalizes the address, unless there is a custom transport, which may use other address formats. */
 function addressOf(options: ConnectOptions): Address {
   const { hostname, port, transport } = options;
   if (transport !== undefined) return { hostname, port };
@@ -348,8 +347,8 @@ function addressOf(options: ConnectOptions): Address {
 }
 
 /**
- * The ms before attempt `attempt`, counted from 0: they double up to a bound, and each is a random part of it, from
- * half up, so that the clients of a server that comes back do not all come at once.
+ * The delay before reconnect attempt `attempt`, counted from 0: capped exponential backoff. Jitter of 50 to 100 % keeps
+ * the clients of a restarted server from all reconnecting at once.
  */
 export function backoffMs(attempt: number, random: Random): number {
   const ceiling = Math.min(RECONNECT_MAX_MS, RECONNECT_MIN_MS * 2 ** Math.min(attempt, 30));

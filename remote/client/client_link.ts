@@ -1,5 +1,5 @@
 /**
- * One connection of a client: gives what comes in to the session, and what the session makes of it to the outbox.
+ * One connection of a client. Passes incoming frames to the session, and the session's effects to the outbox.
  * @module
  */
 
@@ -14,11 +14,10 @@ import type { Outbox, Session } from "./outbox.ts";
 
 /** How the connection is used. */
 interface ClientLinkOptions {
-  /** The time. */
   readonly clock: Clock;
-  /** Ms of silence after which it is lost. */
+  /** The connection counts as lost after this much silence. */
   readonly silenceMs: number;
-  /** Asks that may be on their way. */
+  /** The maximum number of open asks. */
   readonly asksMax: number;
   /** Bytes that may wait to be written. */
   readonly sendBytesMax: number;
@@ -26,11 +25,11 @@ interface ClientLinkOptions {
   readonly node: string;
   /** The protocol of the connection. */
   readonly protocol: PeerProtocol;
-  /** Who hears of it, for traces and metrics. */
+  /** Records traces and metrics. */
   readonly instrument: Instrument | undefined;
 }
 
-/** See the module. */
+/** Connects a `Link`, a `ClientSession` and the `Outbox`. */
 export class ClientLink implements LinkSession {
   readonly #outbox: Outbox;
   readonly #link: Link;
@@ -77,7 +76,7 @@ export class ClientLink implements LinkSession {
     );
   }
 
-  /** Serves the connection until it has ended, and resolves with why. */
+  /** Serves the connection until it ends. Resolves with the error that ended it, if any. */
   async run(): Promise<unknown> {
     this.#outbox.attach(this.#session);
     const error = await this.#link.run(this);
@@ -85,12 +84,12 @@ export class ClientLink implements LinkSession {
     return error;
   }
 
-  /** Asks the server now whether it is there; without an answer within `withinMs` the connection is lost. */
+  /** Pings the server, and closes the connection if no frame arrives within `withinMs`. */
   check(withinMs: number): void {
     this.#link.check(withinMs);
   }
 
-  /** Resolves when everything that was sent has been handed over, or never will be. */
+  /** Resolves when all buffered frames have been written, or the connection has ended. */
   drained(): Promise<void> {
     return this.#link.drained();
   }
@@ -109,7 +108,7 @@ export class ClientLink implements LinkSession {
   }
 
   unfinished(): void {
-    // One frame at a time, up to the limit: no danger from a server that this side has chosen.
+    // No budget is needed: a client buffers one size-limited frame at a time, from a server that it chose.
   }
 
   pauseReading(): undefined {
@@ -119,7 +118,7 @@ export class ClientLink implements LinkSession {
 
   #checkIfDone(): void {
     this.#outbox.checkIfDone();
-    // The key has encrypted enough, and an old server cannot renew it: a new connection gets a new key.
+    // An older server cannot rekey, so reconnect to get a new key when this one reaches its usage limit.
     if (this.#encrypted?.needsNewConnection(this.#session.isIdle)) this.#session.leave();
     // The server is closing, or the key is used up. Everything has its answer, so disconnecting loses nothing.
     if (this.#session.isClosing && this.#session.isIdle) this.#link.close();

@@ -1,5 +1,5 @@
 /**
- * Makes connections to one server: connects, shakes hands, and numbers them.
+ * Opens connections to one server.
  * @module
  */
 
@@ -22,28 +22,28 @@ import type { ConnectOptions } from "../options.ts";
 import { transportFor } from "../transport/choose.ts";
 import type { Connection, Transport } from "../transport/transport.ts";
 
-/** Whom a connection must lead to. */
+/** The identity that the server must present in the handshake. */
 export interface ExpectedServer {
   /** The id of its node. */
   readonly node: string;
-  /** Which start of it, as it tells in the handshake. */
+  /** Identifies one start of that node. */
   readonly uid: string;
 }
 
 /** A connection to a server whose handshake is done. */
 export type Dialled = Connected<ServerPeer>;
 
-/** The options of a client, and what only tests change. */
+/** The options of a client, plus overrides for tests. */
 export interface DialOptions extends ConnectOptions {
-  /** Blocks that one key of a connection seals. */
+  /** The number of blocks that one traffic key may encrypt. */
   readonly keyBlocksMax?: number;
 }
 
-/** See the module. */
+/** Connects and performs the handshake, giving each connection a higher epoch than the last. */
 export class Dialler {
-  /** What the server is told about who connects. */
+  /** The node id presented to the server. */
   readonly node: string;
-  /** Who hears of what is sent over its connections, for traces and metrics. */
+  /** Records traces and metrics. */
   readonly instrument: Instrument | undefined = currentInstrument();
   /** The protocol of its connections. */
   readonly protocol: PeerProtocol;
@@ -56,7 +56,7 @@ export class Dialler {
   readonly #expected: ExpectedServer | undefined;
   #epoch = 0;
 
-  /** Creates a dialler with the imported key; it takes any server where none is `expected`. */
+  /** Without `expected`, any server identity is accepted. */
   constructor(options: DialOptions, keys: KeyRing | undefined, expected?: ExpectedServer) {
     const { clock = systemClock, random = systemRandom } = options;
     this.#options = options;

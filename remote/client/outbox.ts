@@ -1,10 +1,9 @@
 /**
- * Everything that a client has to send, whether it is connected at the moment or not.
+ * A client's outgoing messages. The outbox outlives individual connections.
  *
- * A tell is sent at once where the other side has granted room for its actor ({@linkcode SendWindow}). Otherwise it is
- * a {@linkcode PendingTell} in the line of its {@linkcode Target}, until a grant calls {@linkcode Outbox.roomFor}, a
- * new connection calls {@linkcode Outbox.attach}, or its time-out has passed. Asks do the same, and then wait for their
- * answer.
+ * A tell is sent immediately if there is credit for its actor ({@linkcode SendWindow}). Otherwise it is queued in its
+ * {@linkcode Target} as a {@linkcode PendingTell}, until a grant calls {@linkcode Outbox.roomFor}, a new connection
+ * calls {@linkcode Outbox.attach}, or it times out. Asks queue the same way, and then wait for their reply.
  * @module
  */
 
@@ -44,34 +43,31 @@ import { StreamedTell } from "./writable.ts";
 
 /** The bounds of an outbox. */
 interface OutboxOptions {
-  /** The time. */
   readonly clock: Clock;
-  /** Ms that an ask may take unless it says so itself. */
+  /** The default timeout of an ask. */
   readonly askTimeoutMs: number;
-  /** Senders that may wait. */
+  /** The maximum number of queued messages. */
   readonly waitingMax: number;
-  /** Bytes that they may hold. */
+  /** The maximum total size of their payloads. */
   readonly waitingBytesMax: number;
-  /** Who hears of what is lost, for metrics. */
+  /** Counts dead letters for metrics. */
   readonly instrument?: Instrument | undefined;
-  /** The events of another outbox, which closes them, where these belong there. */
+  /** Another outbox's events, to emit into instead of creating new ones. That outbox closes them. */
   readonly events?: Events<ClientEvent> | undefined;
 }
 
-/** Who asks, where an actor does and that is known. */
+/** The actor that sent an ask, if known. */
 type Asker = ReturnType<typeof runningCell>;
 
-/** What is done with an ask. */
 interface AskUse {
-  /** The message. */
   readonly message: AnyMessage;
   /** Whether it is answered with the envelope of the reply. */
   readonly isRaw: boolean;
-  /** Hears how it ends, for traces. */
+  /** Records the result for tracing. */
   readonly call?: RemoteCall | undefined;
 }
 
-/** Characters of an error on the console. */
+/** The maximum length of an error that is logged to the console. */
 const LOGGED_CHARS_MAX = 500;
 
 interface Refusal {
@@ -81,9 +77,9 @@ interface Refusal {
 
 const SENT: Promise<SendResult> = Promise.resolve("sent");
 
-/** See the module. */
+/** Sends messages through the current session, and queues them while there is no credit or no connection. */
 export class Outbox {
-  /** What happened. */
+  /** The client's events. */
   readonly events: Events<ClientEvent>;
   readonly #options: OutboxOptions;
   readonly #deadlines: Deadlines;
@@ -91,16 +87,16 @@ export class Outbox {
   readonly #stalled: Set<Target> = new Set();
   readonly #now: () => number;
   #session: Session | undefined;
-  // Why new messages are rejected: until there is a connection again, or for good.
+  // Why new messages are rejected. `#outage` lasts until the next connection; `#closed` is permanent.
   #outage: Refusal | undefined;
   #closed: Refusal | undefined;
   #endsWithSession = false;
   #waiting = 0;
   #waitingBytes = 0;
   #idle: PromiseWithResolvers<void> | undefined;
-  // Each looks whether its last message was acknowledged.
+  // One callback per closing `writable()`, which checks whether its last message was acknowledged.
   readonly #endingStreams: Set<() => void> = new Set();
-  // Targets of another outbox that wait until one of this has accepted everything.
+  // Targets of the large-message outbox that wait until earlier messages from this outbox are accepted.
   readonly #followers: Set<Target> = new Set();
 
   /** Creates an empty outbox without a session. */
@@ -111,7 +107,7 @@ export class Outbox {
     this.#now = () => options.clock.now();
   }
 
-  /** The target of a name. */
+  /** Returns the target for an actor name, creating it on first use. */
   target(name: string, id: string): Target {
     let target = this.#targets.get(name);
     if (target === undefined) this.#targets.set(name, target = new Target(this, name, id));
@@ -141,8 +137,8 @@ export class Outbox {
   }
 
   /**
-   * Asks, unless the message could not even be encoded. A raw ask is answered with the envelope of the reply; `call`
-   * hears first how it ends.
+   * Sends an ask, or rejects if `outgoing` is an encoding error. A raw ask resolves with the reply's envelope. `call`
+   * is notified of the result before the sender.
    */
   ask(outgoing: OutgoingMessage | MessageRefusedError, options: SendOptions, use: AskUse): Promise<unknown> {
     const { message, call } = use;
@@ -193,8 +189,8 @@ export class Outbox {
   }
 
   /**
-   * An ask has failed. If nobody looks at its promise, that is a failure of the actor that has asked; where none has,
-   * it is told here.
+   * Watches the promise of a failed ask. An unhandled rejection is reported as a failure of the asking actor, or as a
+   * dead letter of this client if no actor asked.
    */
   #mayBeUnheard(
     promise: Promise<unknown>,
@@ -213,20 +209,20 @@ export class Outbox {
     this.deadLetter(target, message, outcome, error);
   }
 
-  /** There is a connection: sends what waits. */
+  /** Starts using the session of a new connection, and sends the queued messages. */
   attach(session: Session): void {
     this.#session = session;
     this.#outage = undefined;
     this.room();
   }
 
-  /** The connection is lost, or takes nothing new. */
+  /** Stops using the current session. */
   detach(): void {
     this.#session = undefined;
     if (this.#endsWithSession) this.#rejectAll();
   }
 
-  /** The connection is lost: its open asks fail, and its unacknowledged tells are dead letters. */
+  /** Handles a lost connection: open asks fail, and unacknowledged tells become dead letters. */
   lose(session: Session, cause: unknown): void {
     if (this.#session === session) this.detach();
     session.lost(
@@ -243,15 +239,15 @@ export class Outbox {
     this.checkIfDone();
   }
 
-  /** The outage is too long: rejects what waits, and what comes from now on, until there is a connection again. */
+  /** Rejects queued and new messages until the next connection. Called when an outage lasts too long. */
   refuse(cause: unknown): void {
     this.#outage = { reason: "there is no connection", cause };
     this.#rejectAll();
   }
 
   /**
-   * The server ends for good, so that no connection will follow this one. What waits is rejected when the connection
-   * ends; at once where there is none.
+   * Called when the server is shutting down permanently, so no reconnect will follow. Queued messages are rejected when
+   * the current connection ends, or immediately if there is none.
    */
   endWithSession(cause: unknown): void {
     this.#closed = { reason: "it takes nothing new", cause };
@@ -259,25 +255,25 @@ export class Outbox {
     if (this.#session === undefined) this.#rejectAll();
   }
 
-  /** The client is closing: rejects what comes from now on, while what waits may still be sent. */
+  /** Rejects new messages because the client is closing. Queued messages may still be sent. */
   stopTaking(): void {
     this.#closed = { reason: "the client is closed", cause: undefined };
   }
 
-  /** Rejects what still waits, and ends the events. */
+  /** Rejects all queued messages and ends the event streams. */
   close(): void {
     this.#rejectAll();
     this.#deadlines.close();
     if (this.#options.events === undefined) this.events.close();
   }
 
-  /** The other side has granted room for an actor: sends what waits for it. */
+  /** Sends the messages queued for an actor, after the server has granted more credit for it. */
   roomFor(name: string): void {
     const target = this.#targets.get(name);
     if (target !== undefined && this.#session !== undefined) target.sendWaiting(this.#session, this.#now);
   }
 
-  /** There may be room for every actor, as after a large write or with a new connection. */
+  /** Retries the queues of all actors, for example after the write buffer has drained or after a reconnect. */
   room(): void {
     for (const target of this.#stalled) {
       if (this.#session === undefined) return;
@@ -292,7 +288,7 @@ export class Outbox {
     return this.#idle.promise;
   }
 
-  /** Fewer messages are open: looks whether a close or the end of a stream has waited for that. */
+  /** Wakes closing streams, followers and `whenIdle()` if the messages that they wait for have completed. */
   checkIfDone(): void {
     if (this.#endingStreams.size > 0) { for (const check of this.#endingStreams) check(); }
     if (this.#followers.size > 0) { for (const target of this.#followers) if (target.maySend()) this.#letGo(target); }
@@ -300,7 +296,7 @@ export class Outbox {
     this.#idle.resolve();
   }
 
-  /** A target of another outbox sends when this one's messages for the same actor were accepted. */
+  /** Registers a target of another outbox, to be resumed once its actor has accepted this outbox's messages. */
   addFollower(target: Target): void {
     this.#followers.add(target);
   }
@@ -310,7 +306,7 @@ export class Outbox {
     target.outbox.roomFor(target.name);
   }
 
-  /** Resolves when every tell of a window up to a number was accepted, or has failed. */
+  /** Resolves when every tell of `window` up to `sequence` has been accepted or has failed. */
   whenDoneUpTo(window: SendWindow<UnacknowledgedTell>, sequence: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const check = () => {
@@ -323,14 +319,14 @@ export class Outbox {
     return promise;
   }
 
-  /** A message waits for room. */
+  /** Counts a message that was added to a target's queue. */
   joined(target: Target, bytes: number): void {
     this.#waiting++;
     this.#waitingBytes += bytes;
     this.#stalled.add(target);
   }
 
-  /** A message waits for room no longer. */
+  /** Counts a message that was removed from a target's queue. */
   left(target: Target, bytes: number): void {
     this.#waiting--;
     this.#waitingBytes -= bytes;
@@ -338,7 +334,7 @@ export class Outbox {
     this.checkIfDone();
   }
 
-  /** A tell was refused by the peer. */
+  /** Reports a tell that the server refused as a dead letter. */
   refusedThere(tell: UnacknowledgedTell, name: string, fault: Parameters<typeof errorOf>[0]): void {
     const message = messageOf(tell);
     const target = this.#targets.get(name)?.id ?? name;
@@ -348,13 +344,13 @@ export class Outbox {
     this.checkIfDone();
   }
 
-  /** A tell that was not sent is a dead letter. */
+  /** Reports an unsent tell as a dead letter, and resolves with `result`. */
   unsent({ target, message }: OutgoingMessage, result: SendResult, error: unknown): Promise<SendResult> {
     this.deadLetter(target.id, message, "not-delivered", error);
     return Promise.resolve(result);
   }
 
-  /** Tells who listens that a message was lost. */
+  /** Counts a dead letter and emits its event. */
   deadLetter(target: string, message: AnyMessage, outcome: Outcome, error: unknown): void {
     this.#options.instrument?.lost(outcome);
     if (this.events.isObserved) this.events.emit({ kind: "dead-letter", target, message, outcome, error });
@@ -395,7 +391,7 @@ export class Outbox {
   }
 }
 
-/** What errors say of a message. */
+/** The target and message type to name in errors. */
 function aboutOf({ about, target: { id: target }, codecs: { type: messageType } }: OutgoingMessage): About {
   return about ?? { target, messageType };
 }
@@ -403,22 +399,21 @@ function aboutOf({ about, target: { id: target }, codecs: { type: messageType } 
 /** The session of a client, as the rest of this layer uses it. */
 export type Session = ClientSession<PendingAsk, UnacknowledgedTell>;
 
-/** Whom a message was for, and which it was. */
 type About = Pick<MessageErrorOptions, "target" | "messageType">;
 
-/** Options of the layers above, for an address behind which there are many things with a key each. */
+/** Send options that the upper layers use with a `KeyedAddr`. */
 export interface KeyedSendOptions extends SendOptions {
-  /** Which of them the message is for. */
+  /** Selects the recipient behind the address. */
   readonly key?: string | undefined;
-  /** What errors say that the message was, and whom it was for, where its sender knows both by other names. */
+  /** The target and message type to name in errors, if the sender knows them by other names. */
   readonly about?: About | undefined;
-  /** The message as its `writable()` keeps it, which is told when it is lost or refused. */
+  /** Set by `writable()`, which must be notified if the message is lost or refused. */
   readonly streamed?: StreamedTell | undefined;
 }
 
 /** A message that was encoded, and where it goes. */
 export interface OutgoingMessage extends Extras {
-  /** The message, for the event that tells of its loss. */
+  /** The original message, for dead-letter events. */
   readonly message: AnyMessage;
   /** The actor. */
   readonly target: Target;
@@ -430,34 +425,32 @@ export interface OutgoingMessage extends Extras {
   readonly payload: Uint8Array;
   /** See {@linkcode KeyedSendOptions.about}. */
   readonly about: About | undefined;
-  /** What is kept of a tell until the other side has acknowledged it: the message, or what its stream sent. */
+  /** The value retained for a tell until it is acknowledged: the message, or its `StreamedTell`. */
   readonly kept: UnacknowledgedTell;
 }
 
-/** The most ms that a deadline on the wire can say; beyond it there is none. */
+/** The longest deadline that fits on the wire. An ask with a longer timeout is sent without a deadline. */
 const DEADLINE_MAX_MS = 2 ** 32 - 1;
 
 /** A message that waits: a tell for room, an ask for room and then for its answer. */
 abstract class PendingSend extends Deadline {
-  /** Whether its sender knows how it ended. */
+  /** Whether the sender's promise is settled. */
   override isDone = false;
-  /** What is sent. */
   readonly outgoing: OutgoingMessage;
   #stopListening: (() => void) | undefined;
 
-  /** Creates one that is given up after `timeoutMs`. */
   constructor(outgoing: OutgoingMessage, timeoutMs: number) {
     super(timeoutMs);
     this.outgoing = outgoing;
   }
 
-  /** Sends it if there is room; false if there is none. */
+  /** Sends the message if there is room, and returns whether it was sent. */
   abstract sendNow(session: Session, now: () => number): boolean;
 
-  /** It will not be sent. */
+  /** Fails the message without sending it. */
   abstract reject(result: "closed" | "refused", error: Error): void;
 
-  /** Its sender has aborted it. */
+  /** Called when the sender's signal aborts. */
   protected abstract aborted(reason: unknown): void;
 
   /** Lets `signal` end the wait. */
@@ -465,7 +458,7 @@ abstract class PendingSend extends Deadline {
     this.#stopListening = onAbort(signal, () => this.aborted(signal.reason));
   }
 
-  /** It is done: stops its timer and its signal, and leaves the line. */
+  /** Marks the message as done, and removes its deadline, abort listener and queue entry. */
   protected close(): void {
     this.isDone = true;
     this.freshIn?.remove(this);
@@ -521,7 +514,7 @@ class PendingTell extends PendingSend {
 
 /** An ask, until it has its answer. */
 export class PendingAsk extends PendingSend {
-  /** What its sender got. If it rejects and nobody handles that, the failure is reported. */
+  /** The promise returned to the sender, kept so that an unhandled rejection can be reported. */
   promise!: Promise<unknown>;
   readonly #resolve: (value: unknown) => void;
   readonly #reject: (error: unknown) => void;
@@ -552,7 +545,7 @@ export class PendingAsk extends PendingSend {
     const { target, route, payload } = this.outgoing;
     const window = target.windowIn(session);
     if (!session.canAsk(window) || !target.maySend()) return false;
-    // A deadline that no tick has seen yet has all its time left.
+    // `expiresAt` is 0 until the deadline timer first ticks; until then the full timeout remains.
     const leftMs = this.expiresAt === 0 ? this.timeoutMs : this.expiresAt - now();
     const deadlineMs = leftMs > DEADLINE_MAX_MS ? 0 : Math.max(1, Math.ceil(leftMs));
     this.#session = session;
@@ -566,7 +559,7 @@ export class PendingAsk extends PendingSend {
     super.close();
   }
 
-  /** The answer has come. */
+  /** Settles the ask with the server's reply or fault. */
   answer(envelope: Envelope): void {
     if (this.isDone) return;
     const { codecs } = this.outgoing;
@@ -587,7 +580,7 @@ export class PendingAsk extends PendingSend {
     this.#resolve(reply);
   }
 
-  /** The connection is lost. */
+  /** Fails the ask because the connection was lost. */
   lose(outcome: LostOutcome, cause: unknown): void {
     const about = aboutOf(this.outgoing);
     const text = `Cannot get a reply to "${about.messageType}" from ${about.target}: the connection was lost`;
@@ -612,7 +605,7 @@ export class PendingAsk extends PendingSend {
     this.#fail(reason);
   }
 
-  /** Gives the ask up. Returns what is known of the message. */
+  /** Stops waiting for the reply. The result says whether the message may have been delivered. */
   #abandon(isCancelled: boolean): LostOutcome {
     const session = this.#session;
     this.#session = undefined;
@@ -633,28 +626,26 @@ export class PendingAsk extends PendingSend {
   }
 }
 
-/** One actor of the other side: its window, and the line of messages that wait for room in it. */
+/** One remote actor: its send window, and the queue of messages that wait for credit. */
 export class Target {
-  /** The name under which it is routed. */
+  /** The name under which the server routes the actor. */
   readonly name: string;
-  /** Names it in errors. */
+  /** Identifies the actor in errors. */
   readonly id: string;
-  /** What it belongs to. */
   readonly outbox: Outbox;
   /** Asks that were sent and have no answer yet. */
   openAsks = 0;
-  // A set keeps the order of arrival, and lets any message leave.
+  // A `Set` keeps insertion order and allows removal from the middle.
   readonly #line: Set<PendingSend> = new Set();
   #session: Session | undefined;
   #window: SendWindow<UnacknowledgedTell> | undefined;
-  // The same actor by the connection for large messages, while it has not accepted all that went there.
+  // This actor's target on the large-message connection, until all messages sent there are accepted.
   #large: Target | undefined;
-  // The same, also after that: asks that went there may still be open.
+  // Like `#large`, but never cleared, because asks sent there may still be open.
   #lastLarge: Target | undefined;
-  // The same actor by the other connection, where it has something to take first.
+  // On a large-message target: the normal target whose earlier messages must be accepted first.
   #first: Target | undefined;
 
-  /** Creates a target with an empty line. */
   constructor(outbox: Outbox, name: string, id: string) {
     this.outbox = outbox;
     this.name = name;
@@ -672,9 +663,9 @@ export class Target {
   }
 
   /**
-   * The target by which the next message reaches the actor: a large one has a connection of its own. So that all arrive
-   * in their order, what comes after it goes there, too, until the actor has accepted all of that; and it waits until
-   * the actor has accepted what was sent before it.
+   * Chooses the target for the next message. Large messages use a separate connection, and two rules preserve order. A
+   * large message waits until the actor has accepted all earlier messages. Later messages follow on the large-message
+   * connection until the actor has accepted everything sent there.
    */
   targetFor(isLarge: boolean, large: () => Outbox): Target {
     if (this.#large?.isAllAccepted === false) return this.#large;
@@ -695,13 +686,13 @@ export class Target {
     return window === undefined || window.isAllAccepted || (window.unacknowledged === 0 && this.openAsks === 0);
   }
 
-  /** Whether messages may be sent: everything that was sent before by another way was accepted. */
+  /** Whether all earlier messages on the other connection were accepted, so that sending cannot reorder them. */
   maySend(): boolean {
     if (this.#first?.isAllAccepted !== false) this.#first = undefined;
     return this.#first === undefined;
   }
 
-  /** Its window in a session. */
+  /** Returns the actor's send window in `session`. */
   windowIn(session: Session): SendWindow<UnacknowledgedTell> {
     if (this.#session !== session) {
       this.#session = session;
@@ -715,18 +706,18 @@ export class Target {
     return this.outbox.whenDoneUpTo(window, sequence);
   }
 
-  /** Joins the line. */
+  /** Adds a message to the queue. */
   join(pending: PendingSend): void {
     this.#line.add(pending);
     this.outbox.joined(this, pending.outgoing.payload.length);
   }
 
-  /** Leaves the line; does nothing when it is not in it. */
+  /** Removes a message from the queue, if present. */
   leave(pending: PendingSend): void {
     if (this.#line.delete(pending)) this.outbox.left(this, pending.outgoing.payload.length);
   }
 
-  /** Sends while there is room. */
+  /** Sends queued messages in order, while there is room. */
   sendWaiting(session: Session, now: () => number): void {
     for (const pending of this.#line) {
       if (!pending.sendNow(session, now)) return;
@@ -734,7 +725,7 @@ export class Target {
     }
   }
 
-  /** Rejects every message of the line. */
+  /** Rejects every queued message. */
   reject(error: (pending: PendingSend) => Error): void {
     for (const pending of this.#line) pending.reject("closed", error(pending));
   }

@@ -1,5 +1,5 @@
 /**
- * One connection for each server, shared by everybody in this process who talks to it.
+ * A pool with one shared connection per server.
  * @module
  */
 
@@ -10,10 +10,10 @@ import type { CloseOptions, ConnectOptions } from "../options.ts";
 import type { Address } from "../transport/transport.ts";
 import { RemoteClient } from "./client.ts";
 
-/** Options of a {@linkcode ConnectionPool}: those of every connection that it makes, and its bound. */
+/** Options of a {@linkcode ConnectionPool}: its size limit, and the options for each connection. */
 export interface PoolOptions extends Omit<ConnectOptions, "hostname" | "port" | "signal"> {
   /**
-   * Servers that there may be connections to at a time.
+   * The maximum number of servers connected at a time.
    *
    * @default {64}
    */
@@ -21,11 +21,11 @@ export interface PoolOptions extends Omit<ConnectOptions, "hostname" | "port" | 
 }
 
 /**
- * Gives everybody who asks for a server the same client, so that messages of one process to one actor stay in order and
- * a server has one connection for each process. Connecting to one server never waits for another.
+ * Shares one client per server among all callers, so that a process's messages to an actor stay in order and the server
+ * has one connection per process. Connecting to one server never delays connecting to another.
  *
- * A client that is closed leaves the pool; the next who asks gets a new one. `await using` closes all of them at the
- * end of the block.
+ * A closed client is removed from the pool, and the next `connect` creates a new one. `await using` closes all clients
+ * at the end of the block.
  *
  * @example
  * ```ts
@@ -48,14 +48,14 @@ export class ConnectionPool implements AsyncDisposable {
     this.#options = options ?? {};
   }
 
-  /** How many servers there are connections to, those that are being made included. */
+  /** The number of clients, including those that are still connecting. */
   get size(): number {
     return this.#clients.size;
   }
 
   /**
-   * The client for a server; connects where there is none. Who asks meanwhile waits for the same attempt, and an
-   * attempt that failed is forgotten.
+   * Returns the client for a server, connecting first if necessary. Concurrent calls share one attempt. A failed
+   * attempt is not cached.
    *
    * @throws {ConnectError} When connecting fails, the pool is full, or it is closed.
    */
@@ -79,20 +79,19 @@ export class ConnectionPool implements AsyncDisposable {
   }
 
   /**
-   * Closes every client as `RemoteClient.close` does. From now on nothing connects, and attempts under way are given
-   * up.
+   * Closes every client as `RemoteClient.close` does, aborts pending connection attempts, and rejects new ones.
    *
-   * @throws {RangeError} When the time-out is no number >= 0; nothing is closed then.
+   * @throws {RangeError} When the timeout is not a number >= 0. The pool stays open in that case.
    */
   async close(options?: CloseOptions): Promise<void> {
     checkTimeout(options?.timeout);
     this.#closed.abort(new ConnectError("Cannot connect: the pool has closed"));
     const closing = [...this.#clients.values()].map(async (connecting) => (await connecting).close(options));
-    // An attempt that fails has nothing to close, and whoever waits for it is told.
+    // A failed attempt leaves nothing to close, and its error goes to the caller of `connect`.
     await Promise.allSettled(closing);
   }
 
-  /** Closes the pool, with the default time-out. */
+  /** Closes the pool, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -1,5 +1,5 @@
 /**
- * The address of an actor in another process. It encodes what is sent, and gives it to the {@linkcode Outbox}.
+ * The address of an actor in another process. Encodes each message and passes it to the {@linkcode Outbox}.
  * @module
  */
 
@@ -12,19 +12,19 @@ import { type EncodedRoute, KEY_BYTES_MAX } from "../wire/frame.ts";
 import type { KeyedSendOptions, Outbox, OutgoingMessage, Target } from "./outbox.ts";
 import { writableTo } from "./writable.ts";
 
-/** A reply as it came over the wire: what {@linkcode RemoteAddr.sendEnvelope} resolves with. */
+/** An undecoded reply, as returned by {@linkcode RemoteAddr.sendEnvelope}. */
 export interface EncodedReply {
-  /** What the reply is called on the wire. */
+  /** The wire name of the reply. */
   readonly messageType: string;
   /** The encoded reply. */
   readonly payload: Uint8Array;
-  /** The number that paired it with the ask. */
+  /** The id that pairs the reply with its ask. */
   readonly correlationId: number | bigint;
   /** The node that answered. */
   readonly senderNode: string;
   /** The node that asked. */
   readonly targetActor: string;
-  /** Whether it is a reply: always. */
+  /** Always `true`. */
   readonly isResponse: boolean;
 }
 
@@ -36,22 +36,22 @@ export interface EncodedReply {
 export type Envelope = EncodedReply;
 
 /**
- * An actor of another process. It is used as any {@linkcode ActorRef}: `send` asks, `doSend` tells, `trySend` tells
- * without waiting. It stays valid over reconnects and restarts.
+ * The address of an actor in another process. Use it like any {@linkcode ActorRef}: `send` asks, `doSend` tells, and
+ * `trySend` tells without waiting. The address stays valid across reconnects and restarts.
  *
- * A full mailbox over there is felt here: only so many messages may be on their way to one actor, and beyond it senders
- * wait. `"sent"` means that the message was put on its way; when its connection is lost before the other side has taken
- * it, it is a dead letter among the `events` of the client. Errors of `send` say in `outcome` what became of the
- * message.
+ * Back-pressure works across the connection: only a limited number of messages may be in flight to one actor, so
+ * senders wait when its mailbox is full. `"sent"` means that the message is in flight. If the connection is lost before
+ * the server acknowledges the message, the client's `events` report a dead letter. When `send` fails, the error's
+ * `outcome` says what happened to the message.
  *
  * @typeParam M The messages that can be sent.
  */
 export interface RemoteAddr<in M extends AnyMessage> extends ActorRef<M> {
   /** The name under which the actor is routed. */
   readonly name: string;
-  /** The node that it lives on, as that last introduced itself. */
+  /** The id of the actor's node, from the latest handshake. */
   readonly node: string;
-  /** The same as `send`: the name that Cinema-rs has for it. */
+  /** An alias of `send`, named as in Cinema-rs. */
   readonly call: ActorRef<M>["send"];
   /** Asks as `send` does, and resolves with the reply as it came over the wire, not decoded. */
   sendEnvelope(msg: M, options?: SendOptions): Promise<EncodedReply>;
@@ -59,48 +59,48 @@ export interface RemoteAddr<in M extends AnyMessage> extends ActorRef<M> {
 
 /** Where the messages of a {@linkcode KeyedAddr} go. */
 export interface KeyedName {
-  /** The name on the wire. Messages for one name keep their order and share their room. */
+  /** The wire name. Messages to the same name stay in order and share one send window. */
   readonly target: string;
-  /** What people call it, where that is another name. */
+  /** The display name, if it differs from `target`. */
   readonly name?: string;
-  /** The key of messages that come without one. */
+  /** The default key for messages sent without one. */
   readonly key?: string;
 }
 
 /** What an address needs of its client. */
 export interface ClientContext {
-  /** What waits to be sent, and what was. */
+  /** Holds queued and in-flight messages. */
   readonly outbox: Outbox;
-  /** The node of this side. */
+  /** The id of the local node. */
   readonly localNode: string;
-  /** The node of the other side. */
+  /** Returns the id of the server's node. */
   readonly node: () => string;
-  /** Where the other side is. */
+  /** The server's address. */
   readonly server: RemoteMessage["server"];
-  /** Bytes of the largest frame that the other side takes. */
+  /** Returns the largest frame size that the server accepts, in bytes. */
   readonly frameBytesMax: () => number;
-  /** Who hears of what is sent, for traces and metrics. */
+  /** Records traces and metrics. */
   readonly instrument: Instrument | undefined;
-  /** What large messages are sent with; missing where all have one connection. */
+  /** Returns the outbox for large messages. Absent if all messages share one connection. */
   large?: () => Outbox;
 }
 
-/** How messages of one type travel to this actor. */
+/** The codecs and the pre-encoded route for one message type. */
 interface MessageRoute {
   readonly codecs: MessageCodecs;
   readonly route: EncodedRoute;
 }
 
-/** Bytes of a frame beside its payload and its route: the length, the tags, a number, a deadline. */
+/** Bytes that a frame needs besides its payload and route: length, tags, correlation id and deadline. */
 const MESSAGE_OVERHEAD = 64;
 
-/** Bytes of the field with the trace, where there is one, beside its text: the tag, and a length below 128. */
+/** Bytes that the `traceparent` field needs besides its text: the tag, and a length below 128. */
 const TRACE_OVERHEAD = 3;
 
 /** Characters of the longest key that can be sent. */
 const KEY_CHARS_MAX = Math.floor(KEY_BYTES_MAX / 3);
 
-/** An address behind which there are many things: each message may name the one that is meant. */
+/** An address shared by many recipients, such as entities. The key of each message selects the recipient. */
 export interface KeyedAddr {
   /** Asks. */
   send(msg: AnyMessage, options?: KeyedSendOptions): Promise<unknown>;
@@ -117,7 +117,7 @@ export class ClientAddr implements Loaded {
   readonly #routes: ReadonlyMap<string, MessageRoute>;
   readonly #key: string | undefined;
 
-  /** Creates the address of an actor whose messages travel as `table` says; `key` is that of those without one. */
+  /** `table` has the codecs by message type; `key` is the default for messages sent without a key. */
   constructor(client: ClientContext, target: Target, table: ReadonlyMap<string, MessageCodecs>, key?: string) {
     this.#client = client;
     this.#key = key;
@@ -153,7 +153,7 @@ export class ClientAddr implements Loaded {
     const reply = await this.#ask(msg, options, true) as EncodedReply;
     const { messageType, payload, correlationId, senderNode } = reply;
     return {
-      // Ours leave out on the wire what both sides know.
+      // Unlike Cinema-rs, our servers omit the fields that the client already knows.
       messageType: messageType === "" ? this.#routes.get(msg.type)!.codecs.replyName : messageType,
       payload,
       correlationId,
@@ -180,7 +180,7 @@ export class ClientAddr implements Loaded {
 
   trySend(msg: AnyMessage, options: KeyedSendOptions = {}): TrySendResult {
     const told = this.#client.instrument?.tell(this.#describe(msg, options));
-    // It does not wait for a connection that is still to be made.
+    // `trySend` cannot wait for a connection to open, so no message counts as large here.
     const outgoing = this.#encode(msg, told?.traceparent, options, Infinity);
     const result = outgoing instanceof Error ? "refused" : outgoing.target.outbox.tryTell(outgoing);
     told?.ended(result);
@@ -202,13 +202,13 @@ export class ClientAddr implements Loaded {
     return outbox.ask(outgoing, options, { message: msg, isRaw, call });
   }
 
-  /** What a trace says of a message. One for an entity travels within another, and `about` names it. */
+  /** Describes a message for tracing. Messages to entities are wrapped, and `about` names the inner one. */
   #describe(msg: AnyMessage, { about }: KeyedSendOptions): RemoteMessage {
     const { target = this.id, messageType = typeOf(msg) } = about ?? {};
     return { target, messageType, server: this.#client.server };
   }
 
-  /** Encodes a message, now: what becomes of the object later does not matter. */
+  /** Encodes a message immediately, so that later changes to the object have no effect. */
   #encode(
     message: AnyMessage,
     traceparent: string | undefined,
@@ -224,7 +224,7 @@ export class ClientAddr implements Loaded {
       if (key.length > KEY_CHARS_MAX) {
         throw new RangeError(`Its key has ${key.length} characters: the limit is ${KEY_CHARS_MAX}`);
       }
-      // No character takes more bytes.
+      // A UTF-16 code unit takes at most three bytes in UTF-8.
       const keyBytes = 3 * key.length;
       const bytes = payload.length + route.length + MESSAGE_OVERHEAD + traceBytes + keyBytes;
       const limit = this.#client.frameBytesMax();

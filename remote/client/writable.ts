@@ -9,16 +9,16 @@ import { refusedMessage } from "../faults.ts";
 import type { SendWindow } from "../wire/client_session.ts";
 import type { KeyedSendOptions, Target, UnacknowledgedTell } from "./outbox.ts";
 
-/** An address that passes the options of a message on, as it got them. */
+/** An address that forwards send options unchanged. */
 interface StreamedAddr {
   readonly id: string;
   doSend(message: AnyMessage, options: KeyedSendOptions): Promise<SendResult>;
 }
 
 /**
- * A stream that sends each chunk, as one into a local actor: it errors with the first chunk that cannot be sent, or
- * that the other side refuses or that is lost on the way, and its `close()` resolves when all were accepted. A write
- * resolves when its chunk is on its way, so that many can be.
+ * Creates a stream that sends each chunk to a remote actor. The stream errors on the first chunk that cannot be sent,
+ * is refused or is lost. A write resolves once its chunk is in flight, so that writes are pipelined; `close()` resolves
+ * when all chunks have been accepted.
  */
 export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
   // The last chunk through each connection: an address may follow its actor from one node to another.
@@ -54,13 +54,13 @@ export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
   });
 }
 
-/** A tell of a `writable()`, which learns what became of it. */
+/** A tell sent by a `writable()`, which tracks its result. */
 export class StreamedTell {
   /** The message. */
   readonly message: AnyMessage;
   /** Called when the other side has refused it, or the connection was lost. */
   readonly failed: (error: unknown) => void;
-  /** The window through which it was sent, which also tells the connection; undefined until then. */
+  /** The window that the tell was sent through, which identifies the connection. Undefined until sent. */
   window: SendWindow<UnacknowledgedTell> | undefined;
   #target: Target | undefined;
   #sequence = 0;
@@ -71,7 +71,7 @@ export class StreamedTell {
     this.failed = failed;
   }
 
-  /** It is on its way. */
+  /** Records where the tell was sent, and its sequence number. */
   sent(target: Target, window: SendWindow<UnacknowledgedTell>): void {
     this.#target = target;
     this.window = window;

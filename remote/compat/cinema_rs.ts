@@ -9,17 +9,17 @@ import { FrameDecoder } from "../wire/frame.ts";
 import { CinemaRsClientSession } from "./client_session.ts";
 import { CinemaRsServerSession } from "./server_session.ts";
 
-// Such a client does not introduce itself, so each connection counts as a client of its own.
+// A Cinema-rs client sends no identity, so each connection counts as a separate client.
 let clients = 0;
 
-/** See the module. */
+/** The {@linkcode PeerProtocol} for Cinema-rs 0.1 peers. */
 export const CINEMA_RS: PeerProtocol = {
   hasHeartbeat: false,
   shakeHandsWithServer(connection, { identity: { frameBytesMax }, address: { hostname, port } }) {
     const peer = { node: `${hostname}:${port}`, frameBytesMax, windowMessages: Infinity, windowBytes: Infinity };
     return Promise.resolve({ connection, decoder: new FrameDecoder(frameBytesMax), peer });
   },
-  // deno-lint-ignore require-await -- what it throws is to reject
+  // deno-lint-ignore require-await -- errors must become rejections
   async shakeHandsWithClient(connection, { identity: { frameBytesMax }, admit }) {
     const { hostname, port } = connection.remote;
     const node = `${hostname}:${port}`;
@@ -31,6 +31,6 @@ export const CINEMA_RS: PeerProtocol = {
   openClientSession: (writer, effects, options, node) => new CinemaRsClientSession(writer, effects, options, node),
   openServerSession: (writer, effects, budget, { asksMax }, node) =>
     new CinemaRsServerSession(writer, effects, budget, { node, asksMax }),
-  // Its nodes ignore the name of the actor, so a client may send any: the message is for the only actor that takes it.
+  // Cinema-rs ignores actor names, so its clients may send any name. Use the only actor that handles the message.
   reroute: (routes, messageType) => routes.onlyTakerOf(messageType),
 };

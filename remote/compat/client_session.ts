@@ -7,9 +7,9 @@
 import { type ClientEffects, ClientSession, type ClientSessionOptions } from "../wire/client_session.ts";
 import { type EncodedRoute, Envelope, type FrameWriter, type MessageWriter } from "../wire/frame.ts";
 
-/** Writes messages with the fields that such a server knows, and leaves out every other kind of frame. */
+/** Writes messages with only the fields that Cinema-rs knows, and drops all other frames. */
 class CinemaRsWriter implements MessageWriter {
-  /** How many messages were written for each actor, where some were since the last look. */
+  /** The total message count of each actor that was sent a message since the last flush. */
   readonly sent: Map<string, number> = new Map();
   readonly #counts: Map<string, number> = new Map();
   readonly #writer: FrameWriter;
@@ -34,7 +34,7 @@ class CinemaRsWriter implements MessageWriter {
   }
 }
 
-/** See the module. */
+/** A client session that generates its own grants, and ignores replies to tells. */
 export class CinemaRsClientSession<A, T> extends ClientSession<A, T> {
   readonly #writer: CinemaRsWriter;
   readonly #effects: ClientEffects<A, T>;
@@ -47,7 +47,7 @@ export class CinemaRsClientSession<A, T> extends ClientSession<A, T> {
     this.#effects = effects;
   }
 
-  /** Counts what is written as accepted, since such a server acknowledges nothing. */
+  /** Treats written messages as accepted, because Cinema-rs sends no acknowledgements. */
   override flushed(): void {
     const sent = [...this.#writer.sent];
     this.#writer.sent.clear();

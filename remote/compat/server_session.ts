@@ -7,7 +7,6 @@
 import type { Envelope, FrameWriter } from "../wire/frame.ts";
 import { type Budget, Inbound, ReceiveWindow, type ServerEffects, type ServerSide } from "../wire/server_session.ts";
 
-/** What such a session needs to know. */
 interface CinemaRsSessionOptions {
   /** The node of this side. */
   readonly node: string;
@@ -17,7 +16,7 @@ interface CinemaRsSessionOptions {
 
 const UNBOUNDED = { messages: Infinity, messagesMax: Infinity, bytes: Infinity };
 
-/** See the module. */
+/** A server session whose only flow control is to pause reading. */
 export class CinemaRsServerSession implements ServerSide {
   readonly #writer: FrameWriter;
   readonly #effects: ServerEffects;
@@ -25,7 +24,6 @@ export class CinemaRsServerSession implements ServerSide {
   readonly #window: ReceiveWindow;
   readonly #open: Set<Inbound> = new Set();
 
-  /** Creates a session in which nothing has come. */
   constructor(writer: FrameWriter, effects: ServerEffects, budget: Budget, options: CinemaRsSessionOptions) {
     this.#writer = writer;
     this.#effects = effects;
@@ -33,7 +31,7 @@ export class CinemaRsServerSession implements ServerSide {
     this.#window = new ReceiveWindow("", UNBOUNDED, budget);
   }
 
-  /** Whether as many messages are open as may be. */
+  /** Whether the limit of open messages is reached. */
   get isFull(): boolean {
     return this.#open.size >= this.#options.asksMax;
   }
@@ -43,7 +41,7 @@ export class CinemaRsServerSession implements ServerSide {
     return this.#open.size === 0;
   }
 
-  /** Never: what fails here is silence there. */
+  /** Always false: a Cinema-rs peer gets no response to a failed message. */
   get tellsFaults(): boolean {
     return false;
   }
@@ -52,15 +50,15 @@ export class CinemaRsServerSession implements ServerSide {
     return this.mayDisconnect;
   }
 
-  /** Never: nothing in it wears out. */
+  /** Always false: this session keeps no state per name. */
   get shouldBeRenewed(): boolean {
     return false;
   }
 
-  /** Takes what the peer sent. An answer is dropped: nothing was asked. */
+  /** Handles a frame from the client. Replies are dropped, because a server sends no asks. */
   receive(envelope: Envelope): void {
     if (envelope.isResponse) return;
-    // It knows no traces; whatever stands in that field is none.
+    // Cinema-rs has no tracing, so this field cannot hold a trace context.
     envelope.traceparent = "";
     const message = new Inbound(envelope, this.#window, this.#window.receive(envelope.payload.length));
     this.#open.add(message);
@@ -68,8 +66,8 @@ export class CinemaRsServerSession implements ServerSide {
   }
 
   /**
-   * Whether it gets a reply. Such a peer numbers tells and asks alike, so the message itself must say; and if it has
-   * told, it would take a reply for the answer to its next ask.
+   * Cinema-rs gives both tells and asks a correlation id, so the message type decides whether to reply. The peer would
+   * mistake a reply to a tell for the reply to its next ask.
    */
   isAsk(_message: Inbound, hasReply: boolean): boolean {
     return hasReply;
@@ -81,7 +79,6 @@ export class CinemaRsServerSession implements ServerSide {
     message.window.accept(message.sequence, message.envelope.payload.length);
   }
 
-  /** Answers. */
   reply(message: Inbound, payload: Uint8Array, replyName: string): void {
     const { correlationId, senderNode } = message.envelope;
     if (!this.#open.delete(message)) return;
@@ -91,15 +88,15 @@ export class CinemaRsServerSession implements ServerSide {
     this.#effects.wantFlush();
   }
 
-  /** Such a peer knows no faults. */
+  /** Only closes the message: Cinema-rs has no faults. */
   fault(message: Inbound): void {
     this.#open.delete(message);
   }
 
-  /** Such a peer knows no grants. */
+  /** Cinema-rs has no grants. */
   grantAll(): void {}
 
-  /** Such a peer knows no goodbye. */
+  /** Cinema-rs has no goodbye frame. */
   goodbye(): void {}
 
   /** The connection is lost. */

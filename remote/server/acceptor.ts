@@ -1,5 +1,5 @@
 /**
- * Where a server receives its connections: shakes hands with them, and keeps those that have a session.
+ * A server's incoming connections.
  * @module
  */
 
@@ -29,37 +29,35 @@ import type { Routes } from "./router.ts";
 import { type ReadGate, ServerLink } from "./server_link.ts";
 import type { Services } from "./service.ts";
 
-/** Who a server is. */
+/** A server's identity, and the cluster layer's hooks into it. */
 export interface NodeIdentity {
   /** The id of its node. */
   readonly node: string;
-  /** Another one for each start of it. Read with each handshake, so it may change. */
+  /** Identifies one start of the node. Read for each handshake, so it may change. */
   readonly uid: string;
-  /** Takes what comes on the channel; undefined where there is none. */
+  /** Receives channel payloads, if the server has a channel. */
   readonly channel: ChannelReceiver | undefined;
-  /** What it offers besides the actors that are routed; missing where there is nothing. */
+  /** The services offered in addition to the routed actors. */
   readonly services?: Services;
 }
 
-/** What an acceptor works with. */
+/** Options of an {@linkcode Acceptor}. */
 export interface AcceptorOptions extends Omit<BindOptions, "hostname" | "port" | "key"> {
-  /** The time. */
   readonly clock: Clock;
   /** Makes nonces. */
   readonly random: Random;
   /** The secrets, if clients must have one. */
   readonly keys: KeyRing | undefined;
-  /** Who the server is. */
   readonly server: NodeIdentity;
   /** Where messages go. */
   readonly routes: Routes;
   /** The budget for received bytes, which all connections share. */
   readonly gate: ReadGate;
-  /** Who hears what happens. */
+  /** The server's events. */
   readonly events: Events<ServerEvent>;
-  /** Blocks that one key of a connection seals; only tests have few of them. */
+  /** The number of blocks that one traffic key may encrypt. Only tests lower it. */
   readonly keyBlocksMax?: number;
-  /** Who hears of messages and connections, for traces and metrics. */
+  /** Records traces and metrics. */
   readonly instrument?: Instrument | undefined;
 }
 
@@ -84,7 +82,7 @@ class IncomingConnection {
   }
 }
 
-/** See the module. */
+/** Performs the handshake on each incoming connection, and tracks the resulting sessions. */
 export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #protocol: PeerProtocol;
@@ -217,8 +215,8 @@ export class Acceptor {
   }
 
   /**
-   * Decides about a client that has proved who it is. Its older session ends first: a message of that must not be
-   * handled after one of the new session.
+   * Admits or refuses an authenticated client. Its previous session is ended first, so that no message from that
+   * session is handled after one from the new session.
    */
   #admit(incoming: IncomingConnection, peer: ClientPeer): Admission {
     const { maxConnections = CONNECTIONS_MAX } = this.#options;

@@ -1,5 +1,5 @@
 /**
- * Which actor a message from elsewhere is for. What is not routed cannot be reached.
+ * Maps incoming messages to actors. Only routed actors can be reached.
  * @module
  */
 
@@ -7,11 +7,11 @@ import type { ActorRef, AnyMessage } from "../../mod.ts";
 import { Handler, type RemoteHandler } from "../local_node.ts";
 import { CodecTable, type MessageCodecs, type Protocol } from "../protocol.ts";
 
-/** The routes of a router, for the server that asks them. Assigned in the static block of the class. */
+/** Gives the server access to a router's private routes. Assigned in the static block of the class. */
 export let routesOf: (router: MessageRouter) => Routes;
 
 /**
- * Routes the messages of others to actors, by the name of the actor and of the message.
+ * Routes messages from other processes to actors, by actor name and message name.
  *
  * @example
  * ```ts
@@ -33,7 +33,7 @@ export let routesOf: (router: MessageRouter) => Routes;
  * await using system = new ActorSystem();
  * const handler = new LocalNode("greeter-node").handler(system.spawn(() => new Greeter()), { name: "greeter" });
  * const router = new MessageRouter().route(GreeterProtocol, handler);
- * // The same name twice would leave open who is meant.
+ * // A duplicate route would be ambiguous.
  * assertThrows(() => router.route(GreeterProtocol, handler), TypeError, "twice");
  * ```
  */
@@ -48,8 +48,8 @@ export class MessageRouter {
    * Routes every message of a protocol to an actor. An actor may have several protocols, and there may be any number of
    * actors. Routes can be added while a server runs.
    *
-   * @throws {TypeError} When a message of that name is routed to an actor of that name already, the handler is of
-   * another node than those before, or either argument is not what it must be. Nothing is routed then.
+   * @throws {TypeError} When one of the messages is already routed to this actor name, the handler belongs to a
+   * different node than earlier handlers, or an argument is invalid. No route is added in that case.
    */
   route<M extends AnyMessage>(protocol: Protocol<M>, handler: RemoteHandler<NoInfer<M>>): this {
     const table = CodecTable.of(protocol);
@@ -64,33 +64,33 @@ export class MessageRouter {
     return this;
   }
 
-  /** Takes every message that no route takes; the last call counts. */
+  /** Sets the handler for messages that match no route, replacing any previous one. */
   defaultRoute(handle: DefaultRoute): this {
     this.#routes.fallback = handle;
     return this;
   }
 }
 
-/** A message that no route takes. */
+/** A message that matches no route. */
 export interface UnroutedMessage {
-  /** The name of the actor that it was for; a Cinema-rs peer names any or none. */
+  /** The name of the target actor. A Cinema-rs peer may send an arbitrary or empty name. */
   readonly target: string;
-  /** What the message is called on the wire. */
+  /** The wire name of the message. */
   readonly messageType: string;
   /** The encoded message. The bytes may be kept. */
   readonly payload: Uint8Array;
-  /** Whether the sender waits for a reply; of a Cinema-rs peer that is not known, and it is `true`. */
+  /** Whether the sender waits for a reply. Always `true` for a Cinema-rs peer, whose frames do not say. */
   readonly isAsk: boolean;
   /** The node that sent it. */
   readonly node: string;
-  /** The key that its sender has given with it; empty where it has given none. */
+  /** The key sent with the message, or an empty string. */
   readonly key: string;
 }
 
 /**
- * Handles messages that have no route. What it returns is the encoded reply, and what it throws is sent to the asker.
- * Where it returns nothing, an ask has an empty reply, and a Cinema-rs peer gets none at all: return an empty
- * `Uint8Array` to answer one.
+ * Handles messages that have no route. The return value is the encoded reply, and a thrown error is sent to the asker.
+ * If the handler returns nothing, an ask gets an empty reply, but a Cinema-rs peer gets no reply at all. Return an
+ * empty `Uint8Array` to answer such a peer.
  */
 export type DefaultRoute = (message: UnroutedMessage) => Uint8Array | void | Promise<Uint8Array | void>;
 
@@ -98,7 +98,7 @@ export type DefaultRoute = (message: UnroutedMessage) => Uint8Array | void | Pro
 export interface Route {
   /** The actor. */
   readonly ref: ActorRef<AnyMessage>;
-  /** How its messages travel. */
+  /** The codecs of the message type. */
   readonly codecs: MessageCodecs;
 }
 
@@ -109,10 +109,10 @@ export type NoRoute = "no-such-actor" | "no-such-message";
 export class Routes {
   /** The node whose actors are routed; undefined while none is. */
   node: string | undefined;
-  /** What takes the rest. */
+  /** Handles messages that match no route. */
   fallback: DefaultRoute | undefined;
   readonly #byTarget: Map<string, Map<string, Route>> = new Map();
-  // Thousands of actors may take the same message, and each may go at any time.
+  // Sets make removal cheap: thousands of actors may handle the same message, and each may end at any time.
   readonly #byMessage: Map<string, Set<Route>> = new Map();
 
   /** Adds routes for all messages of a table, or none of them. */
@@ -142,7 +142,7 @@ export class Routes {
     }
   }
 
-  /** The actor of a name, where any message of it is routed. */
+  /** Returns the actor routed under `name`, if any. */
   refOf(name: string): ActorRef<AnyMessage> | undefined {
     return this.#byTarget.get(name)?.values().next().value?.ref;
   }
@@ -153,7 +153,7 @@ export class Routes {
     return routes === undefined ? "no-such-actor" : routes.get(messageType) ?? "no-such-message";
   }
 
-  /** The route of a message that only one actor takes. */
+  /** Returns the route of a message type if exactly one actor handles it. */
   onlyTakerOf(messageType: string): Route | undefined {
     const takers = this.#byMessage.get(messageType);
     return takers?.size === 1 ? takers.values().next().value : undefined;

@@ -1,5 +1,5 @@
 /**
- * A server: listens, and gives what its clients send to the actors that were routed.
+ * A server: listens for clients, and delivers their messages to the routed actors.
  * @module
  */
 
@@ -18,13 +18,12 @@ import { type MessageRouter, type Routes, routesOf } from "./router.ts";
 import { ReadGate } from "./server_link.ts";
 
 /**
- * Binds a server that introduces itself as `identity`, and takes what comes on its channel. Assigned in the static
- * block of the class.
+ * Binds a server with the identity, channel and services of a cluster node. Assigned in the static block of the class.
  */
 export let bindNode: (options: BindOptions, router: MessageRouter, identity: NodeIdentity) => Promise<RemoteServer>;
 
 /**
- * Serves the actors of a {@linkcode MessageRouter} to other processes. What is not routed cannot be reached.
+ * Serves the actors of a {@linkcode MessageRouter} to other processes. Only routed actors can be reached.
  *
  * `await using` shuts it down at the end of the block.
  *
@@ -78,11 +77,11 @@ export class RemoteServer implements AsyncDisposable {
   }
 
   /**
-   * Listens, and serves from then on.
+   * Starts a server, and resolves once it is listening.
    *
-   * @throws {BindError} When the address is none, is taken or is none of this machine; or when others can reach it and
-   * nothing tells who calls: neither `key` nor `tls` with `ca`, unless `insecure` is said. `cause` is the error of the
-   * platform.
+   * @throws {BindError} When the address is invalid, in use or not local; `cause` is the underlying error. Also when
+   * other machines could reach the address without authentication (neither `key` nor `tls.ca`), unless `insecure` is
+   * set.
    * @throws {TypeError | RangeError} When an option is wrong.
    */
   static async bind(options: BindOptions, router: MessageRouter): Promise<RemoteServer> {
@@ -114,35 +113,36 @@ export class RemoteServer implements AsyncDisposable {
     return new RemoteServer(listener, acceptor, events, server.node);
   }
 
-  /** Where it listens, with the port that was chosen where `0` was asked for. */
+  /** The listening address. If port `0` was requested, this has the assigned port. */
   get address(): Address {
     return this.#listener.address;
   }
 
-  /** What clients are told about who serves. */
+  /** The node id that this server presents to clients. */
   get node(): string {
     return this.#node;
   }
 
-  /** How many connections have shaken hands and have not ended. */
+  /** The number of open connections that have completed the handshake. */
   get connections(): number {
     return this.#acceptor.connections;
   }
 
   /**
-   * What happens from now on. Each read of this property is a subscription of its own, with a buffer of 1,024 events; a
-   * reader that falls behind loses the oldest and gets a `missed` event with their number. It ends with the server.
+   * A stream of future events, which ends when the server shuts down. Each access creates a new subscription that
+   * buffers 1,024 events. A reader that falls behind loses the oldest events and gets a `missed` event with their
+   * count.
    */
   get events(): ReadableStream<ServerEvent> {
     return this.#events.subscribe();
   }
 
   /**
-   * Stops listening and tells the clients that the server is closing. They send nothing new and go when everything has
-   * its answer. After `timeout` ms those that are left are cut off. Calling it again returns the same promise: the
-   * first time-out counts. The actors are not stopped.
+   * Stops listening and tells the clients that the server is closing. Each client stops sending, and disconnects once
+   * its open messages are answered. Clients that remain after `timeout` ms are disconnected. Further calls return the
+   * same promise and do not change the timeout. The actors keep running.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} Synchronously, when the timeout is not a number >= 0.
    */
   shutdown(options?: CloseOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -150,7 +150,7 @@ export class RemoteServer implements AsyncDisposable {
     return this.#shutdown;
   }
 
-  /** Shuts the server down, with the default time-out. */
+  /** Shuts the server down, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.shutdown();
   }
@@ -175,13 +175,13 @@ function anonymous({ node }: Routes, uid: string): NodeIdentity {
   return { uid, node: node ?? `server-${uid}`, channel: undefined };
 }
 
-/** Checks the options, and gives the address back as it is meant. */
+/** Validates the options, and returns the normalized address. */
 function check(options: BindOptions): Address {
   const { key, tls, transport, insecure } = options;
   checkOptions("listen", options);
   const address = transport === undefined ? addressOf(options) : options;
   const { hostname, port } = address;
-  // TLS says who the server is. Who calls is known only by a certificate of the client's own.
+  // TLS alone authenticates only the server. Authenticating clients takes a key or client certificates.
   const knowsCallers = key !== undefined || (tls?.ca !== undefined && tls.requestCert !== false);
   if (knowsCallers || transport !== undefined || insecure === true || isLoopback(hostname)) return address;
   const at = `Cannot listen on ${hostname}:${port}`;

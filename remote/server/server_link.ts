@@ -1,8 +1,8 @@
 /**
- * One connection of a server: gives the messages that come in to their actors, and sends back what those answer.
+ * One connection of a server. Delivers incoming messages to their actors, and sends the replies back.
  *
- * A message counts as received until the mailbox of its actor has accepted it ({@linkcode offerTo}). Only then does the
- * session grant the sender room for another one, and so a full mailbox stops the senders in other processes.
+ * A message uses up credit until the actor's mailbox accepts it ({@linkcode offerTo}). Only then does the session grant
+ * the sender more, so a full mailbox slows down senders in other processes.
  * @module
  */
 
@@ -29,40 +29,37 @@ import {
 import type { DefaultRoute, NoRoute, Route, Routes } from "./router.ts";
 import { IncomingCall, type Service, type Services } from "./service.ts";
 
-/** What a connection of a server is made of. */
+/** Options of a {@linkcode ServerLink}. */
 export interface ServerLinkOptions extends LinkOptions, ServerSessionOptions {
-  /** The time. */
   readonly clock: Clock;
   /** The node at the other end. */
   readonly node: string;
   /** Where messages go. */
   readonly routes: Routes;
-  /** Takes what comes on the channel; undefined where there is none. */
+  /** Receives channel payloads, if the server has a channel. */
   readonly channel: ChannelReceiver | undefined;
-  /** What takes messages for names that have no route; undefined where there is nothing. */
+  /** Finds the service for a name that has no route, if the server has services. */
   readonly services: Services | undefined;
-  /** What the connections of the server share. */
+  /** The receive budget shared by all connections of the server. */
   readonly gate: ReadGate;
-  /** Bytes of this connection that no mailbox has accepted. */
+  /** Reading pauses when this many received bytes are waiting for a mailbox. */
   readonly receiveBytesMax: number;
-  /** Bytes that wait to be sent on this connection. */
+  /** Reading pauses when this many bytes are waiting to be written. */
   readonly sendBytesMax: number;
   /** The protocol of this connection. */
   readonly protocol: PeerProtocol;
   /** The node of this side. */
   readonly ownNode: string;
-  /** Who hears of messages, for traces. */
+  /** Records traces. */
   readonly instrument: Instrument | undefined;
-  /**
-   * Called with every message that no actor has accepted, and with those that have failed without the peer being told.
-   */
+  /** Called for each message that no actor accepted, and for failures that the peer cannot be told about. */
   readonly undelivered: (message: Envelope, error: unknown) => void;
 }
 
-/** Bytes of a frame beside its payload: the length, the tags, a number and the flag of a reply. */
+/** Bytes that a reply frame needs besides its payload: length, tags, correlation id and response flag. */
 const REPLY_OVERHEAD = 64;
 
-/** See the module. */
+/** Connects a `Link`, a `ServerSession` and the routed actors. */
 export class ServerLink implements LinkSession, ChannelPeer {
   readonly node: string;
   readonly remote: Address;
@@ -105,7 +102,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
     this.#session = protocol.openServerSession(this.#link.writer, effects, this.#budget, options, ownNode);
   }
 
-  /** Reads until the connection has ended, and resolves with why. */
+  /** Reads until the connection ends. Resolves with the error that ended it, if any. */
   async run(): Promise<unknown> {
     const error = await this.#link.run(this);
     this.#end(error);
@@ -118,7 +115,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
     this.#end(error);
   }
 
-  /** Tells the peer that the server is closing: it sends nothing new, and closes when everything has its answer. */
+  /** Announces the shutdown. The client stops sending, and disconnects once its open messages are answered. */
   sayGoodbye(): void {
     this.#isClosing = true;
     this.#session.goodbye();
@@ -143,7 +140,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
   unfinished(bytes: number): void {
     const budget = this.#unfinished;
     budget.add(bytes - budget.used);
-    // Waiting would not help: the rest of these frames could not be read either.
+    // Pausing would not free the budget, because an incomplete frame can only complete by further reading.
     if (budget.isSpent) throw new CinemaError("Cannot take more of a frame: all connections have too much of others");
   }
 
@@ -156,7 +153,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
   get #mustPauseReading(): boolean {
     if (this.#isOver) return false;
     if (this.#session.isFull || this.#link.writer.length >= this.#options.sendBytesMax) return true;
-    // The channel of a cluster node carries its probes: unread, they would make a healthy node look dead.
+    // A cluster channel carries the failure detector's probes. Pausing it would make a healthy node look dead.
     const isChannel = !this.#link.isBeating && this.#budget.used === 0;
     return this.#budget.isSpent && !isChannel;
   }
@@ -186,11 +183,11 @@ export class ServerLink implements LinkSession, ChannelPeer {
     let route = routes.find(targetActor, messageType);
     if (route === "no-such-actor") {
       const service = this.#options.services?.(targetActor);
-      // It never rejects: what the service throws is sent to the asker.
+      // Never rejects: errors of the service are sent to the asker.
       if (service !== undefined) return void this.#serve(message, service);
     }
-    // The nodes of a cluster know the names from this node itself, so a name without a route is of an actor that has
-    // ended.
+    // Cluster peers learn actor names from this node, so an unrouted name means that the actor has ended. Their
+    // messages are therefore never rerouted.
     if (typeof route === "string" && channel === undefined) route = protocol.reroute(routes, messageType) ?? route;
     message.isAsk = this.#session.isAsk(message, typeof route === "string" || route.codecs.hasReply);
     if (typeof route === "string") return this.#deliverUnrouted(message, route);
@@ -233,7 +230,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
       if (message.isAsk) this.#reply(message, codecs, reply);
     } catch (error) {
       if (!message.isAsk) this.#options.undelivered(envelope, error);
-      // The sender of a tell that was accepted has been told so.
+      // An accepted tell is already acknowledged, so no fault can be sent for it.
       if (!this.#isOver && (message.isAsk || !isAccepted)) this.#session.fault(message, faultOf(error));
       accepted();
       this.#checkIfDone();
@@ -260,7 +257,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
         if (!this.#isOver) this.#session.fault(message, faultOf(error));
         accepted();
         this.#checkIfDone();
-        // Where the peer is not told, this system reports the failure as one that nobody has handled.
+        // If the peer cannot receive faults, the local system reports the failure as unhandled.
         return tellsFaults;
       },
     });
@@ -302,7 +299,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
   #deliverUnrouted(message: Inbound, why: NoRoute): void {
     const { targetActor: target, messageType } = message.envelope;
     const { fallback } = this.#options.routes;
-    // It never rejects: what the default route throws is sent to the asker.
+    // Never rejects: errors of the default route are sent to the asker.
     if (fallback !== undefined) return void this.#fallBack(message, fallback);
     const text = why === "no-such-actor"
       ? `no actor is routed as "${target}"`
@@ -331,7 +328,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
   }
 
   #acknowledge(message: Inbound): void {
-    // The end of the connection has given its whole budget back.
+    // `#end` has already released this connection's whole budget.
     if (this.#isOver) return;
     this.#session.acknowledge(message);
     this.#options.gate.changed();
@@ -343,16 +340,15 @@ export class ServerLink implements LinkSession, ChannelPeer {
     if (this.#session.shouldBeRenewed || this.#encrypted?.needsNewConnection(this.#session.isIdle)) {
       this.#askToConnectAnew();
     }
-    // A client disconnects by itself when it has its answers. Where it does not, this side does.
+    // Our clients disconnect once they have their replies. For other clients, the server must disconnect.
     if (!this.#isClosing || !this.#session.mayDisconnect) return;
     this.#isClosing = false;
     this.#link.drained().then(() => this.close());
   }
 
   /**
-   * The session remembers too many names, or its key has encrypted enough: asks the client to connect again, which it
-   * does as soon as it has its answers. A client that does not is disconnected as soon as no message of it is being
-   * handled.
+   * Asks the client to reconnect, because the session tracks too many unknown names or its key has reached the usage
+   * limit. The client reconnects once it has its replies. Otherwise the server disconnects it when the session is idle.
    */
   #askToConnectAnew(): void {
     if (this.#isOver || this.#renewalTimer !== undefined) return;
@@ -364,7 +360,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
     this.#renewalTimer = this.#options.clock.schedule(RENEWAL_MS, close);
   }
 
-  /** Disconnects when the client has been told of everything that was accepted: it takes the rest for lost. */
+  /** Sends all pending grants before disconnecting, because the client treats unacknowledged messages as lost. */
   #finish(): void {
     this.#session.grantAll();
     this.#link.drained().then(() => this.close());
@@ -379,15 +375,15 @@ export class ServerLink implements LinkSession, ChannelPeer {
   }
 }
 
-/** What all connections of a server share: the budget for bytes, and who waits for it. */
+/** The receive budgets shared by all connections of a server, and the connections whose reading is paused. */
 export class ReadGate {
   /** The bytes of all connections that no mailbox has accepted. */
   readonly budget: Budget;
-  /** The bytes of all connections that belong to frames whose end has not come. */
+  /** The bytes of incomplete frames on all connections. */
   readonly unfinished: Budget;
   readonly #paused: Set<() => void> = new Set();
 
-  /** Creates a gate that lets so many bytes in. */
+  /** `bytesMax` applies to each of the two budgets. */
   constructor(bytesMax: number) {
     this.budget = new Budget(bytesMax);
     this.unfinished = new Budget(bytesMax);
@@ -398,12 +394,12 @@ export class ReadGate {
     this.#paused.add(resume);
   }
 
-  /** Calls `resume` no longer. */
+  /** Unregisters `resume`. */
   offChange(resume: () => void): void {
     this.#paused.delete(resume);
   }
 
-  /** Something has changed: bytes were accepted or sent. */
+  /** Notifies the paused connections that budget was released. */
   changed(): void {
     if (this.#paused.size > 0) { for (const resume of this.#paused) resume(); }
   }

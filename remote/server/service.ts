@@ -1,6 +1,6 @@
 /**
- * Services: names of a server behind which there is no single actor, but a layer that finds the one that is meant by
- * the key of the message.
+ * Services: names that are served by an upper layer instead of a single actor. That layer picks the recipient by the
+ * message's key.
  * @module
  */
 
@@ -8,13 +8,13 @@ import type { AnyMessage } from "../../mod.ts";
 import type { MessageCodecs } from "../protocol.ts";
 import type { Envelope } from "../wire/frame.ts";
 
-/** What takes the messages for a name, whatever their keys. */
+/** Handles all messages for one name, whatever their keys. */
 export interface Service {
-  /** How its messages travel, by their names on the wire. */
+  /** The codecs, by wire name. */
   readonly codecs: ReadonlyMap<string, MessageCodecs>;
   /**
-   * Takes a message. What it returns or resolves with is the reply; what it throws or rejects with is told to the
-   * sender as if an actor had answered with it.
+   * Handles a message. The (awaited) return value is the reply. An error is sent to the sender as if it came from an
+   * actor.
    */
   readonly receive: (message: AnyMessage, call: IncomingCall) => unknown;
 }
@@ -22,21 +22,20 @@ export interface Service {
 /** Finds the service of a name. */
 export type Services = (name: string) => Service | undefined;
 
-/** What a service is told about a message. */
+/** The context of one message to a service. */
 export class IncomingCall {
-  /** Which of the things behind the service it is for; empty where the sender has named none. */
+  /** Selects the recipient behind the service. Empty if the sender gave no key. */
   readonly key: string;
   /** The node that sent it. */
   readonly node: string;
   /** Whether the sender waits for a reply. */
   readonly isAsk: boolean;
-  /** Ms that are left for the reply, after which nobody waits for it; `Infinity` for no limit. */
+  /** How long the sender will wait for the reply, in ms; `Infinity` for no limit. */
   readonly timeout: number;
   readonly #accepted: () => void;
   #stop: AbortController | undefined;
   #givenUp: { readonly reason: unknown } | undefined;
 
-  /** Creates what is told of `envelope`. */
   constructor(envelope: Envelope, node: string, isAsk: boolean, accepted: () => void) {
     this.key = envelope.key;
     this.node = node;
@@ -45,7 +44,7 @@ export class IncomingCall {
     this.#accepted = accepted;
   }
 
-  /** Aborts when the sender has taken an ask back, or the connection to it is lost. A time-out does not show here. */
+  /** Aborts when the sender cancels the ask or the connection is lost, but not on a timeout. */
   get signal(): AbortSignal {
     if (this.#stop === undefined) {
       this.#stop = new AbortController();
@@ -55,14 +54,14 @@ export class IncomingCall {
   }
 
   /**
-   * Says that the message has its place in a mailbox, so that the sender may send the next one. A reply, or an error,
-   * says so, too.
+   * Reports that the message is in a mailbox, which returns its credit to the sender. A reply or an error does so
+   * implicitly.
    */
   accepted(): void {
     this.#accepted();
   }
 
-  /** The sender has given up. */
+  /** Aborts `signal`. */
   giveUp(reason: unknown): void {
     this.#givenUp = { reason };
     this.#stop?.abort(reason);

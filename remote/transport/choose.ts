@@ -17,7 +17,7 @@ export function transportFor({ tls, transport }: EndpointOptions, clock: Clock):
   return transport ?? (tls === undefined ? tcpTransport(clock) : tlsTransport(tls, { clock }));
 }
 
-/** Whether connecting failed because nobody listens there: the machine is there, the process is not. */
+/** Whether the connection was refused, which means that the host is up but no process listens on the port. */
 export function isPortClosed(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { name, message, cause } = error;

@@ -1,5 +1,5 @@
 /**
- * A connection on which everything is encrypted, and nothing can be changed, dropped, repeated or put in between.
+ * An encrypted connection that detects modified, dropped, replayed and injected data.
  * @module
  */
 
@@ -9,29 +9,29 @@ import { FrameDecoder } from "../wire/frame.ts";
 import { WireError } from "../wire/wire_error.ts";
 import type { Address, Connection } from "./transport.ts";
 
-/** Plain bytes of one record: what the decoder of frames has to hold is bounded, and a large write is cut. */
+/** The maximum plaintext size of a record. Larger writes are split, which bounds the receiver's buffer. */
 const RECORD_BYTES_MAX = 262_144;
 const TAG_BYTES = 16;
 const HEADER_BYTES = 4;
 const NONCE_BYTES = 12;
 
 /**
- * Blocks of 16 bytes that one key seals: 2^37 bytes. The chance to tell what AES-GCM makes from random bytes grows with
- * the square of the blocks under one key; at 2^38 bytes it is about 2^-60. TLS 1.3 allows little more (RFC 8446,
- * section 5.5).
+ * The number of 16-byte blocks that one key may encrypt: 2^37 bytes. The chance of distinguishing AES-GCM output from
+ * random bytes grows with the square of the block count, and is about 2^-60 at 2^38 bytes. TLS 1.3 allows only slightly
+ * more (RFC 8446, section 5.5).
  */
 const KEY_BLOCKS_MAX: number = 2 ** 33;
 const BLOCK_BYTES = 16;
-/** Blocks that a record takes beside those of its text: one for the tag, and one that its end may leave half empty. */
+/** Extra blocks counted per record: one for the tag, and one for a partial final block. */
 const RECORD_BLOCKS = 2;
 
-/** The keys of one side, and what was read behind the handshake. */
+/** Options of an {@linkcode EncryptedConnection}. */
 export interface EncryptionOptions {
   /** The first key that seals what this side sends. */
   readonly sendKey: CryptoKey;
   /** The first key that opens what the other side has sealed. */
   readonly receiveKey: CryptoKey;
-  /** The keys behind the first; used when {@linkcode EncryptedConnection.renewKeys} was called. */
+  /** Derives the later keys, which are used once {@linkcode EncryptedConnection.renewKeys} has been called. */
   readonly next?: { readonly sendKeys: KeySeries; readonly receiveKeys: KeySeries };
   /** Bytes that came together with the end of the handshake. */
   readonly rest: Uint8Array;
@@ -43,7 +43,7 @@ export interface EncryptionOptions {
   readonly keyBlocksMax?: number;
 }
 
-/** The key of one direction, and how much it has sealed. Both sides count alike, so nothing is said of a change. */
+/** The key of one direction, and its usage. Both sides count identically, so rekeying needs no message. */
 class DirectionKey {
   key: CryptoKey;
   #number = 0;
@@ -57,20 +57,20 @@ class DirectionKey {
     this.#blocksMax = blocksMax;
   }
 
-  /** How much it has sealed, as a part of what it should: from 1 on it is to be renewed. */
+  /** The used fraction of the key's limit. From 1 on, the key should be renewed. */
   get usage(): number {
     return this.#blocks / this.#blocksMax;
   }
 
-  /** Counts a record with so many bytes of text. */
+  /** Counts a record with `bytes` bytes of plaintext. */
   count(bytes: number): void {
     this.#blocks += Math.floor(bytes / BLOCK_BYTES) + RECORD_BLOCKS;
   }
 
   /**
-   * Goes on with the next key.
+   * Switches to the next key.
    *
-   * @throws {CinemaError} When the other side cannot, and twice as much was sealed as one key should seal.
+   * @throws {CinemaError} When the peer cannot rekey, and the key has reached twice its limit.
    */
   async renew(canRenew: boolean): Promise<void> {
     if (canRenew && this.#series !== undefined) {
@@ -83,9 +83,10 @@ class DirectionKey {
 }
 
 /**
- * Every write is a record: a 4-byte length, then AES-256-GCM with the length as additional data. The nonce is the
- * number of the record in its direction and does not travel, so a record that is dropped, repeated, moved, changed or
- * made up does not open. When a key has sealed 2^37 bytes both sides go on with the next one, where both can.
+ * Sends each write as records: a 4-byte length, then AES-256-GCM ciphertext with the length as additional data. The
+ * nonce is the record's sequence number in its direction and is not sent, so a dropped, replayed, reordered, modified
+ * or forged record causes a decryption failure. After 2^37 bytes both sides switch to the next key, if both support
+ * that.
  */
 export class EncryptedConnection implements Connection {
   readonly remote: Address;
@@ -97,7 +98,7 @@ export class EncryptedConnection implements Connection {
   #received = 0;
   #isClosed = false;
   #canRenew = false;
-  // What a read has failed with: nothing behind a record that does not open may be read.
+  // The first read error. No data after a record that failed to decrypt may be read.
   #failure: { readonly error: unknown } | undefined;
 
   /** Seals `inner` from here on. */
@@ -110,14 +111,14 @@ export class EncryptedConnection implements Connection {
     this.#records.push(rest);
   }
 
-  /** From now on both sides go on with a new key where one has sealed enough. */
+  /** Enables rekeying. Call this only if both sides support it. */
   renewKeys(): void {
     this.#canRenew = true;
   }
 
   /**
-   * Whether it is time for a new connection: a key has sealed enough, and the other side cannot renew it. A good moment
-   * is waited for while there is time, until a key has sealed half as much again.
+   * Whether to reconnect, because a key has reached its limit and the peer cannot rekey. Up to 1.5 times the limit,
+   * this is true only if `isGoodMoment`.
    */
   needsNewConnection(isGoodMoment: boolean): boolean {
     const usage = this.#canRenew ? 0 : Math.max(this.#sending.usage, this.#receiving.usage);
@@ -127,8 +128,8 @@ export class EncryptedConnection implements Connection {
   /**
    * The bytes of the next record.
    *
-   * @throws {WireError} When it does not open, or is too large, or the connection ends within it. The connection is
-   * closed, and every further read throws the same.
+   * @throws {WireError} When the record fails to decrypt, is too large or is truncated. The connection is closed, and
+   * every further read throws the same error.
    */
   async read(): Promise<Uint8Array | undefined> {
     if (this.#failure !== undefined) throw this.#failure.error;
@@ -157,7 +158,7 @@ export class EncryptedConnection implements Connection {
       while (this.#records.next()) {
         const plain = await this.#open(this.#records);
         if (this.#isClosed) return undefined;
-        // An empty record says nothing, and a reader takes no bytes for the end.
+        // Skip empty records, because `read()` must return at least one byte.
         if (plain.length > 0) return plain;
       }
       const chunk = await this.#inner.read();
@@ -199,7 +200,7 @@ export class EncryptedConnection implements Connection {
 /**
  * The number of a record as its nonce.
  *
- * @throws {CinemaError} After 2^53 records, when a number would come a second time.
+ * @throws {CinemaError} After 2^53 records, when a nonce would repeat.
  */
 export function recordNonce(number: number): Uint8Array<ArrayBuffer> {
   if (!Number.isSafeInteger(number)) throw new CinemaError(`Cannot seal record ${number}: the key is used up`);

@@ -16,19 +16,19 @@ import type {
 /** How a {@linkcode MemoryNetwork} behaves. */
 export interface MemoryNetworkOptions {
   /**
-   * Times delays. Give a `ManualClock` to have them in virtual time.
+   * The clock for delays. Pass a `ManualClock` for virtual time.
    *
    * @default {systemClock}
    */
   readonly clock?: Clock;
   /**
-   * Decides about faults. Give a `SeededRandom` to have the same ones again.
+   * The source of randomness for faults. Pass a `SeededRandom` to make them reproducible.
    *
    * @default {systemRandom}
    */
   readonly random?: Random;
   /**
-   * What goes wrong.
+   * The faults to inject.
    *
    * @default {nothing}
    */
@@ -69,11 +69,11 @@ export class MemoryNetwork implements Transport {
     this.#faults = faults;
   }
 
-  /** Connects to whoever listens there; rejects when nobody does, or a fault refuses. */
+  /** Connects to the listener at `address`. Rejects if there is none, or if a `refuse` fault is injected. */
   async connect(address: Address, options?: TransportConnectOptions): Promise<Connection> {
     const signal = options?.signal;
     signal?.throwIfAborted();
-    // Nobody hears of a connection within the call that makes it.
+    // As on a real network, the listener never gets a connection synchronously.
     await undefined;
     signal?.throwIfAborted();
     const listener = this.#listeners.get(nameOf(address));
@@ -98,18 +98,18 @@ export class MemoryNetwork implements Transport {
     return Promise.resolve(listener);
   }
 
-  /** Breaks every connection: on both sides reads and writes reject. Who listens goes on. */
+  /** Breaks every connection, so that reads and writes reject on both sides. Listeners stay open. */
   reset(): void {
     for (const pipe of [...this.#pipes]) pipe.break();
   }
 
-  /** From now on nothing arrives, and nothing is lost: as if the other machines were frozen. */
+  /** Holds back all data without losing any, as if the other machines were frozen. */
   pause(): void {
     this.#isPaused = true;
     for (const pipe of this.#pipes) pipe.pause();
   }
 
-  /** Lets everything arrive that was held up. */
+  /** Resumes delivery, starting with the data that was held back. */
   resume(): void {
     this.#isPaused = false;
     for (const pipe of this.#pipes) pipe.resume();
@@ -193,38 +193,38 @@ function nameOf({ hostname, port }: Address): string {
   return `${hostname}:${port}`;
 }
 
-/** What goes wrong in a `MemoryNetwork`. What is left out does not. */
+/** The faults that a `MemoryNetwork` injects. All are off by default. */
 export interface Faults {
   /**
-   * Whether bytes arrive in other pieces than they were sent: cut, and joined.
+   * Whether writes are randomly split and merged before they are read.
    *
    * @default {false}
    */
   readonly split?: boolean;
   /**
-   * The least and the most ms that a write is on its way. The order of bytes is kept.
+   * The minimum and maximum delay of a write, in ms. Bytes stay in order.
    *
    * @default {[0, 0]}
    */
   readonly delayMs?: readonly [number, number];
   /**
-   * How likely a write breaks its connection after a part of it has arrived, from 0 to 1.
+   * The probability, from 0 to 1, that a write is only partly delivered and then breaks its connection.
    *
    * @default {0}
    */
   readonly reset?: number;
   /**
-   * How likely an attempt to connect is refused, from 0 to 1.
+   * The probability, from 0 to 1, that a connection attempt is refused.
    *
    * @default {0}
    */
   readonly refuse?: number;
 }
 
-/** Bytes that a reader may be behind before writes wait, as the buffers of a socket. */
+/** Writes wait when more bytes than this are unread, as with a socket buffer. */
 const BEHIND_BYTES_MAX = 65_536;
 
-/** The most bytes that a read gives where a network splits, so that a frame comes in many pieces. */
+/** The maximum size of a read with the `split` fault, so that a frame arrives in many pieces. */
 const PIECE_BYTES_MAX = 1_024;
 
 /** Bytes from one writer to one reader, in order, with the faults of their network. */
@@ -240,7 +240,7 @@ class Pipe {
   readonly #onWay: Set<ClockTimer> = new Set();
   #arrivesAt = 0;
   #state: "open" | "ending" | "stopped" | "broken" = "open";
-  // What arrives with each timer that is on its way, the oldest first.
+  // One delivery per pending timer, oldest first.
   #arrivals: (() => void)[] = [];
   #isPaused = false;
   #hasEnded = false;
@@ -259,7 +259,7 @@ class Pipe {
   async write(bytes: Uint8Array): Promise<void> {
     this.#checkWritable();
     this.#behind += bytes.length;
-    // Copied: they may change as soon as the write has resolved.
+    // Copy the bytes, because the caller may reuse them once the write resolves.
     const isCut = this.#random.next() < (this.#faults.reset ?? 0);
     const sent = bytes.slice(0, isCut ? Math.floor(this.#random.next() * bytes.length) : bytes.length);
     this.#send(() => {
@@ -267,7 +267,7 @@ class Pipe {
       if (isCut) this.onReset();
       this.#give();
     });
-    // Broken at once: nobody would end the wait.
+    // If this write broke the pipe, nothing would ever end the wait.
     if (this.#behind <= BEHIND_BYTES_MAX || this.#state !== "open") return;
     const room = Promise.withResolvers<void>();
     this.#writers.push(room);
@@ -305,24 +305,24 @@ class Pipe {
     if (!this.#isOver()) this.#finish("broken", "Cannot write: the connection was reset");
   }
 
-  /** Lets nothing arrive. */
+  /** Holds back delivery. */
   pause(): void {
     this.#isPaused = true;
   }
 
-  /** Lets everything arrive that was held up. */
+  /** Resumes delivery. */
   resume(): void {
     this.#isPaused = false;
     this.#give();
   }
 
-  /** Lets something arrive: at once, or after a delay, never before what was sent earlier. */
+  /** Calls `arrive` after the configured delay, and never before an earlier delivery. */
   #send(arrive: () => void): void {
     const [least, most] = this.#faults.delayMs ?? [0, 0];
     const now = this.#clock.now();
     this.#arrivesAt = Math.max(this.#arrivesAt, now + least + this.#random.next() * (most - least));
     if (this.#arrivesAt <= now && this.#onWay.size === 0) return arrive();
-    // Timers that are due within the same ms may fire in any order: whichever does lets the oldest arrive.
+    // Timers due in the same ms may fire in any order, so each one performs the oldest delivery.
     this.#arrivals.push(arrive);
     const timer = this.#clock.schedule(this.#arrivesAt - now, () => {
       this.#onWay.delete(timer);
@@ -331,7 +331,7 @@ class Pipe {
     this.#onWay.add(timer);
   }
 
-  /** Ends it on both sides; what is on its way never arrives. */
+  /** Ends the pipe on both sides, and discards data in flight. */
   #finish(state: "stopped" | "broken", why: string): void {
     this.#state = state;
     for (const timer of this.#onWay) timer.cancel();
@@ -346,7 +346,7 @@ class Pipe {
     return this.#state === "stopped" || this.#state === "broken";
   }
 
-  /** Gives the reader what there is, or the end. */
+  /** Completes a pending read with the available data, or with the end of the stream. */
   #give(): void {
     const reader = this.#reader;
     if (reader === undefined || (this.#isPaused && !this.#isOver())) return;
@@ -361,7 +361,7 @@ class Pipe {
     }
   }
 
-  /** What one read gives: a write; or, where the network splits, a piece of one, or of two where they meet. */
+  /** The data for one read: one write or, with the `split` fault, a random prefix of one or two writes. */
   #next(): Uint8Array | undefined {
     const first = this.#chunks.shift();
     if (first === undefined || !this.#faults.split) return first;

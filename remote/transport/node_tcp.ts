@@ -6,7 +6,7 @@
 import type { AddressInfo, Server, Socket } from "node:net";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
-/** Connections that may wait for `accept()`. `node:net` takes all that come, so the system's backlog is no limit. */
+/** Connections that may wait for `accept()`. `node:net` accepts eagerly, so the system's backlog sets no limit. */
 const BACKLOG_MAX = 4_096;
 
 /** As on Deno, a connection can still be written to after the peer has ended its side. */
@@ -30,7 +30,7 @@ async function connect({ hostname, port }: Address, { signal }: TransportConnect
     return await promise;
   } catch (error) {
     socket.destroy();
-    // Where a name has several addresses, the error for all of them has no message.
+    // If a name resolves to several addresses, the `AggregateError` has no message, so throw the last error.
     throw error instanceof AggregateError && !signal?.aborted ? error.errors.at(-1) : error;
   } finally {
     signal?.removeEventListener("abort", abort);
@@ -74,7 +74,7 @@ class SocketConnection implements Connection {
   async read(): Promise<Uint8Array | undefined> {
     while (!this.#isClosed) {
       const bytes: Uint8Array | null = this.#socket.read();
-      // It is a Buffer, whose slice() would not copy.
+      // Convert the Buffer to a plain Uint8Array, because Buffer's slice() does not copy.
       if (bytes !== null) return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
       const error = this.#error ?? this.#socket.errored;
       if (error) throw error;

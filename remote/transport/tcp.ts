@@ -7,18 +7,16 @@ import { type Clock, Delay, systemClock } from "../../src/spi.ts";
 import { nodeTcpTransport } from "./node_tcp.ts";
 import type { Address, Connection, Listener, Transport, TransportConnectOptions } from "./transport.ts";
 
-/** Bytes that a read of a fresh connection may give: thousands of idle ones must not cost much. */
+/** The initial read buffer size, kept small because there may be thousands of idle connections. */
 const READ_BYTES_MIN = 4 * 1024;
 
-/** Bytes that a read of a busy connection may give; beyond it a larger buffer gains nothing. */
+/** The maximum read buffer size. A larger buffer gains nothing. */
 const READ_BYTES_MAX = 256 * 1024;
 
-/**
- * Ms until the next accept after one that failed. Too many open files fail at once and for as long as they are open.
- */
+/** The delay after a failed accept. Without it, running out of file descriptors would cause a busy loop. */
 const ACCEPT_RETRY_MS = 20;
 
-/** TCP without Nagle's delay and with keep-alive. The clock is only asked when an accept has failed. */
+/** TCP with keep-alive and without Nagle's delay. The clock only times retries of a failed accept. */
 export function tcpTransport(clock: Clock = systemClock): Transport {
   if (typeof Deno === "undefined") return nodeTcpTransport();
   return {
@@ -55,11 +53,11 @@ class TcpConnection implements Connection {
     try {
       const length = await this.#conn.read(buffer);
       if (length === null) return undefined;
-      // When a read fills the buffer, more is waiting: the next one takes it in fewer steps.
+      // A full buffer suggests that more data is waiting, so grow the buffer to need fewer reads.
       if (length === buffer.length && length < READ_BYTES_MAX) this.#buffer = new Uint8Array(2 * length);
       return buffer.subarray(0, length);
     } catch (error) {
-      // A read that waits when the connection is closed here fails, which is no news to whoever closed it.
+      // A pending read fails when this side closes the connection. Treat that as a normal end.
       if (this.#isClosed) return undefined;
       throw error;
     }
@@ -99,7 +97,7 @@ export class TcpListener implements Listener {
       try {
         return new TcpConnection(await this.#listener.accept());
       } catch (error) {
-        // A peer that resets at once must not hold up those behind it, so that only what will last is rested for.
+        // Back off only on local errors, which tend to persist. A peer that resets must not delay other peers.
         if (!this.#isClosed && !isOfPeer(error)) await this.#rest();
       }
     }

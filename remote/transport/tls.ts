@@ -29,12 +29,12 @@ import type {
 } from "./transport.ts";
 
 /**
- * The certificates of one side. Certificates and keys are texts in PEM, as they stand in their files. There is no way
- * to switch verification off: for a test, make an authority of your own.
+ * The TLS certificates of a client or server. Certificates and keys are the contents of PEM files. Verification cannot
+ * be turned off; for tests, create your own certificate authority.
  *
- * A certificate of the server tells clients who the server is, and nothing tells the server who the clients are: for
- * that it needs `ca`. Without it a server listens only where no other machine reaches it, unless there is a `key` or
- * `insecure: true` is said.
+ * A server certificate authenticates only the server. To authenticate clients, the server needs `ca`. Without `ca`, a
+ * server listens only on loopback addresses, unless it has a shared secret (the `key` option of `bind`) or
+ * `insecure: true`.
  *
  * @example
  * ```ts
@@ -50,30 +50,30 @@ import type {
  * ```
  */
 export interface TlsOptions {
-  /** The certificate that this side shows, followed by those between it and its authority. A server must have one. */
+  /** This side's certificate, followed by any intermediate certificates. Required for a server. */
   readonly cert?: string;
   /** The private key of `cert`. */
   readonly key?: string;
   /**
-   * Who signs the certificates of the other side. A client without it trusts the authorities that the platform trusts;
-   * with it, these alone.
+   * The authorities trusted to sign the peer's certificate. On a client, they replace the platform's default
+   * authorities.
    */
   readonly ca?: string | readonly string[];
   /**
-   * Whether a server refuses clients that show no certificate signed by `ca`, which is needed then.
+   * Whether a server requires a client certificate signed by `ca`. If true, `ca` must be set.
    *
    * @default {true} when there is `ca`
    */
   readonly requestCert?: boolean;
   /**
-   * The name that the certificate of the server must be for.
+   * The name that the server's certificate must match.
    *
    * @default {the hostname that is connected to}
    */
   readonly serverName?: string;
 }
 
-/** What {@linkcode tlsTransport} stands on. */
+/** The dependencies of {@linkcode tlsTransport}. */
 export interface TlsTransportOptions {
   /**
    * Times the handshakes of a server.
@@ -82,7 +82,7 @@ export interface TlsTransportOptions {
    */
   readonly clock?: Clock;
   /**
-   * What carries the encrypted bytes.
+   * The underlying transport.
    *
    * @default {TCP}
    */
@@ -90,17 +90,17 @@ export interface TlsTransportOptions {
 }
 
 /**
- * Creates a transport that encrypts. A client that has connected knows who the server is. With TLS 1.3 it does not know
- * yet whether the server has taken its own certificate: if not, its first read ends or rejects.
+ * Creates a TLS transport. When `connect` resolves, the server is authenticated. With TLS 1.3 the server may still
+ * reject the client's certificate; the client's first read then ends or rejects.
  *
- * @throws {TypeError} When a text is no PEM, `key` belongs to another certificate, or one of `cert` and `key`, or the
- * `ca` for `requestCert`, is missing.
+ * @throws {TypeError} When a value is not PEM, `key` does not match `cert`, only one of the two is set, or
+ * `requestCert` is set without `ca`.
  */
 export function tlsTransport(options: TlsOptions, under?: TlsTransportOptions): Transport {
   const { cert, key, ca, requestCert = ca !== undefined, serverName } = checkOptions(options);
   const { clock = systemClock, transport = tcpTransport(clock) } = under ?? {};
   const common: CommonConnectionOptions & SecureContextOptions = {
-    // Said here, so that no environment variable decides it.
+    // Set explicitly, so that no environment variable can turn verification off.
     rejectUnauthorized: true,
     minVersion: "TLSv1.2",
     ...(cert !== undefined && key !== undefined && { cert, key }),
@@ -145,12 +145,12 @@ async function secure(
   }
 }
 
-/** Node sends a name to the server so that it can choose a certificate; an address it must not send. */
+/** Whether `host` is an IP address, which must not be sent as the server name (SNI). */
 function isIp(host: string): boolean {
   return host.includes(":") || /^[\d.]+$/.test(host);
 }
 
-/** The options with the texts of their files put right. */
+/** Validates the options, and normalizes their PEM texts. */
 function checkOptions(options: TlsOptions): TlsOptions {
   const { cert, key, ca, requestCert = false, serverName } = options;
   if ((cert === undefined) !== (key === undefined)) {
@@ -172,7 +172,7 @@ function checkOptions(options: TlsOptions): TlsOptions {
   return { ...clean, ...pair };
 }
 
-/** A text in PEM. What is none would be passed over, and the authorities of the platform trusted in its place. */
+/** Validates and normalizes PEM text. An invalid `ca` would be silently replaced by the platform's authorities. */
 function pemOf(name: "cert" | "key" | "ca", text: unknown): string {
   if (typeof text !== "string") throw new TypeError(`Cannot use TLS: ${name} is no text`);
   const label = name === "key" ? "PRIVATE KEY-----" : "-----BEGIN CERTIFICATE-----";
@@ -181,7 +181,7 @@ function pemOf(name: "cert" | "key" | "ca", text: unknown): string {
   throw new TypeError(`Cannot use TLS: ${name} is no PEM${isWide ? ", or was saved as UTF-16: save it as UTF-8" : ""}`);
 }
 
-/** With the key of another certificate a server would listen, turn everybody away, and say nothing. */
+/** Checks that `key` matches `cert`. Otherwise a server would start, and then silently fail every handshake. */
 function checkPair({ cert, key }: { readonly cert: string; readonly key: string }): void {
   let isPair: boolean;
   try {
@@ -195,7 +195,7 @@ function checkPair({ cert, key }: { readonly cert: string; readonly key: string 
 /** Decrypted bytes that may wait for a reader; beyond it no more encrypted ones are read. */
 const READ_AHEAD_BYTES = 64 * 1024;
 
-/** Bytes that are encrypted at a time, so that a large write does not lie in memory a second time as a whole. */
+/** Bytes encrypted at a time, so that a large write is not duplicated in memory. */
 const WRITE_BYTES = 64 * 1024;
 
 /** A TLS socket of Node over a {@linkcode Carrier}, after the handshake. */
@@ -225,7 +225,7 @@ class TlsConnection implements Connection {
       const bytes: Uint8Array | null = this.#socket.read();
       if (bytes !== null) {
         this.#carrier.readOn();
-        // A Buffer of Node is a Uint8Array with other ways: its slice() does not copy.
+        // Convert the Buffer to a plain Uint8Array, because Buffer's slice() does not copy.
         return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
       }
       if (this.#error !== undefined) throw this.#error;
@@ -264,7 +264,7 @@ class TlsConnection implements Connection {
   }
 
   #fail(error: unknown): void {
-    // The first error is the cause; those that follow come from breaking off.
+    // Keep the first error; later ones are side effects of the teardown.
     this.#error ??= error;
     this.#failWrite?.(this.#error);
     this.#endWait?.();
@@ -278,9 +278,9 @@ interface TlsListenerOptions extends TransportListenOptions {
 }
 
 /**
- * Every connection shakes hands by itself, so that a slow one holds up no other, for as long as a client would wait for
- * it. When too many are at it, the one that has been longest is given up: whoever opens connections and says nothing
- * pushes out his own, while an honest client is done within milliseconds.
+ * Runs TLS handshakes concurrently, so that a slow one delays no other. Each may take as long as a client's default
+ * connect timeout. At the limit, the oldest handshake is aborted: a legitimate client finishes within milliseconds, so
+ * a flood of silent connections mostly evicts itself.
  */
 class TlsListener implements Listener {
   readonly address: Address;
@@ -292,7 +292,7 @@ class TlsListener implements Listener {
   #isClosed = false;
   #news: PromiseWithResolvers<void> = Promise.withResolvers();
 
-  /** Secures what `listener` takes, from now on. */
+  /** Starts accepting connections from `listener`. */
   constructor(listener: Listener, options: NodeTlsOptions, watch: TlsListenerOptions) {
     this.address = listener.address;
     this.#listener = listener;
@@ -321,7 +321,7 @@ class TlsListener implements Listener {
 
   async #run(): Promise<void> {
     for (let next = await this.#listener.accept(); next !== undefined; next = await this.#listener.accept()) {
-      // When nobody takes them, those who connect shall find out at once.
+      // If the backlog is full, close immediately so that the client fails fast.
       if (this.#ready.length < HANDSHAKES_MAX) this.#secure(next);
       else next.close();
     }
@@ -334,7 +334,7 @@ class TlsListener implements Listener {
     if (this.#shaking.size > HANDSHAKES_MAX) this.#shaking.values().next().value?.destroy();
     try {
       const socket = await shakeHands(carrier, (done, failed) => {
-        // A server that does not listen is the documented way to secure a stream of one's own; it is there for one.
+        // A non-listening server is the documented way to run TLS over a custom stream. Each connection gets its own.
         createServer(this.#options).on("secureConnection", done).on("tlsClientError", failed).emit(
           "connection",
           carrier,
@@ -356,12 +356,11 @@ class TlsListener implements Listener {
 }
 
 /**
- * Carries the encrypted bytes of TLS over a connection. Deno's TLS takes whatever the stream below gives, however far
- * its own reader is behind, and keeps it all. So it is here that reading stops, when {@linkcode Carrier.isWanted} says
- * so.
+ * Adapts a connection to the Node stream that TLS runs over. Deno's TLS buffers without limit however slow its reader
+ * is, so back-pressure is applied here, through {@linkcode Carrier.isWanted}.
  */
 class Carrier extends Duplex {
-  /** Whether more may be read. When it has said no, {@linkcode Carrier.readOn} asks it again. */
+  /** Whether more data may be read. After it has returned false, call {@linkcode Carrier.readOn} to resume. */
   isWanted: () => boolean = () => true;
   readonly #connection: Connection;
   #isReading = false;
@@ -384,7 +383,7 @@ class Carrier extends Duplex {
     this.#connection = connection;
   }
 
-  /** Goes on to read, if reading has stopped and is wanted again. */
+  /** Starts the next read, if none is pending and more data is wanted. */
   readOn(): void {
     if (this.#isReading || this.destroyed || this.readableEnded || !this.isWanted()) return;
     this.#isReading = true;
@@ -400,8 +399,8 @@ class Carrier extends Duplex {
 }
 
 /**
- * Resolves with the socket when `start`, which begins a handshake over `carrier`, says that it is done; rejects when it
- * has failed, or when the carrier has ended before. The carrier is closed then.
+ * Runs the handshake that `start` begins over `carrier`, and resolves with the socket. If the handshake fails or the
+ * carrier ends first, closes the carrier and rejects.
  */
 export async function shakeHands(
   carrier: Carrier,

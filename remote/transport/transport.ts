@@ -1,9 +1,9 @@
 /**
- * What carries bytes between two processes: the one interface that TCP, TLS and the in-memory network share.
+ * The transport interface, implemented by TCP, TLS and the in-memory network.
  * @module
  */
 
-/** Where somebody listens. */
+/** A network address. */
 export interface Address {
   /** A host name or an IP address. */
   readonly hostname: string;
@@ -11,43 +11,44 @@ export interface Address {
   readonly port: number;
 }
 
-/** Bytes both ways. One reader and one writer at a time. */
+/** A bidirectional byte stream. At most one read and one write may be pending at a time. */
 export interface Connection {
-  /** Who is at the other end. */
+  /** The peer's address. */
   readonly remote: Address;
   /**
-   * The next bytes, at least one; `undefined` when the peer has ended its side or {@linkcode Connection.close} was
-   * called. They are valid until the next call: keep a copy of what is to be kept. Rejects when the connection is lost.
+   * Reads at least one byte. Resolves with `undefined` once the peer has ended its side or {@linkcode Connection.close}
+   * was called, and rejects if the connection is lost. The bytes are valid only until the next call, so copy any that
+   * you keep.
    */
   read(): Promise<Uint8Array | undefined>;
   /**
-   * Resolves when all bytes were handed over; they must not change until then. A peer that does not read holds it up.
-   * Rejects when the connection is lost or closed.
+   * Writes all bytes, waiting if the peer does not read. The bytes must not change until the promise settles. Rejects
+   * if the connection is lost or closed.
    */
   write(bytes: Uint8Array): Promise<void>;
-  /** Closes both directions at once: a read that waits ends, a write that waits rejects. It may be called again. */
+  /** Closes both directions immediately: a pending read ends, and a pending write rejects. Idempotent. */
   close(): void;
 }
 
-/** Takes connections. */
+/** Accepts incoming connections. */
 export interface Listener {
-  /** Where it listens; with the port that was chosen. */
+  /** The listening address, with the assigned port. */
   readonly address: Address;
-  /** The next connection; `undefined` after {@linkcode Listener.close}. One that fails on the way in is skipped. */
+  /** The next connection, or `undefined` after {@linkcode Listener.close}. Skips connections that fail during setup. */
   accept(): Promise<Connection | undefined>;
-  /** Stops listening; connections that were accepted live on. It may be called again. */
+  /** Stops listening. Accepted connections stay open. Idempotent. */
   close(): void;
 }
 
-/** How a connection attempt may end early. */
+/** Options of {@linkcode Transport.connect}. */
 export interface TransportConnectOptions {
-  /** Ends the attempt: it rejects with the reason. */
+  /** Aborts the attempt, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a transport may tell whoever listens. */
+/** Options of {@linkcode Transport.listen}. */
 export interface TransportListenOptions {
-  /** Hears of a connection that was not accepted, as one whose certificate was refused, and why. */
+  /** Called when the transport refuses a connection, for example because of its certificate. */
   readonly refused?: (remote: Address, error: unknown) => void;
 }
 

@@ -1,23 +1,23 @@
 /**
- * The client's side of one connection after the handshake: a state machine. Envelopes and calls go in; frames go into
- * the writer, and what concerns the callers goes out through {@linkcode ClientEffects}.
+ * The state machine for the client side of a connection, after the handshake. It consumes envelopes and calls, appends
+ * frames to the writer, and reports results through {@linkcode ClientEffects}.
  *
- * The other side grants room for each actor ({@linkcode SendWindow}), as its mailbox takes messages. Without room a
- * message is not written: its sender waits.
+ * The server grants credit per actor ({@linkcode SendWindow}) as that actor's mailbox accepts messages. Without credit
+ * a message is not written, and its sender waits.
  * @module
  */
 
 import type { Credit, EncodedRoute, Envelope, Fault, MessageWriter } from "./frame.ts";
 import { WireError } from "./wire_error.ts";
 
-/** What became of a message that is not known to be accepted when its connection ends. */
+/** The outcome of a message that is still open when its connection ends. */
 export type LostOutcome = "not-delivered" | "unknown";
 
 /**
- * What a session asks of its driver, the link.
+ * Callbacks from a session to its driver, `ClientLink` in `../client/client_link.ts`.
  *
- * @typeparam A What stands for an ask.
- * @typeparam T What stands for a tell.
+ * @typeParam A The driver's handle for an ask.
+ * @typeParam T The driver's handle for a tell.
  */
 export interface ClientEffects<A, T> {
   /** There is something to write. */
@@ -26,7 +26,7 @@ export interface ClientEffects<A, T> {
   answered(ask: A, answer: Envelope): void;
   /** A tell was refused. */
   refused(tell: T, target: string, fault: Fault): void;
-  /** Fewer messages are open, since tells were acknowledged or an ask was given up: a close may have waited for it. */
+  /** Tells were acknowledged or an ask was abandoned, so a pending close may be able to finish. */
   fewerOpen(): void;
   /** There is room for this target again. */
   roomFor(target: string): void;
@@ -34,27 +34,27 @@ export interface ClientEffects<A, T> {
   room(): void;
   /** The peer is closing: nothing new may be sent. */
   goodbye(): void;
-  /** An answer that nobody waits for: late, doubled or made up. It was dropped. */
+  /** A reply was dropped because it matches no open message: it is late, duplicated or bogus. */
   stray(answer: Envelope): void;
 }
 
-/** What the handshake settled, and the bounds of this side. */
+/** The limits from the handshake, and the client's own. */
 export interface ClientSessionOptions {
   /** Messages that may be sent to each target before its first grant. */
   readonly windowMessages: number;
   /** The same in bytes of payload. */
   readonly windowBytes: number;
-  /** Asks that may wait for their answer. */
+  /** The maximum number of open asks. */
   readonly asksMax: number;
   /** Bytes that may wait to be written. */
   readonly sendBytesMax: number;
 }
 
-/** What a message may have besides; an empty text is nothing. */
+/** Optional fields of a message. An empty string means absent. */
 export interface Extras {
-  /** The trace that it belongs to. */
+  /** The W3C trace context. */
   readonly traceparent: string;
-  /** Which of the things behind the actor it is for. */
+  /** Selects the recipient behind a keyed address. */
   readonly key: string;
 }
 
@@ -65,7 +65,7 @@ interface OpenAsk<A> {
   readonly ordinal: number;
 }
 
-/** See the module. */
+/** Tracks the credit, open asks and unacknowledged tells of one connection. */
 export class ClientSession<A, T> {
   readonly #options: ClientSessionOptions;
   readonly #writer: MessageWriter;
@@ -73,23 +73,22 @@ export class ClientSession<A, T> {
   readonly #windows: Map<string, SendWindow<T>> = new Map();
   readonly #asks: Map<number, OpenAsk<A>> = new Map();
   #correlation = 0;
-  // The place of each message in the order of writing. After a loss it tells what had left this process.
+  // Messages are numbered in write order. After a connection loss, only those up to `#written` may have arrived.
   #ordinal = 0;
   #written = 0;
-  // Of all windows together. Counted here because there may be thousands, and every grant asks.
+  // The sum over all windows. Cached because it is read after every grant, and there may be thousands of windows.
   #unacknowledged = 0;
   #isClosing = false;
-  // Whether a sender waits because too many bytes wait to be written.
+  // Whether a sender is waiting because the write buffer is full.
   #isChoked = false;
 
-  /** Creates a session that has sent nothing. */
   constructor(writer: MessageWriter, effects: ClientEffects<A, T>, options: ClientSessionOptions) {
     this.#writer = writer;
     this.#effects = effects;
     this.#options = options;
   }
 
-  /** Whether the peer has said that it is closing. */
+  /** Whether the session has stopped accepting new messages. */
   get isClosing(): boolean {
     return this.#isClosing;
   }
@@ -99,7 +98,7 @@ export class ClientSession<A, T> {
     return this.#asks.size === 0 && this.#unacknowledged === 0;
   }
 
-  /** The credit for a target. It stays the same for the whole session. */
+  /** Returns a target's send window, which is the same object for the whole session. */
   windowOf(target: string): SendWindow<T> {
     let window = this.#windows.get(target);
     if (window === undefined) {
@@ -121,14 +120,14 @@ export class ClientSession<A, T> {
     return this.canTell(window) && this.#asks.size < this.#options.asksMax;
   }
 
-  /** Sends a tell; the caller has asked {@linkcode canTell}. `tell` is kept until the peer acknowledges it. */
+  /** Sends a tell. Check {@linkcode canTell} first. `tell` is retained until the peer acknowledges it. */
   tell(window: SendWindow<T>, route: EncodedRoute, payload: Uint8Array, tell: T, extras: Extras = PLAIN): void {
     window.spendOnTell(payload.length, tell, ++this.#ordinal);
     this.#unacknowledged++;
     this.#send(route, payload, 0, 0, extras);
   }
 
-  /** Sends an ask; the caller has asked {@linkcode canAsk}. Returns its number. */
+  /** Sends an ask and returns its correlation id. Check {@linkcode canAsk} first. */
   ask(
     window: SendWindow<T>,
     route: EncodedRoute,
@@ -145,12 +144,12 @@ export class ClientSession<A, T> {
   }
 
   /**
-   * Nobody waits for an answer any more. The message may still be handled, also where it has not been written yet: its
-   * frame stays in the writer until the peer takes bytes again.
+   * Stops waiting for the reply to an ask. The message may still be handled even if it has not been written yet,
+   * because its frame stays in the writer until the peer reads again.
    */
   abandon(correlation: number, isCancelled: boolean): void {
     if (!this.#asks.delete(correlation)) return;
-    // At its deadline the peer gives it up by itself.
+    // A timeout needs no cancel frame, because the server knows the deadline.
     if (isCancelled) {
       this.#writer.append({ correlationId: correlation, control: "cancel" });
       this.#effects.wantFlush();
@@ -159,12 +158,12 @@ export class ClientSession<A, T> {
     this.#effects.fewerOpen();
   }
 
-  /** From now on nothing new may be sent: this side is about to connect anew. */
+  /** Stops accepting new messages, in preparation for a reconnect. */
   leave(): void {
     this.#isClosing = true;
   }
 
-  /** Everything in the writer is being written. */
+  /** Called when the writer's contents are handed to the connection. */
   flushed(): void {
     this.#written = this.#ordinal;
     if (!this.#isChoked || this.#isClosing) return;
@@ -173,9 +172,9 @@ export class ClientSession<A, T> {
   }
 
   /**
-   * Takes what the peer sent.
+   * Handles a frame from the server.
    *
-   * @throws {WireError} When it makes no sense; the connection must be closed.
+   * @throws {WireError} When the frame violates the protocol. The connection must then be closed.
    */
   receive(envelope: Envelope): void {
     if (envelope.isResponse) this.#answer(envelope);
@@ -187,10 +186,7 @@ export class ClientSession<A, T> {
     }
   }
 
-  /**
-   * The connection is lost: takes out every ask that has no answer and every tell that is not acknowledged, with what
-   * is known of each.
-   */
+  /** Handles a lost connection: removes every open ask and unacknowledged tell, and reports each with its outcome. */
   lost(
     asked: (ask: A, outcome: LostOutcome) => void,
     told: (tell: T, target: string, outcome: LostOutcome) => void,
@@ -239,15 +235,15 @@ export class ClientSession<A, T> {
   #refuse(envelope: Envelope, fault: Fault): void {
     const window = this.#known(envelope.targetActor);
     let tell = window.refuse(fault.sequence);
-    // For an unknown name too many, a server keeps no count: each fault says 1, and they come in the order of the
-    // tells.
+    // Past its limit of unknown names, a server stops counting messages to further ones. Each such fault has sequence
+    // 1, and the faults arrive in the order of the tells.
     if (fault.code === "no-such-actor" && fault.sequence === 1) tell ??= window.refuseOldest();
     if (tell === undefined) return this.#effects.stray(envelope);
     this.#unacknowledged--;
     this.#effects.refused(tell, envelope.targetActor, fault);
   }
 
-  /** One ask fewer is open: the next may be for any actor. */
+  /** Called when an ask ends. The ask limit is shared, so a freed slot may unblock any target. */
   #freed(): void {
     if (!this.#isClosing && this.#asks.size === this.#options.asksMax - 1) this.#effects.room();
   }
@@ -272,10 +268,10 @@ interface Unacknowledged<T> {
 }
 
 /**
- * The credit for one target in one session. Every message takes one unit and its bytes; a grant renews both. As in a
- * mailbox, a message is sent while there is any room, so that one of any size can pass.
+ * The credit for one target in one session. Each message spends one unit and its payload size; a grant replenishes
+ * both. As with a mailbox, any remaining room admits a message, so that messages larger than the window can pass.
  *
- * @typeParam T What is kept of a tell until it is acknowledged.
+ * @typeParam T The value retained for a tell until it is acknowledged.
  */
 export class SendWindow<T> {
   /** The name of the actor. */
@@ -285,7 +281,7 @@ export class SendWindow<T> {
   #messagesMax: number;
   #bytesMax: number;
   #accepted = 0;
-  // A queue: what is before the head has been acknowledged.
+  // A queue. Entries before `#head` have been acknowledged.
   #tells: Unacknowledged<T>[] = [];
   #head = 0;
 
@@ -321,22 +317,22 @@ export class SendWindow<T> {
     return this.#tells.length - this.#head;
   }
 
-  /** Takes the credit of one message of so many bytes; the caller has asked {@linkcode hasRoom}. */
+  /** Spends the credit for one message. Check {@linkcode hasRoom} first. */
   spend(bytes: number): void {
     this.#sent++;
     this.#sentBytes += bytes;
   }
 
-  /** The same for a tell, which is remembered; `ordinal` is its place among all messages of the session. */
+  /** Spends the credit for a tell and retains the tell. `ordinal` is its position in the session's write order. */
   spendOnTell(bytes: number, item: T, ordinal: number): void {
     this.spend(bytes);
     this.#tells.push({ sequence: this.#sent, ordinal, item });
   }
 
   /**
-   * Takes a grant: forgets what it acknowledges, and returns whether there is room that was not there before.
+   * Applies a grant and drops the tells that it acknowledges. Returns whether the grant reopened a full window.
    *
-   * @throws {WireError} When it acknowledges what was never sent.
+   * @throws {WireError} When the grant acknowledges more messages than were sent.
    */
   grant({ accepted, messages, bytes }: Credit): boolean {
     if (accepted > this.#sent) {
@@ -344,7 +340,7 @@ export class SendWindow<T> {
       throw new WireError("malformed", `Cannot believe a grant that confirms ${told}`);
     }
     const hadRoom = this.hasRoom;
-    // Grants may arrive late or twice, so a smaller one takes nothing back.
+    // Grants may arrive late or twice, so the limits never decrease.
     this.#messagesMax = Math.max(this.#messagesMax, messages);
     this.#bytesMax = Math.max(this.#bytesMax, bytes);
     if (accepted > this.#accepted) {
@@ -354,12 +350,12 @@ export class SendWindow<T> {
     return this.hasRoom && !hadRoom;
   }
 
-  /** Takes out the tell that was not acknowledged for the longest time. */
+  /** Removes and returns the oldest unacknowledged tell. */
   refuseOldest(): T | undefined {
     return this.unacknowledged === 0 ? undefined : this.refuse(this.#tells[this.#head]!.sequence);
   }
 
-  /** Takes out the tell that the peer refused; undefined when there is none of that number. */
+  /** Removes and returns the tell that the peer refused, or `undefined` if no tell has that sequence number. */
   refuse(sequence: number): T | undefined {
     const index = this.#tells.findIndex((tell, at) => at >= this.#head && tell.sequence === sequence);
     return index === -1 ? undefined : this.#tells.splice(index, 1)[0]!.item;

@@ -1,11 +1,10 @@
 /**
- * What both sides of the handshake share; each is a pure state machine of its own. A step of the peer, a proof or a
- * verdict goes in; what is to be done comes out.
+ * The client and server sides of the handshake, as pure state machines. Their inputs are the peer's messages and the
+ * results of signing and verifying; their outputs are effects.
  *
- * Without a key: hello, welcome. With one: hello, challenge, proof, welcome. A proof is a MAC over who gives it and the
- * exact bytes of hello and challenge. So both sides know that the other has the secret, and that neither versions nor
- * modes nor nonces were changed on the way; the role keeps a proof from being sent back to its maker, and the nonces
- * keep it from being used again.
+ * Without a key the steps are hello, welcome. With a key they are hello, challenge, proof, welcome. A proof is a MAC
+ * over the sender's role and the exact bytes of hello and challenge. It shows that the sender has the secret, and that
+ * versions, modes and nonces were not tampered with. The role prevents reflection, and the nonces prevent replay.
  * @module
  */
 
@@ -29,7 +28,7 @@ const VERSION_MAX = 1;
 /** Why a handshake failed. */
 export type FailureCode = Exclude<RefusalCode, "unspecified" | "no-key">;
 
-/** Something to be done; what is in one list is done in its order. */
+/** An action for the driver. The effects in a list must be performed in order. */
 export type Effect =
   /** Send a step. */
   | { readonly kind: "send"; readonly message: HandshakeMessage }
@@ -39,33 +38,33 @@ export type Effect =
   | { readonly kind: "verify"; readonly key: number; readonly data: Uint8Array; readonly proof: Uint8Array }
   /** From here on everything is encrypted: keys follow from the secret, the nonces (`salt`) and the transcript. */
   | { readonly kind: "seal"; readonly key: number; readonly salt: Uint8Array; readonly transcript: Uint8Array }
-  /** The client has said, and with a key proved, who it is: decide, and give the decision to `decided`. */
+  /** Admit or refuse the client, which is authenticated if there is a key, and pass the decision to `decided`. */
   | { readonly kind: "decide"; readonly hello: Hello }
   /** The handshake is over. */
   | { readonly kind: "done"; readonly peer: Hello | Welcome }
   /** It has failed: close the connection. */
   | { readonly kind: "fail"; readonly code: FailureCode; readonly message: string };
 
-/** What a side brings to the handshake. */
+/** The inputs of one side of the handshake. */
 export interface HandshakeOptions {
-  /** The names of its secrets, in its order of preference; empty without a key. */
+  /** The ids of this side's secrets, in order of preference; empty without a key. */
   readonly keyIds: readonly Uint8Array[];
   /** 32 random bytes; used with a key. */
   readonly nonce: Uint8Array;
 }
 
-/** Where two sides have agreed on a secret: what their proofs and the keys of the connection are about. */
+/** The agreed secret and the transcript, from which the proofs and traffic keys are derived. */
 export class Agreement {
-  /** The place of the secret in the own list. */
+  /** The index of the secret in this side's list. */
   readonly key: number;
   readonly #salt: Uint8Array;
   readonly #transcript: Uint8Array;
 
   /**
-   * Creates it from the nonce of the client, its hello and the answer of the server; the proof in that does not count.
+   * Builds the transcript from the client's hello and the server's challenge, excluding the challenge's proof.
    *
-   * The hello counts by the bytes that travelled, because a newer client may say more in it than this side knows. The
-   * challenge holds only what its version knows, and so both sides encode it alike.
+   * The hello is included as sent, because a newer client may add fields that this side does not know. The challenge
+   * has only fields of the negotiated version, so both sides encode it identically.
    */
   constructor(key: number, nonce: Uint8Array, hello: Uint8Array, challenge: Challenge) {
     this.key = key;
@@ -73,23 +72,23 @@ export class Agreement {
     this.#transcript = joined(hello, encodeHandshake({ ...challenge, proof: NOTHING }));
   }
 
-  /** What a side puts its MAC under. */
+  /** The data that `role` signs. */
   signedBy(role: "client" | "server"): Uint8Array {
     return joined(new TextEncoder().encode(`cinema/1 ${role} proof`), this.#transcript);
   }
 
-  /** The order to encrypt from here on. */
+  /** The effect that starts encryption. */
   seal(): Effect {
     return { kind: "seal", key: this.key, salt: this.#salt, transcript: this.#transcript };
   }
 }
 
-/** Names of keys are no secret, so this need not take the same time for all of them. */
+/** Compares key ids. They are public, so the comparison need not take constant time. */
 export function isSame(one: Uint8Array, other: Uint8Array): boolean {
   return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
-/** The order to give up. */
+/** The effects that fail the handshake. */
 export function fail(code: FailureCode, message: string): readonly Effect[] {
   return [{ kind: "fail", code, message }];
 }
@@ -100,7 +99,7 @@ export function failureOf(code: RefusalCode): FailureCode {
   return code === "unspecified" ? "malformed" : code;
 }
 
-/** Puts parts one behind the other, each behind its length, so that no two lists of parts give the same bytes. */
+/** Concatenates parts with length prefixes, so that different lists never give the same bytes. */
 function joined(...parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + 4 + part.length, 0));
   const view = new DataView(bytes.buffer);
@@ -113,18 +112,17 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** What a client says of itself. */
+/** The identity that a client presents. */
 export type ClientIdentity = Pick<Hello, "node" | "uid" | "epoch" | "frameBytesMax">;
 
 type ClientState = "new" | "greeted" | "verifying" | "signing" | "proved" | "over";
 
-/** A client. Whatever comes out of turn ends it, and so does any input after the end. */
+/** The client's state machine. Any input out of order, or after the end, fails the handshake. */
 export class ClientHandshake {
   readonly #hello: Hello;
   #state: ClientState = "new";
   #agreement: Agreement | undefined;
 
-  /** Creates the machine. */
   constructor(identity: ClientIdentity, { keyIds, nonce }: HandshakeOptions) {
     this.#hello = {
       step: "hello",
@@ -137,7 +135,7 @@ export class ClientHandshake {
     };
   }
 
-  /** Begins. */
+  /** Sends the hello. */
   start(): readonly Effect[] {
     if (this.#leave() !== "new") return fail("malformed", "The handshake has begun already");
     this.#state = "greeted";
@@ -145,9 +143,9 @@ export class ClientHandshake {
   }
 
   /**
-   * Takes a step of the server.
+   * Handles a message from the server.
    *
-   * @throws {WireError} When it is none; the handshake has failed.
+   * @throws {WireError} When the message cannot be decoded, which fails the handshake.
    */
   receive(step: Uint8Array): readonly Effect[] {
     const state = this.#leave();
@@ -160,7 +158,7 @@ export class ClientHandshake {
     return fail("malformed", `The server has sent a ${message.step} out of turn`);
   }
 
-  /** The verdict on the proof of the server. */
+  /** Continues after the server's proof has been checked. */
   verified(isValid: boolean): readonly Effect[] {
     if (this.#leave() !== "verifying") return fail("malformed", "A verdict has come out of turn");
     if (!isValid) return fail("key", "The server cannot prove that it has the key");
@@ -169,14 +167,14 @@ export class ClientHandshake {
     return [{ kind: "sign", key, data: this.#agreement!.signedBy("client") }];
   }
 
-  /** The own proof. */
+  /** Continues after the client's proof has been computed. */
   signed(proof: Uint8Array): readonly Effect[] {
     if (this.#leave() !== "signing") return fail("malformed", "A proof was made out of turn");
     this.#state = "proved";
     return [{ kind: "send", message: { step: "proof", proof } }, this.#agreement!.seal()];
   }
 
-  /** Ends the current state: what follows says which is next. */
+  /** Returns the current state and sets it to "over", so that the handshake ends unless the caller sets another. */
   #leave(): ClientState {
     const state = this.#state;
     this.#state = "over";
@@ -211,12 +209,12 @@ function refused({ code, message }: Refusal): readonly Effect[] {
   return fail(failureOf(code), message === "" ? "The server has refused" : message);
 }
 
-/** What a server says of itself. */
+/** The identity that a server presents. */
 export type ServerIdentity = Omit<Welcome, "step" | "version" | "renewsKeys">;
 
 type ServerState = "new" | "signing" | "challenged" | "verifying" | "deciding" | "over";
 
-/** A server, towards one client. Whatever comes out of turn ends it, and so does any input after the end. */
+/** The server's state machine for one client. Any input out of order, or after the end, fails the handshake. */
 export class ServerHandshake {
   readonly #identity: ServerIdentity;
   readonly #options: HandshakeOptions;
@@ -225,16 +223,15 @@ export class ServerHandshake {
   #challenge: Challenge | undefined;
   #agreement: Agreement | undefined;
 
-  /** Creates the machine. */
   constructor(identity: ServerIdentity, options: HandshakeOptions) {
     this.#identity = identity;
     this.#options = options;
   }
 
   /**
-   * Takes a step of the client.
+   * Handles a message from the client.
    *
-   * @throws {WireError} When it is none; the handshake has failed.
+   * @throws {WireError} When the message cannot be decoded, which fails the handshake.
    */
   receive(step: Uint8Array): readonly Effect[] {
     const state = this.#leave();
@@ -249,14 +246,14 @@ export class ServerHandshake {
     return state === "over" ? fail("malformed", text) : refuse("malformed", text);
   }
 
-  /** The own proof. */
+  /** Continues after the server's proof has been computed. */
   signed(proof: Uint8Array): readonly Effect[] {
     if (this.#leave() !== "signing") return fail("malformed", "A proof was made out of turn");
     this.#state = "challenged";
     return [{ kind: "send", message: { ...this.#challenge!, proof } }];
   }
 
-  /** The verdict on the proof of the client. */
+  /** Continues after the client's proof has been checked. */
   verified(isValid: boolean): readonly Effect[] {
     if (this.#leave() !== "verifying") return fail("malformed", "A verdict has come out of turn");
     // No answer: a client without the key must not learn anything.
@@ -265,7 +262,7 @@ export class ServerHandshake {
     return [this.#agreement!.seal(), { kind: "decide", hello: this.#hello! }];
   }
 
-  /** Whether the client is taken: `undefined`, or why not. */
+  /** Welcomes the client, or sends `refusal` if there is one. */
   decided(refusal: Omit<Refusal, "step"> | undefined): readonly Effect[] {
     if (this.#leave() !== "deciding") return fail("malformed", "A decision was made out of turn");
     if (refusal !== undefined) return refuse(refusal.code, refusal.message);
@@ -275,7 +272,7 @@ export class ServerHandshake {
     return [{ kind: "send", message: welcome }, { kind: "done", peer: hello }];
   }
 
-  /** Ends the current state: what follows says which is next. */
+  /** Returns the current state and sets it to "over", so that the handshake ends unless the caller sets another. */
   #leave(): ServerState {
     const state = this.#state;
     this.#state = "over";
@@ -309,7 +306,7 @@ export class ServerHandshake {
   }
 }
 
-/** The highest version that both sides speak; there is one. */
+/** The highest common version. The caller has checked that one exists. */
 function versionFor({ versionMax }: Hello): number {
   return Math.min(VERSION_MAX, versionMax);
 }

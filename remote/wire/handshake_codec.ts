@@ -7,7 +7,7 @@ import { cinema } from "../../proto/gen/envelope.js";
 import { NOTHING } from "./frame.ts";
 import { WireError } from "./wire_error.ts";
 
-/** The client speaks first. */
+/** The client's opening message. */
 export interface Hello {
   /** Which step this is. */
   readonly step: "hello";
@@ -27,11 +27,11 @@ export interface Hello {
   readonly nonce: Uint8Array;
   /** With a key: the names of the client's secrets, 8 bytes each, in its order of preference; otherwise empty. */
   readonly keyIds: readonly Uint8Array[];
-  /** Whether it can go on with a new key on the same connection. */
+  /** Whether the client can rekey without reconnecting. */
   readonly renewsKeys?: boolean;
 }
 
-/** The server has a key: it proves that, and asks the client to. */
+/** Sent by a server with a key: proves that it has the secret, and requests the client's proof. */
 export interface Challenge {
   /** Which step this is. */
   readonly step: "challenge";
@@ -57,7 +57,7 @@ export interface Proof {
   readonly proof: Uint8Array;
 }
 
-/** The server takes the client: the handshake is over. */
+/** Admits the client and completes the handshake. */
 export interface Welcome {
   /** Which step this is. */
   readonly step: "welcome";
@@ -73,7 +73,7 @@ export interface Welcome {
   readonly windowMessages: number;
   /** The same in bytes of payload. */
   readonly windowBytes: number;
-  /** Whether both sides go on with new keys on the same connection. */
+  /** Whether both sides will rekey without reconnecting. */
   readonly renewsKeys?: boolean;
 }
 
@@ -92,9 +92,8 @@ export type RefusalCode =
 export interface Refusal {
   /** Which step this is. */
   readonly step: "refusal";
-  /** Why. */
   readonly code: RefusalCode;
-  /** The same for people, in one line. */
+  /** A human-readable description, in one line. */
   readonly message: string;
 }
 
@@ -126,7 +125,7 @@ export function encodeHandshake(message: HandshakeMessage): Uint8Array {
 /**
  * Decodes a step of the handshake. The bytes in it are copies.
  *
- * @throws {WireError} When it is no step, or something in it is out of bounds.
+ * @throws {WireError} When the bytes are not a valid step, or a field is out of bounds.
  */
 export function decodeHandshake(bytes: Uint8Array): HandshakeMessage {
   let decoded: cinema.Handshake;
@@ -192,7 +191,7 @@ function decodeChallenge(challenge: cinema.Challenge): Challenge {
     uid: named("uid", challenge.uid),
     nonce: sized("nonce", challenge.nonce, NONCE_BYTES),
     keyId: sized("key id", challenge.keyId, KEY_ID_BYTES),
-    // Empty where the transcript is made that the proof is about.
+    // The proof is empty in the transcript's copy of the challenge.
     proof: challenge.proof.length === 0 ? NOTHING : sized("proof", challenge.proof, PROOF_BYTES),
   };
 }
@@ -227,7 +226,7 @@ function short(what: string, text: string): string {
 
 function sized(what: string, bytes: Uint8Array, length: number): Uint8Array {
   if (bytes.length !== length) throw malformed(`its ${what} has ${bytes.length} bytes: it must have ${length}`);
-  // Not slice(): of a Buffer that is a view.
+  // Copy with the constructor, because a Buffer's slice() returns a view.
   return new Uint8Array(bytes);
 }
 

@@ -1,14 +1,14 @@
 /**
- * Whether the peer is still there, without a look at the clock for every frame.
+ * Detects a dead peer without reading the clock for every frame.
  * @module
  */
 
-/** What is to be done at a beat: nothing, ask the peer, tell it that this side is there, or give it up. */
+/** The action for one beat: do nothing, ping the peer, send an unsolicited pong, or close the connection. */
 export type Beat = "quiet" | "ping" | "pong" | "lost";
 
 /**
- * Counts beats. A beat in which nothing was heard asks the peer, who answers at once; after a number of them in a row
- * it is lost. Each side does so at its own pace, so that they need not agree on one.
+ * Counts silent intervals. After each one the peer is pinged, and answers immediately. After several in a row the
+ * connection counts as lost. Each side uses its own interval, so none has to be negotiated.
  */
 export class Heartbeat {
   readonly #silentMax: number;
@@ -27,8 +27,8 @@ export class Heartbeat {
   }
 
   /**
-   * A beat. While nothing is read on purpose, silence means nothing; but the peer, who gets no answers, must hear us.
-   * A peer that accepts no bytes for too long counts as lost, even if it sends.
+   * Returns the action for this beat. While reading is paused, silence is ignored, and pongs are sent because the
+   * peer's pings go unread. A peer that accepts no bytes for too long counts as lost, even if it still sends.
    */
   beat({ isListening, isStuck }: { readonly isListening: boolean; readonly isStuck: boolean }): Beat {
     const hasHeard = this.#hasHeard || !isListening;

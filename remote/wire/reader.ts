@@ -5,7 +5,7 @@
 
 import { WireError } from "./wire_error.ts";
 
-/** The kinds of fields, as numbers of the wire format. */
+/** The wire type of a variable-length integer. The other wire types follow. */
 export const VARINT = 0;
 /** Eight bytes. */
 const FIXED64 = 1;
@@ -18,14 +18,13 @@ const END_GROUP = 4;
 /** Four bytes. */
 export const FIXED32 = 5;
 
-/** How deep groups may lie within each other: as many as other implementations take. */
+/** The maximum nesting depth of groups, as in other implementations. */
 const DEPTH_MAX = 100;
 
-/** A position in the bytes of one message. Every method moves it on, and throws a `WireError` when it cannot. */
+/** A cursor over one encoded message. Every method advances it, and throws a `WireError` on invalid input. */
 export class Reader {
-  /** The bytes. */
   readonly bytes: Uint8Array;
-  /** Where it is. */
+  /** The current offset. */
   at: number;
   /** Where the message ends. */
   readonly end: number;
@@ -37,7 +36,7 @@ export class Reader {
     this.end = end;
   }
 
-  /** The number and the kind of the next field: the number times 8, plus the kind. */
+  /** Reads a tag: the field number times 8, plus the wire type. */
   tag(): number {
     const tag = this.uint();
     if (tag > 0xFFFF_FFFF || tag < 8) throw malformed(`${tag} is no tag`);
@@ -47,7 +46,7 @@ export class Reader {
   /** A varint: a number, or a bigint where a number cannot hold it. */
   uint(): number | bigint {
     const { bytes } = this;
-    // Nearly all of them: tags, lengths, flags.
+    // Fast path: nearly all tags, lengths and flags fit in one byte.
     if (this.at < this.end && bytes[this.at]! < 0x80) return bytes[this.at++]!;
     let low = 0;
     // Seven bytes are 49 bits, which a number holds exactly.
@@ -80,7 +79,7 @@ export class Reader {
     return typeof value === "number" ? value % 0x1_0000_0000 : Number(value & 0xFFFF_FFFFn);
   }
 
-  /** A length; moves on behind what has it, and returns where that begins. */
+  /** Skips a length-delimited value, and returns the offset at which its content starts. */
   delimited(): number {
     const length = this.uint();
     if (length > this.end - this.at) throw malformed("a field is cut off");
@@ -89,7 +88,7 @@ export class Reader {
     return start;
   }
 
-  /** Passes over a field that means nothing here. */
+  /** Skips an unknown field. */
   skip(tag: number, depth = 0): void {
     const kind = tag & 7;
     if (kind === VARINT) this.uint();
@@ -117,7 +116,7 @@ export class Reader {
   }
 }
 
-/** The error for bytes that mean nothing. */
+/** Creates the error for an invalid envelope. */
 export function malformed(why: string): WireError {
   return new WireError("malformed", `Cannot decode an envelope: ${why}`);
 }

@@ -1,6 +1,6 @@
 /**
- * The server's side of one connection after the handshake: a state machine. Envelopes and results go in; frames go into
- * the writer, and the messages for actors go out through {@linkcode ServerEffects}.
+ * The state machine for the server side of a connection, after the handshake. It consumes envelopes and results,
+ * appends frames to the writer, and passes messages on through {@linkcode ServerEffects}.
  * @module
  */
 
@@ -11,20 +11,19 @@ import { WireError } from "./wire_error.ts";
 /** A fault without the sequence, which the session knows. */
 export type FaultReason = Omit<Fault, "sequence">;
 
-/** A message that came in. The driver hands it back to the session with what became of it. */
+/** A received message. The driver passes it back to the session together with the result. */
 export class Inbound {
   /** The message. */
   readonly envelope: Envelope;
   /** The window that it came through. */
   readonly window: ReceiveWindow;
-  /** Its number there, from 1. */
+  /** The message's position in that window, starting at 1. */
   readonly sequence: number;
   /** Whether its sender waits for a reply; set by the driver, which knows the kind of message. */
   isAsk = false;
   /** Cancels the ask; set by the driver, which has asked the actor. */
   cancel: ((reason: unknown) => void) | undefined = undefined;
 
-  /** Creates a message that has just come in. */
   constructor(envelope: Envelope, window: ReceiveWindow, sequence: number) {
     this.envelope = envelope;
     this.window = window;
@@ -32,7 +31,7 @@ export class Inbound {
   }
 }
 
-/** What a session asks of its driver, the link. */
+/** Callbacks from a session to its driver, `ServerLink` in `../server/server_link.ts`. */
 export interface ServerEffects {
   /** There is something to write. */
   wantFlush(): void;
@@ -41,22 +40,19 @@ export interface ServerEffects {
    * `fault`.
    */
   deliver(message: Inbound): void;
-  /** Something was accepted that no grant acknowledges yet: call {@linkcode ServerSession.grantAll} in a while. */
+  /** Accepted messages are still unacknowledged. Call {@linkcode ServerSession.grantAll} after a short delay. */
   wantGrants(): void;
-  /** A message was refused without a look at where it could go, for `reason`; its sender was told. */
+  /** The session refused a message before routing, and has sent the fault. */
   refused(envelope: Envelope, reason: FaultReason): void;
 }
 
 /** What a server needs of a session. */
 export interface ServerSide {
-  /** Takes what the peer sent; throws a `WireError` when it makes no sense. */
+  /** Handles a frame from the client. Throws a `WireError` on a protocol violation. */
   receive(envelope: Envelope): void;
   /** Whether the sender waits for a reply; `hasReply` tells whether the message has one. */
   isAsk(message: Inbound, hasReply: boolean): boolean;
-  /**
-   * The mailbox has accepted a message, or it was answered with a fault: tells the sender so, now or with the next
-   * grant.
-   */
+  /** Acknowledges a message that the mailbox accepted or that got a fault, either now or with the next grant. */
   acknowledge(message: Inbound): void;
   /** Answers an ask. */
   reply(message: Inbound, payload: Uint8Array, replyName: string): void;
@@ -70,9 +66,9 @@ export interface ServerSide {
   readonly tellsFaults: boolean;
   /** Whether so many messages are open that nothing more should be read. */
   readonly isFull: boolean;
-  /** Whether this side may disconnect. Where the client does that by itself, never. */
+  /** Whether a closing server may disconnect now. Always false if the client disconnects by itself. */
   readonly mayDisconnect: boolean;
-  /** Whether no message is open, and the client should connect again because this session remembers too many names. */
+  /** Whether the session is idle and tracks so many unknown names that the client should reconnect. */
   readonly shouldBeRenewed: boolean;
   /** Whether no message is open: every ask has its answer, and every tell was accepted or refused. */
   readonly isIdle: boolean;
@@ -91,22 +87,21 @@ export interface ServerSessionOptions extends WindowLimits {
 }
 
 /**
- * How many names a peer may use in a session under which nothing is offered: it chooses them, and each is remembered
- * for its credit. What is for a further one is refused, and as soon as no message is open the peer is asked to connect
- * again.
+ * The maximum number of unknown actor names per session. The peer chooses the names, and each one costs a window.
+ * Messages to further unknown names are refused, and the peer is asked to reconnect once the session is idle.
  */
 const UNKNOWN_NAMES_MAX = 4_096;
 
-/** Characters of the longest text of a fault that is sent: it is for people. A longer one is cut, and ends in "…". */
+/** The maximum length of a fault's human-readable message. A longer message is truncated and ends in "…". */
 export const FAULT_TEXT_MAX = 4_096;
 
-/** The same for the name of what was thrown. */
+/** The maximum length of a fault's error name. */
 const FAULT_NAME_MAX = 255;
 
-/** Bytes of a frame with a fault beside the text, the name and the detail: the name of an actor, numbers and tags. */
+/** Bytes that a fault frame needs besides its message, name and detail: actor name, numbers and tags. */
 const FAULT_OVERHEAD = NAME_BYTES_MAX + 128;
 
-/** See the module. */
+/** Enforces and grants credit, and tracks the open asks of one connection. */
 export class ServerSession implements ServerSide {
   readonly #writer: FrameWriter;
   readonly #effects: ServerEffects;
@@ -118,7 +113,6 @@ export class ServerSession implements ServerSide {
   #unknownNames = 0;
   #inHand = 0;
 
-  /** Creates a session in which nothing has come. */
   constructor(writer: FrameWriter, effects: ServerEffects, budget: Budget, options: ServerSessionOptions) {
     this.#writer = writer;
     this.#effects = effects;
@@ -149,9 +143,9 @@ export class ServerSession implements ServerSide {
   }
 
   /**
-   * Takes what the peer sent.
+   * Handles a frame from the client.
    *
-   * @throws {WireError} When it makes no sense; the connection must be closed.
+   * @throws {WireError} When the frame violates the protocol. The connection must then be closed.
    */
   receive(envelope: Envelope): void {
     if (envelope.control === "cancel") this.#cancel(envelope.correlationId);
@@ -174,14 +168,14 @@ export class ServerSession implements ServerSide {
     return envelope.correlationId !== 0;
   }
 
-  /** Answers an ask, if somebody still waits. The caller has seen to it that the frame is small enough. */
+  /** Replies to an ask if it is still open. The caller must have checked the frame size. */
   reply({ envelope: { correlationId } }: Inbound, payload: Uint8Array): void {
     if (!this.#asks.delete(correlationId)) return;
     this.#writer.appendReply(correlationId, payload);
     this.#effects.wantFlush();
   }
 
-  /** Answers a message with a fault: an ask that somebody still waits for, or a tell. */
+  /** Sends a fault for a tell, or for an ask that is still open. */
   fault({ envelope, window, sequence }: Inbound, reason: FaultReason): void {
     const { correlationId } = envelope;
     const fault: Fault = { ...fitted(reason, this.#options.frameBytesMax - FAULT_OVERHEAD), sequence: 0 };
@@ -193,14 +187,14 @@ export class ServerSession implements ServerSide {
     this.#effects.wantFlush();
   }
 
-  /** The connection is lost: nobody waits for any answer. */
+  /** Cancels all open asks because the connection was lost. */
   lost(reason: unknown): void {
     const asks = [...this.#asks.values()];
     this.#asks.clear();
     for (const ask of asks) ask.cancel?.(reason);
   }
 
-  /** Acknowledges what no grant has told yet. */
+  /** Sends a grant for every window with unacknowledged messages. */
   grantAll(): void {
     for (const window of this.#unacknowledged) this.#grant(window);
   }
@@ -245,7 +239,7 @@ export class ServerSession implements ServerSide {
     this.#effects.wantFlush();
   }
 
-  /** Refuses a message for one unknown name too many. It keeps no count for that name, so each one is the first. */
+  /** Refuses a message past the limit of unknown names. Such a name has no window, so a tell's sequence is always 1. */
   #refuseUnknownName(envelope: Envelope): void {
     const { correlationId, targetActor } = envelope;
     const text =
@@ -259,7 +253,7 @@ export class ServerSession implements ServerSide {
     this.#effects.refused(envelope, reason);
   }
 
-  /** The window for a name; undefined where it is one too many. */
+  /** Returns the window for a name, or `undefined` if the name would exceed the limit of unknown names. */
   #windowOf(target: string): ReceiveWindow | undefined {
     let window = this.#windows.get(target);
     if (window === undefined) {
@@ -274,7 +268,7 @@ export class ServerSession implements ServerSide {
   }
 }
 
-/** A fault of at most so many bytes: one that is too large for a frame would end the connection. */
+/** Truncates a fault to `bytesMax`, because an oversized frame would end the connection. */
 function fitted({ code, message, name, detail }: FaultReason, bytesMax: number): FaultReason {
   const short = { code, name: keepStart(name, FAULT_NAME_MAX), detail };
   const text = detail.length <= bytesMax / 5 ? message : `${message} (its detail is too large to send)`;
@@ -285,29 +279,29 @@ function fitted({ code, message, name, detail }: FaultReason, bytesMax: number):
   return { ...short, message: keepStart(text, Math.min(chars, FAULT_TEXT_MAX)) };
 }
 
-/** How many characters of a text fit into so many bytes, with room for the sign that it was cut. */
+/** How many characters of `text` fit into `bytesMax` bytes, leaving room for the ellipsis. */
 function charsWithin(text: string, bytesMax: number): number {
   const bytes = new Uint8Array(Math.max(3, Math.min(bytesMax, 3 * FAULT_TEXT_MAX)));
   const { read } = new TextEncoder().encodeInto(text, bytes);
   return read === text.length ? read : new TextEncoder().encodeInto(text, bytes.subarray(3)).read + 1;
 }
 
-/** How far a window may go. */
+/** The size limits of a window. */
 export interface WindowLimits {
-  /** Messages at the start, and the fewest that a grant gives while there is room. */
+  /** The initial size in messages. Also the minimum, before scaling by the free budget. */
   readonly messages: number;
-  /** Messages that an actor may get that keeps up. */
+  /** The maximum size in messages, reached by an actor that keeps up. */
   readonly messagesMax: number;
   /** Bytes of payload. */
   readonly bytes: number;
 }
 
 /**
- * Counts the messages of one peer for one target. A message counts as accepted when the mailbox has it, or it was
- * answered with a fault. A grant acknowledges how many were accepted without a gap, and tells how many more may come.
+ * Counts the messages from one peer to one target. A message counts as accepted once it is in the mailbox or was
+ * answered with a fault. A grant acknowledges the accepted messages up to the first gap, and extends the credit.
  *
- * The window of an actor that keeps up doubles with each grant, up to a bound; one that lets messages wait gets half.
- * Near the end of the {@linkcode Budget} for bytes, grants shrink.
+ * The window doubles with each due grant while the actor keeps up, up to a limit, and halves while messages wait for
+ * the mailbox. Grants also shrink as the byte {@linkcode Budget} fills.
  */
 export class ReceiveWindow {
   /** The name of the actor. */
@@ -348,7 +342,7 @@ export class ReceiveWindow {
   }
 
   /**
-   * Counts a message in and returns its number, from 1.
+   * Counts a received message and returns its sequence number, starting at 1.
    *
    * @throws {WireError} When the peer had no credit for it.
    */
@@ -392,7 +386,7 @@ export class ReceiveWindow {
   }
 }
 
-/** Counts bytes against a bound, here and in the budget above. */
+/** Counts bytes against a limit, and against the limit of an optional parent budget. */
 export class Budget {
   readonly #max: number;
   readonly #parent: Budget | undefined;
@@ -414,19 +408,19 @@ export class Budget {
     return this.#used >= this.#max || (this.#parent?.isSpent ?? false);
   }
 
-  /** How much of it is free, from 1 down to 0: what grants are scaled with. */
+  /** The free fraction, from 1 down to 0. Grants are scaled by it. */
   get free(): number {
     const own = Math.max(0, 1 - this.#used / this.#max);
     return Math.min(own, this.#parent?.free ?? 1);
   }
 
-  /** Counts `bytes` in, or out where they are negative. */
+  /** Adds `bytes` to the usage; a negative number releases them. */
   add(bytes: number): void {
     this.#used += bytes;
     this.#parent?.add(bytes);
   }
 
-  /** The connection has ended: gives everything back. */
+  /** Releases all bytes, in the parent too. */
   clear(): void {
     this.add(-this.#used);
   }

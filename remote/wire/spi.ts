@@ -1,6 +1,5 @@
 /**
- * The door of the wire for the wire of the cluster: the parts that both need. They know no io. The package does not
- * export it.
+ * The I/O-free decoding utilities that `cluster/wire/` may use. The package does not export this module.
  * @module
  */
 export { DELIMITED, FIXED32, malformed, Reader, VARINT } from "./reader.ts";

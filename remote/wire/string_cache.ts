@@ -1,11 +1,11 @@
 /**
- * The names that come again and again, decoded once.
+ * A cache that avoids decoding recurring names again.
  * @module
  */
 
 import { WireError } from "./wire_error.ts";
 
-// `fatal`, because a name with a hole in it is another name; `ignoreBOM` keeps what looks like a byte order mark.
+// A name must decode exactly: `fatal` rules out replacement characters, and `ignoreBOM` keeps a leading U+FEFF.
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Longer texts are decoded each time: names are short, and other texts should not push them out. */
@@ -17,14 +17,14 @@ interface Entry {
   readonly text: string;
 }
 
-/** Decodes UTF-8, and knows the last few hundred short texts by their bytes. Whatever comes in, it stays small. */
+/** Decodes UTF-8, and caches short strings in a table of fixed size. */
 export class StringCache {
   readonly #slots: (Entry | undefined)[] = new Array(SLOTS).fill(undefined);
 
   /**
-   * The text between two places.
+   * Decodes the bytes from `start` to `end`.
    *
-   * @throws {WireError} When it is no UTF-8.
+   * @throws {WireError} When they are not valid UTF-8.
    */
   decode(bytes: Uint8Array, start: number, end: number): string {
     const length = end - start;
@@ -40,7 +40,7 @@ export class StringCache {
   }
 }
 
-/** Every byte counts: names like `node-17` differ in one or two. FNV-1a, its upper bits folded in. */
+/** FNV-1a with the upper bits folded in. Hashes every byte, because names like `node-17` differ in only one or two. */
 function slotOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811C9DC5;
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
@@ -54,9 +54,9 @@ function isSame(known: Uint8Array, bytes: Uint8Array, start: number, length: num
 }
 
 /**
- * Decodes a text that is not worth a place in a cache.
+ * Decodes UTF-8 without caching.
  *
- * @throws {WireError} When it is no UTF-8.
+ * @throws {WireError} When the bytes are not valid UTF-8.
  */
 export function decodeUtf8(bytes: Uint8Array): string {
   try {

@@ -1,16 +1,16 @@
 /**
- * The error of everything that reads the wire.
+ * The error for invalid data from a peer.
  * @module
  */
 
 import { CinemaError } from "../../src/spi.ts";
 
-/** What was wrong: a frame larger than the limit, or bytes that mean nothing here. */
+/** Why a frame was rejected: it exceeds the size limit, or its content is invalid. */
 export type WireErrorCode = "frame-too-large" | "malformed";
 
 /**
- * A peer sent what cannot be read. The connection it came on is closed; nothing of the frame was delivered, and what
- * came before it was handled.
+ * A peer sent an invalid frame, and its connection is closed. No part of that frame was delivered; earlier frames were
+ * handled.
  *
  * @example
  * ```ts
@@ -27,7 +27,7 @@ export class WireError extends CinemaError {
   /** What was wrong. */
   readonly code: WireErrorCode;
 
-  /** Creates an error with what was wrong, and a message that says it for people. */
+  /** Creates the error from a code and a human-readable message. */
   constructor(code: WireErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;
