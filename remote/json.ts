@@ -83,9 +83,9 @@ export function json<T>(check?: (value: unknown) => T): Codec<T> {
   };
 }
 
-function textOf(value: unknown, isMadeWhole: boolean): string {
+function textOf(value: unknown, allowsToJson: boolean): string {
   const look: JsonLook = { hasNegativeZero: false, length: 0 };
-  const loss = jsonLoss(value, look, isMadeWhole);
+  const loss = jsonLoss(value, look, allowsToJson);
   if (loss === undefined) return jsonWithoutAddress(value, look.hasNegativeZero ? keepNegativeZero : undefined) ?? "";
   // Throws a more specific error if the value is an actor address.
   if (look.instance !== undefined) jsonWithoutAddress(look.instance);

@@ -52,7 +52,7 @@ export class KeyRing {
    */
   static async import(secrets: Secret | readonly Secret[]): Promise<KeyRing> {
     const asGiven = checkSecrets(secrets);
-    const clean = asGiven.map(withoutBlanks);
+    const clean = asGiven.map(trimSecret);
     // Earlier versions do not trim secrets, so also offer the untrimmed form.
     const others = asGiven.filter((bytes, at) => bytes.length !== clean[at]!.length);
     return new KeyRing(await Promise.all([...clean, ...others].slice(0, SECRETS_MAX).map(deriveKey)));
@@ -119,7 +119,7 @@ export function checkSecrets(secrets: Secret | readonly Secret[]): Uint8Array[] 
 }
 
 /** Strips the byte-order mark and surrounding whitespace from a text secret. Binary secrets are unchanged. */
-function withoutBlanks(secret: Uint8Array): Uint8Array {
+function trimSecret(secret: Uint8Array): Uint8Array {
   let text: string;
   try {
     text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(secret);

@@ -98,7 +98,7 @@ export class Link {
       this.#check = undefined;
       if (this.#isListening) this.close(new CinemaError(`The peer did not answer within ${withinMs} ms`));
     });
-    this.#say("ping");
+    this.#sendControl("ping");
   }
 
   /** Schedules a write of the buffered frames. */
@@ -197,10 +197,10 @@ export class Link {
   #answerPing(): void {
     if (this.#hasPong) return;
     this.#hasPong = true;
-    this.#say("pong");
+    this.#sendControl("pong");
   }
 
-  #say(control: "ping" | "pong"): void {
+  #sendControl(control: "ping" | "pong"): void {
     this.writer.append({ control });
     this.wantFlush();
   }
@@ -213,7 +213,7 @@ export class Link {
       if (beat === "lost") {
         return this.close(new CinemaError(`The peer was silent, or took nothing, for ${silenceMs} ms`));
       }
-      if (beat !== "quiet") this.#say(beat);
+      if (beat !== "quiet") this.#sendControl(beat);
       this.#beat();
     });
   }
@@ -236,10 +236,10 @@ export class WriteQueue {
   readonly #listener: WriteListener;
   #isWriting = false;
   #isScheduled = false;
-  #isOver = false;
+  #isStopped = false;
   #drained: PromiseWithResolvers<void> | undefined;
   #lastWrite: Promise<void> = Promise.resolve();
-  #hasMoved = true;
+  #hasProgressed = true;
 
   constructor(connection: Connection, writer: FrameWriter, listener: WriteListener) {
     this.#connection = connection;
@@ -249,21 +249,21 @@ export class WriteQueue {
 
   /** Whether a write is pending and has made no progress since the last call. */
   isStuck(): boolean {
-    const isStuck = this.#isWriting && !this.#hasMoved;
-    this.#hasMoved = false;
+    const isStuck = this.#isWriting && !this.#hasProgressed;
+    this.#hasProgressed = false;
     return isStuck;
   }
 
   /** Schedules a write of the buffered frames. */
   schedule(): void {
-    if (this.#isWriting || this.#isScheduled || this.#isOver) return;
+    if (this.#isWriting || this.#isScheduled || this.#isStopped) return;
     this.#isScheduled = true;
     queueMicrotask(() => this.#flush());
   }
 
   /** Resolves when everything was written, or nothing more can be. */
   drained(): Promise<void> {
-    if (this.#isOver || (!this.#isWriting && this.#writer.length === 0)) return Promise.resolve();
+    if (this.#isStopped || (!this.#isWriting && this.#writer.length === 0)) return Promise.resolve();
     this.#drained ??= Promise.withResolvers<void>();
     this.schedule();
     return this.#drained.promise;
@@ -271,18 +271,18 @@ export class WriteQueue {
 
   /** Stops writing. Resolves when the current write has finished or failed. */
   stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#drained?.resolve();
     return this.#lastWrite;
   }
 
   #flush(): void {
     this.#isScheduled = false;
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     if (this.#writer.length === 0) return this.#drained?.resolve();
     const bytes = this.#writer.take();
     this.#isWriting = true;
-    this.#hasMoved = true;
+    this.#hasProgressed = true;
     this.#listener.flushed(bytes.length);
     this.#lastWrite = this.#write(bytes).then(() => {
       this.#isWriting = false;
@@ -297,7 +297,7 @@ export class WriteQueue {
   async #write(bytes: Uint8Array): Promise<void> {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       await this.#connection.write(bytes.subarray(at, at + PIECE_BYTES));
-      this.#hasMoved = true;
+      this.#hasProgressed = true;
     }
   }
 }

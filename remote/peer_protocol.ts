@@ -56,8 +56,8 @@ export interface PeerProtocol {
 
 const CINEMA: PeerProtocol = {
   hasHeartbeat: true,
-  shakeHandsWithServer: shakeHandsWithServer,
-  shakeHandsWithClient: shakeHandsWithClient,
+  shakeHandsWithServer,
+  shakeHandsWithClient,
   openClientSession: (writer, effects, options) => new ClientSession(writer, effects, options),
   openServerSession: (writer, effects, budget, options) => new ServerSession(writer, effects, budget, options),
   reroute: () => undefined,

@@ -202,7 +202,7 @@ export class CompatBridge implements AsyncDisposable {
   /** Updates the status of silent peers, and starts the gossip exchanges that are due. */
   #tick(): void {
     const { clock, intervalMs, suspectTimeoutMs } = this.#options;
-    this.#tell(this.#peers.tick(clock.now()));
+    this.#emit(this.#peers.tick(clock.now()));
     const due = this.#peers.due(clock.now());
     const frame = due.length === 0 ? undefined : this.#frame();
     for (const addr of due) this.#ask(addr, frame!);
@@ -230,9 +230,9 @@ export class CompatBridge implements AsyncDisposable {
     try {
       const transport = this.#transport;
       const answer = await exchange(parseAddress(addr), frame, { transport, clock, timeoutMs, signal });
-      if (!signal.aborted) this.#tell(this.#peers.hear({ ...answer, from: addr, asked: addr }, clock.now()).events);
+      if (!signal.aborted) this.#emit(this.#peers.hear({ ...answer, from: addr, asked: addr }, clock.now()).events);
     } catch (error) {
-      if (!signal.aborted) this.#tell(this.#peers.missed(addr, error, clock.now()));
+      if (!signal.aborted) this.#emit(this.#peers.missed(addr, error, clock.now()));
     }
   }
 
@@ -242,7 +242,7 @@ export class CompatBridge implements AsyncDisposable {
     if (sender === this.#options.nodeId && gossip.members[0]?.addr === this.#advertise) return this.#state();
     const heard = { gossip, sender, from: formatAddress(remote) };
     const { isRejected, events } = this.#peers.hear(heard, this.#options.clock.now());
-    this.#tell(events);
+    this.#emit(events);
     return isRejected ? undefined : this.#state();
   }
 
@@ -269,7 +269,7 @@ export class CompatBridge implements AsyncDisposable {
     return openClient(new Dialler(options, undefined), options, node);
   }
 
-  #tell(events: readonly CompatEvent[]): void {
+  #emit(events: readonly CompatEvent[]): void {
     for (const event of events) {
       if (event.kind === "status" && event.status === "down") {
         this.#connections.giveUp(event.id, `The node ${event.id} is down`);

@@ -28,7 +28,7 @@ export class Peering {
   #bridge!: CompatBridge;
   readonly #repeats: Repeats = new Repeats();
   // Resolves when the bridge has closed.
-  #telling: Promise<void> | undefined;
+  #reporting: Promise<void> | undefined;
 
   private constructor(options: PeeringOptions) {
     this.#options = options;
@@ -41,8 +41,8 @@ export class Peering {
    */
   static async open(options: PeeringOptions): Promise<Peering> {
     const peering = new Peering(options);
-    peering.#bridge = await CompatBridge.open({ ...options, emit: (event) => peering.#heard(event) });
-    peering.#telling = peering.#tellUnhandled();
+    peering.#bridge = await CompatBridge.open({ ...options, emit: (event) => peering.#onEvent(event) });
+    peering.#reporting = peering.#reportUndelivered();
     return peering;
   }
 
@@ -79,11 +79,11 @@ export class Peering {
   /** Closes the bridge. Messages that are still open after `timeout` ms are abandoned. */
   async close(timeout: number): Promise<void> {
     await this.#bridge.close({ timeout });
-    await this.#telling;
+    await this.#reporting;
   }
 
   /** Reports undelivered messages as local events, because a Cinema-rs sender cannot be notified. */
-  async #tellUnhandled(): Promise<void> {
+  async #reportUndelivered(): Promise<void> {
     for await (const event of this.#bridge.serverEvents) {
       if (event.kind === "dead-letter") {
         this.#rejected(event.node, `"${event.messageType}" was not handled: ${textOf(event.error)}`);
@@ -99,7 +99,7 @@ export class Peering {
     if (this.#repeats.isNews(subjectOf(addr, reason), clock.now())) emit({ kind: "rejected", addr, reason });
   }
 
-  #heard(event: CompatEvent): void {
+  #onEvent(event: CompatEvent): void {
     const { clock, emit, intervalMs: retryInMs } = this.#options;
     switch (event.kind) {
       case "status":

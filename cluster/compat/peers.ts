@@ -42,7 +42,7 @@ export interface PeersOptions {
 }
 
 /** The internal record of a peer. */
-interface Known {
+interface PeerRecord {
   readonly id: string;
   /** The address at which the peer was reached; until then, its advertised address. */
   addr: string;
@@ -57,7 +57,7 @@ interface Known {
 /** The known peers and their actors. Call {@linkcode Peers.tick} at least four times per suspicion timeout. */
 export class Peers {
   readonly #options: PeersOptions;
-  readonly #peers: Map<string, Known> = new Map();
+  readonly #peers: Map<string, PeerRecord> = new Map();
   readonly #contacts: Contacts;
   readonly #actors: PeerActors;
   readonly #repeats: Repeats = new Repeats();
@@ -96,33 +96,33 @@ export class Peers {
 
   /** Adds a seed address, which is retried indefinitely. */
   seed(addr: string, now: number): void {
-    this.#pass(now);
+    this.#advanceTime(now);
     this.#contacts.seed(addr, this.#now);
   }
 
   /** The addresses to ask now. Each must be settled by {@linkcode Peers.hear} or {@linkcode Peers.missed}. */
   due(now: number): string[] {
-    this.#pass(now);
+    this.#advanceTime(now);
     return this.#contacts.due(this.#now);
   }
 
   /** Records a failed exchange. */
   missed(addr: string, error: unknown, now: number): CompatEvent[] {
-    this.#pass(now);
+    this.#advanceTime(now);
     this.#contacts.failed(addr);
     // For a known peer, the status events already report this.
     const isPeer = this.#peers.values().some((peer) => peer.addr === addr);
     if (!isPeer && this.#contacts.isSeed(addr)) {
-      this.#tellOnce(`unreachable ${addr}`, { kind: "unreachable", addr, error });
+      this.#emitOnce(`unreachable ${addr}`, { kind: "unreachable", addr, error });
     }
     return this.#take();
   }
 
   /** Takes gossip. */
   hear(heard: Heard, now: number): { isRejected: boolean; events: CompatEvent[] } {
-    this.#pass(now);
+    this.#advanceTime(now);
     const { gossip, sender, asked } = heard;
-    const why = this.#refuse(sender, asked) ?? this.#believe(heard);
+    const why = this.#refuse(sender, asked) ?? this.#recordAlive(heard);
     if (asked !== undefined) this.#settle(asked, sender, why === undefined);
     if (why !== undefined) {
       this.#reject(heard, why);
@@ -134,7 +134,7 @@ export class Peers {
     const own = actors.map(({ actorId: name, actorType }) => ({ name, actorType }));
     // Unsolicited gossip could come from anyone, so it may add actors. Only a reply to our request may remove them.
     this.#moved(this.#actors.take(sender, own, asked !== undefined && gossip.isCut !== true));
-    this.#consider(heard);
+    this.#addCandidates(heard);
     if (gossip.isCut) {
       this.#reject(heard, "it names more members or actors than are taken: the rest is missing");
     }
@@ -143,7 +143,7 @@ export class Peers {
 
   /** Marks silent peers as Suspect or Down, and forgets expired ones. */
   tick(now: number): CompatEvent[] {
-    this.#pass(now);
+    this.#advanceTime(now);
     this.#contacts.expire(this.#now);
     const { suspectTimeoutMs } = this.#options;
     const own = new Set(this.#options.ownMembers());
@@ -154,7 +154,7 @@ export class Peers {
         this.#forget(peer);
       } else if (silentMs >= 2 * suspectTimeoutMs + FORGET_MS) this.#forget(peer);
       else if (silentMs >= 2 * suspectTimeoutMs) this.#down(peer);
-      else if (silentMs >= suspectTimeoutMs) this.#see(peer, "suspect");
+      else if (silentMs >= suspectTimeoutMs) this.#setStatus(peer, "suspect");
     }
     return this.#take();
   }
@@ -172,12 +172,12 @@ export class Peers {
   }
 
   /** Records gossip as a sign of life from its sender, or returns the reason for rejecting it. */
-  #believe({ gossip, sender, asked }: Heard): string | undefined {
+  #recordAlive({ gossip, sender, asked }: Heard): string | undefined {
     const said = gossip.members.find(({ id }) => id === sender)?.addr ?? "";
     const claim = isAddress(said) ? said : asked;
     if (claim === undefined) return `"${sender}" does not say where it can be reached`;
     const peer = this.#peers.get(sender);
-    if (peer === undefined) return this.#welcome(sender, asked ?? claim, claim);
+    if (peer === undefined) return this.#addPeer(sender, asked ?? claim, claim);
     if (peer.claim !== claim && peer.addr !== asked) {
       // Either the peer has moved, or another node uses its id. It counts as a move only once the known address is
       // silent and the new one answers.
@@ -194,18 +194,18 @@ export class Peers {
     peer.claim = claim;
     peer.heardAt = this.#livedMs;
     this.#contacts.pin(peer.addr, this.#now);
-    this.#see(peer, "up");
+    this.#setStatus(peer, "up");
     return undefined;
   }
 
-  #welcome(id: string, addr: string, claim: string): string | undefined {
+  #addPeer(id: string, addr: string, claim: string): string | undefined {
     const { peersMax = PEERS_MAX } = this.#options;
     if (this.#peers.size >= peersMax) {
       const gone = [...this.#peers.values()].find(({ status }) => status === "down");
       if (gone === undefined) return `there are ${peersMax} peers already`;
       this.#forget(gone);
     }
-    const peer: Known = { id, addr, moves: 0, claim, status: "up", heardAt: this.#livedMs };
+    const peer: PeerRecord = { id, addr, moves: 0, claim, status: "up", heardAt: this.#livedMs };
     this.#peers.set(id, peer);
     this.#contacts.pin(addr, this.#now);
     this.#events.push({ kind: "status", id, addr, status: "up", before: undefined });
@@ -222,7 +222,7 @@ export class Peers {
   }
 
   /** Adds the reported members as candidates to contact. Their reported status is ignored. */
-  #consider(heard: Heard): void {
+  #addCandidates(heard: Heard): void {
     const own = new Set(this.#options.ownMembers()).add(this.#options.nodeId);
     for (const { id, addr } of heard.gossip.members) {
       if (!isName(id) || own.has(id) || !isAddress(addr)) continue;
@@ -232,19 +232,19 @@ export class Peers {
     }
   }
 
-  #down(peer: Known): void {
+  #down(peer: PeerRecord): void {
     if (peer.status === "down") return;
     this.#contacts.unpin(peer.addr, this.#now);
-    this.#see(peer, "down");
+    this.#setStatus(peer, "down");
     this.#moved(this.#actors.drop(peer.id));
   }
 
-  #forget(peer: Known): void {
+  #forget(peer: PeerRecord): void {
     this.#down(peer);
     this.#peers.delete(peer.id);
   }
 
-  #see(peer: Known, status: NodeStatus): void {
+  #setStatus(peer: PeerRecord, status: NodeStatus): void {
     const before = peer.status;
     if (before === status) return;
     peer.status = status;
@@ -258,10 +258,10 @@ export class Peers {
   #reject({ from, asked }: Pick<Heard, "from" | "asked">, reason: string): void {
     // Omit the port, which differs for each incoming connection.
     const who = asked ?? from.slice(0, from.lastIndexOf(":"));
-    this.#tellOnce(`rejected ${who} ${reason}`, { kind: "rejected", addr: asked ?? from, reason });
+    this.#emitOnce(`rejected ${who} ${reason}`, { kind: "rejected", addr: asked ?? from, reason });
   }
 
-  #tellOnce(what: string, event: CompatEvent): void {
+  #emitOnce(what: string, event: CompatEvent): void {
     if (this.#repeats.isNews(what, this.#now)) this.#events.push(event);
   }
 
@@ -275,7 +275,7 @@ export class Peers {
    * Advances the time. A step counts for at most half the suspicion timeout, so that a pause of this process does not
    * make peers look silent.
    */
-  #pass(now: number): void {
+  #advanceTime(now: number): void {
     const passedMs = Math.max(0, now - this.#now);
     this.#now = Math.max(this.#now, now);
     this.#livedMs += Math.min(passedMs, this.#options.suspectTimeoutMs / 2);
@@ -357,7 +357,7 @@ export class PeerActors {
       this.#claim(name, { node, actorType }, changes);
     }
     for (const name of complete ? [...this.#names.get(node) ?? []] : []) {
-      if (!named.has(name)) this.#giveUp(name, node, changes);
+      if (!named.has(name)) this.#release(name, node, changes);
     }
     return changes;
   }
@@ -383,7 +383,7 @@ export class PeerActors {
     }
   }
 
-  #giveUp(name: string, node: string, changes: PeerActorChange[]): void {
+  #release(name: string, node: string, changes: PeerActorChange[]): void {
     const before = this.lookup(name);
     const hosts = this.#hosts.get(name)!;
     const names = this.#names.get(node)!;

@@ -36,8 +36,8 @@ export class Access {
 
   /** Returns an error response or a login redirect, or `undefined` if the request may proceed. */
   async refusal(request: Request, route: Route, info: ObserverRequestInfo | undefined): Promise<Response | undefined> {
-    if (isForeign(request)) return text(403, "Refused: another site asks");
-    if (this.#token === undefined) return strangerRefusal(request, route, info);
+    if (isCrossSite(request)) return text(403, "Refused: another site asks");
+    if (this.#token === undefined) return nonLocalRefusal(request, route, info);
     const bearer = /^bearer +(.+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
     if (bearer !== undefined) return await isSame(bearer, this.#token) ? undefined : unauthorized();
     // Query parsing turns "+" into a space. Tokens contain no spaces, so undo that.
@@ -91,13 +91,13 @@ function checkToken(token: string): void {
  * Whether another site's page made the request through the user's browser. Following a link is allowed, because the
  * other site cannot read the response.
  */
-function isForeign({ headers }: Request): boolean {
+function isCrossSite({ headers }: Request): boolean {
   const site = headers.get("sec-fetch-site") ?? "none";
   if (site === "none" || site === "same-origin") return false;
   return headers.get("sec-fetch-mode") !== "navigate" || headers.get("sec-fetch-dest") !== "document";
 }
 
-function strangerRefusal(
+function nonLocalRefusal(
   request: Request,
   { url }: Route,
   info: ObserverRequestInfo | undefined,

@@ -69,7 +69,7 @@ export interface Observer extends Disposable {
 }
 
 /** The data of the last event of a stream. */
-type Why = ObserverEnd["reason"];
+type EndReason = ObserverEnd["reason"];
 
 /**
  * Creates an HTTP handler for a live, read-only page that shows a system's actors, durable actors, workflows and
@@ -139,8 +139,8 @@ class ObserverServer {
   readonly #nodeId: string | undefined;
   readonly #shards: ShardsView | undefined;
   readonly #otherNodes: OtherNodes | undefined;
-  #news: ReadableStreamDefaultReader<ClusterEvent> | undefined;
-  #ended: Why | undefined;
+  #clusterEvents: ReadableStreamDefaultReader<ClusterEvent> | undefined;
+  #ended: EndReason | undefined;
 
   constructor(system: ActorSystem, options: ObserverOptions) {
     const { cluster, token, name = cluster?.id ?? "Actor system", clock = systemClock } = options;
@@ -167,7 +167,7 @@ class ObserverServer {
       next: () => this.#sampler.look(),
       watched: (isWatched) => isWatched ? lag.start() : lag.stop(),
     });
-    if (cluster !== undefined) this.#hear(this.#news = cluster.events.getReader(), troubles, view!);
+    if (cluster !== undefined) this.#followCluster(this.#clusterEvents = cluster.events.getReader(), troubles, view!);
     const show = (route: string) => isJsonRoute(route) ? this.#jsonOf(route) : null;
     this.#nodeId = cluster?.id;
     this.#otherNodes = cluster && new OtherNodes(cluster, options.share === false ? undefined : show);
@@ -187,7 +187,7 @@ class ObserverServer {
     return new Response(null, response);
   }
 
-  end(why: Why): void {
+  end(why: EndReason): void {
     // After the system ends, its final state is served until the observer is disposed of.
     if (this.#ended === "observer" || this.#ended === why) return;
     this.#ended = why;
@@ -198,7 +198,7 @@ class ObserverServer {
     this.#durable[Symbol.dispose]();
     this.#shards?.[Symbol.dispose]();
     this.#otherNodes?.[Symbol.dispose]();
-    this.#news?.cancel().catch(ignoreBrokenStream);
+    this.#clusterEvents?.cancel().catch(ignoreBrokenStream);
   }
 
   #show({ segment, url }: Route, method: string): Response | Promise<Response> {
@@ -233,8 +233,12 @@ class ObserverServer {
   }
 
   /** Records dead letters, lost names and member status changes, until the node leaves. */
-  async #hear(news: ReadableStreamDefaultReader<ClusterEvent>, troubles: Troubles, view: ClusterView): Promise<void> {
-    for (let next = await news.read(); !next.done; next = await news.read()) {
+  async #followCluster(
+    reader: ReadableStreamDefaultReader<ClusterEvent>,
+    troubles: Troubles,
+    view: ClusterView,
+  ): Promise<void> {
+    for (let next = await reader.read(); !next.done; next = await reader.read()) {
       const event = next.value;
       if (event.kind === "dead-letter") troubles.lost(event.target, event.message, event.outcome);
       else if (event.kind === "registered") view.found(event.name);
@@ -247,7 +251,7 @@ class ObserverServer {
   }
 }
 
-function endOf(reason: Why): string {
+function endOf(reason: EndReason): string {
   return JSON.stringify({ reason } satisfies ObserverEnd);
 }
 

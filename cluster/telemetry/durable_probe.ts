@@ -11,7 +11,7 @@ import type { Meters } from "./meters.ts";
 import { errorType } from "./spans.ts";
 
 /** The no-op used when spans are disabled. */
-const UNHEARD: Answer = { replied: () => {}, failed: () => {} };
+const NO_SPAN: Answer = { replied: () => {}, failed: () => {} };
 
 /** The OpenTelemetry implementation of {@linkcode DurableProbe}. */
 export class OpenDurableProbe implements DurableProbe {
@@ -41,7 +41,7 @@ export class OpenDurableProbe implements DurableProbe {
 
   storing(id: string): Answer {
     const span = this.#recorders.spans?.store(() => ({ "cinema.actor.id": idText(id) }));
-    return span === undefined ? UNHEARD : { replied: () => span.end(), failed: (error) => span.fail(error, true) };
+    return span === undefined ? NO_SPAN : { replied: () => span.end(), failed: (error) => span.fail(error, true) };
   }
 
   deliveredAgain(): void {

@@ -23,7 +23,7 @@ import { Labels, nameText } from "./labels.ts";
 import { formatTraceparent, parseTraceparent } from "./traceparent.ts";
 
 /** Marks a message from another process. Only the span of its handler gets the kind SERVER or CONSUMER. */
-const FROM_ELSEWHERE = createContextKey("cinema: the message came from another process");
+const IS_REMOTE = createContextKey("cinema: the message came from another process");
 
 /** Distinct step names in span names. Limited because code may generate them, as in `mail of day 5`. */
 const STEP_NAMES_MAX = 1_000;
@@ -110,8 +110,8 @@ export class Spans {
   }
 
   /** The context of a message that came with a traceparent, or with none. */
-  fromElsewhere(traceparent: string): Context {
-    const marked = ROOT_CONTEXT.setValue(FROM_ELSEWHERE, true);
+  remoteContext(traceparent: string): Context {
+    const marked = ROOT_CONTEXT.setValue(IS_REMOTE, true);
     const span = traceparent === "" ? undefined : parseTraceparent(traceparent);
     return span === undefined ? marked : trace.setSpanContext(marked, span);
   }
@@ -130,7 +130,7 @@ export class Spans {
 
   /** Starts the span of a handler, for a message sent in the context `sentIn`. */
   handle(messageType: string, sentIn: Context, isAsk: boolean, attributes: () => Attributes): OpenSpan | undefined {
-    const isRemote = sentIn.getValue(FROM_ELSEWHERE) === true;
+    const isRemote = sentIn.getValue(IS_REMOTE) === true;
     const kind = !isRemote ? SpanKind.INTERNAL : isAsk ? SpanKind.SERVER : SpanKind.CONSUMER;
     return this.#start(`handle ${this.#names.of(nameText(messageType))}`, kind, unmarked(sentIn), attributes);
   }
@@ -188,7 +188,7 @@ function linksOf(traceparent: string): Link[] {
 
 /** Removes the remote marker, so that messages sent while handling a remote message count as local. */
 function unmarked(sentIn: Context): Context {
-  return sentIn.getValue(FROM_ELSEWHERE) === undefined ? sentIn : sentIn.deleteValue(FROM_ELSEWHERE);
+  return sentIn.getValue(IS_REMOTE) === undefined ? sentIn : sentIn.deleteValue(IS_REMOTE);
 }
 
 /** A thrown value, prepared for a span. */

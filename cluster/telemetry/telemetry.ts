@@ -108,7 +108,7 @@ class OpenInstrument implements Instrument {
   received(traceparent: string, deliver: () => void): void {
     const { spans, guard } = this.#recorders;
     if (spans === undefined) deliver();
-    else guard.within(spans.fromElsewhere(traceparent), deliver);
+    else guard.within(spans.remoteContext(traceparent), deliver);
   }
 
   lost(outcome: string): void {

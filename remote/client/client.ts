@@ -250,7 +250,7 @@ export class RemoteClient implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     const large = this.#large?.close({ timeout: timeoutMs });
-    this.#outbox.stopTaking();
+    this.#outbox.stopAccepting();
     const { promise, resolve } = Promise.withResolvers<void>();
     const timer = timeoutMs === Infinity ? undefined : this.#clock.schedule(timeoutMs, resolve);
     // While disconnected, this only waits for queued messages, which a reconnect could still send.

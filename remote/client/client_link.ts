@@ -59,7 +59,7 @@ export class ClientLink implements LinkSession {
           this.#checkIfDone();
         },
         refused: (tell, target, fault) => {
-          outbox.refusedThere(tell, target, fault);
+          outbox.refusedByPeer(tell, target, fault);
           this.#checkIfDone();
         },
         fewerOpen: () => this.#checkIfDone(),

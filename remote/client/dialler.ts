@@ -104,7 +104,7 @@ export class Dialler {
 
   async #shakeHands(connection: Connection, signal: AbortSignal): Promise<Dialled> {
     const { hostname, port, frameBytesMax = FRAME_BYTES_MAX, keyBlocksMax } = this.#options;
-    const greeted = await this.protocol.shakeHandsWithServer(connection, {
+    const dialled = await this.protocol.shakeHandsWithServer(connection, {
       identity: { node: this.node, uid: this.#uid, epoch: ++this.#epoch, frameBytesMax },
       address: { hostname, port },
       keys: this.#keys,
@@ -112,10 +112,10 @@ export class Dialler {
       signal,
       ...(keyBlocksMax !== undefined && { keyBlocksMax }),
     });
-    const { node, uid } = greeted.peer;
+    const { node, uid } = dialled.peer;
     const expected = this.#expected;
-    if (expected === undefined || (expected.node === node && expected.uid === uid)) return greeted;
-    greeted.connection.close();
+    if (expected === undefined || (expected.node === node && expected.uid === uid)) return dialled;
+    dialled.connection.close();
     const which = expected.node === node ? "a later or earlier start of it" : `the node "${node}"`;
     throw new ConnectError(`Cannot reach the node "${expected.node}": ${which} is there`);
   }

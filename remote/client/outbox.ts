@@ -59,7 +59,7 @@ interface OutboxOptions {
 /** The actor that sent an ask, if known. */
 type Asker = ReturnType<typeof runningCell>;
 
-interface AskUse {
+interface AskContext {
   readonly message: AnyMessage;
   /** Whether it is answered with the envelope of the reply. */
   readonly isRaw: boolean;
@@ -122,10 +122,10 @@ export class Outbox {
 
   /** Sends a tell as soon as there is room. */
   tell(outgoing: OutgoingMessage, { timeout = Infinity, signal }: SendOptions): Promise<SendResult> {
-    if (this.#refusal !== undefined) return this.unsent(outgoing, "closed", this.#refused(outgoing));
+    if (this.#refusal !== undefined) return this.unsent(outgoing, "closed", this.#refusalError(outgoing));
     if (signal?.aborted) return this.unsent(outgoing, "aborted", signal.reason);
     if (this.#tellNow(outgoing)) return SENT;
-    const full = this.#full(outgoing);
+    const full = this.#fullError(outgoing);
     if (full !== undefined) return this.unsent(outgoing, "full", full);
     return new Promise((resolve) => {
       const waiting = new PendingTell(outgoing, timeout, (result, error) => {
@@ -140,7 +140,7 @@ export class Outbox {
    * Sends an ask, or rejects if `outgoing` is an encoding error. A raw ask resolves with the reply's envelope. `call`
    * is notified of the result before the sender.
    */
-  ask(outgoing: OutgoingMessage | MessageRefusedError, options: SendOptions, use: AskUse): Promise<unknown> {
+  ask(outgoing: OutgoingMessage | MessageRefusedError, options: SendOptions, use: AskContext): Promise<unknown> {
     const { message, call } = use;
     const { timeout = this.#options.askTimeoutMs, signal } = options;
     try {
@@ -151,11 +151,11 @@ export class Outbox {
       return Promise.reject(error);
     }
     const asker = runningCell() ?? (signal ? ownerOf(signal) : undefined);
-    const refusal = outgoing instanceof Error ? outgoing : this.#refusal && this.#refused(outgoing);
+    const refusal = outgoing instanceof Error ? outgoing : this.#refusal && this.#refusalError(outgoing);
     if (refusal !== undefined) {
       call?.failed(refusal);
       const promise = Promise.reject(refusal);
-      this.#mayBeUnheard(promise, refusal, { asker, message });
+      this.#watchRejection(promise, refusal, { asker, message });
       return promise;
     }
     return this.#askNow(outgoing as OutgoingMessage, timeout, { ...use, signal, asker });
@@ -164,7 +164,7 @@ export class Outbox {
   #askNow(
     outgoing: OutgoingMessage,
     timeout: number,
-    { message, signal, isRaw, call, asker }: AskUse & { signal: AbortSignal | undefined; asker: Asker },
+    { message, signal, isRaw, call, asker }: AskContext & { signal: AbortSignal | undefined; asker: Asker },
   ): Promise<unknown> {
     const { target } = outgoing;
     let ask!: PendingAsk;
@@ -172,13 +172,13 @@ export class Outbox {
       ask = new PendingAsk(outgoing, timeout, {
         resolve: call === undefined ? resolve : (value) => (call.replied(), resolve(value)),
         reject: call === undefined ? reject : (error) => (call.failed(error), reject(error)),
-        unheard: (promise, error) => this.#mayBeUnheard(promise, error, { asker, message }),
+        unheard: (promise, error) => this.#watchRejection(promise, error, { asker, message }),
         isRaw,
       });
     });
     ask.promise = promise;
     const isSent = target.waiting === 0 && this.#session !== undefined && ask.sendNow(this.#session, this.#now);
-    const full = isSent ? undefined : this.#full(outgoing);
+    const full = isSent ? undefined : this.#fullError(outgoing);
     if (full !== undefined) ask.reject("refused", full);
     else if (!isSent) this.#wait(ask, signal);
     else {
@@ -192,18 +192,18 @@ export class Outbox {
    * Watches the promise of a failed ask. An unhandled rejection is reported as a failure of the asking actor, or as a
    * dead letter of this client if no actor asked.
    */
-  #mayBeUnheard(
+  #watchRejection(
     promise: Promise<unknown>,
     error: unknown,
     { asker, message }: { readonly asker: Asker; readonly message: AnyMessage },
   ): void {
     const home = asker === undefined
-      ? { deadlines: this.#deadlines, tell: (error: unknown) => this.#tellUnheard(message, error) }
+      ? { deadlines: this.#deadlines, tell: (error: unknown) => this.#reportUnhandled(message, error) }
       : { deadlines: asker.runtime.deadlines, tell: (error: unknown) => asker.survive({ error, isKnown: false }) };
     failUnheard(promise, error, home, asker !== undefined);
   }
 
-  #tellUnheard(message: AnyMessage, error: unknown): void {
+  #reportUnhandled(message: AnyMessage, error: unknown): void {
     const { target, outcome } = error instanceof MessageError ? error : { target: "", outcome: "unknown" as const };
     if (!this.events.isObserved) console.error(`An ask has failed: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`);
     this.deadLetter(target, message, outcome, error);
@@ -256,7 +256,7 @@ export class Outbox {
   }
 
   /** Rejects new messages because the client is closing. Queued messages may still be sent. */
-  stopTaking(): void {
+  stopAccepting(): void {
     this.#closed = { reason: "the client is closed", cause: undefined };
   }
 
@@ -291,7 +291,9 @@ export class Outbox {
   /** Wakes closing streams, followers and `whenIdle()` if the messages that they wait for have completed. */
   checkIfDone(): void {
     if (this.#endingStreams.size > 0) { for (const check of this.#endingStreams) check(); }
-    if (this.#followers.size > 0) { for (const target of this.#followers) if (target.maySend()) this.#letGo(target); }
+    if (this.#followers.size > 0) {
+      for (const target of this.#followers) if (target.maySend()) this.#resumeFollower(target);
+    }
     if (this.#idle === undefined || this.#waiting > 0 || this.#session?.isIdle === false) return;
     this.#idle.resolve();
   }
@@ -301,7 +303,7 @@ export class Outbox {
     this.#followers.add(target);
   }
 
-  #letGo(target: Target): void {
+  #resumeFollower(target: Target): void {
     this.#followers.delete(target);
     target.outbox.roomFor(target.name);
   }
@@ -335,7 +337,7 @@ export class Outbox {
   }
 
   /** Reports a tell that the server refused as a dead letter. */
-  refusedThere(tell: UnacknowledgedTell, name: string, fault: Parameters<typeof errorOf>[0]): void {
+  refusedByPeer(tell: UnacknowledgedTell, name: string, fault: Parameters<typeof errorOf>[0]): void {
     const message = messageOf(tell);
     const target = this.#targets.get(name)?.id ?? name;
     const error = errorOf(fault, { target, messageType: message.type }, Infinity);
@@ -361,7 +363,7 @@ export class Outbox {
   }
 
   #rejectAll(): void {
-    for (const target of this.#stalled) target.reject(({ outgoing }) => this.#refused(outgoing));
+    for (const target of this.#stalled) target.reject(({ outgoing }) => this.#refusalError(outgoing));
   }
 
   #tellNow(outgoing: OutgoingMessage): boolean {
@@ -374,7 +376,7 @@ export class Outbox {
     if (signal) pending.listenTo(signal); // `null` is none, as for `fetch`
   }
 
-  #full(outgoing: OutgoingMessage): MailboxFullError | undefined {
+  #fullError(outgoing: OutgoingMessage): MailboxFullError | undefined {
     const { waitingMax, waitingBytesMax } = this.#options;
     const isWithin = this.#waitingBytes + outgoing.payload.length <= waitingBytesMax;
     if (this.#waiting < waitingMax && isWithin) return undefined;
@@ -383,7 +385,7 @@ export class Outbox {
     return new MailboxFullError(message, { target, messageType });
   }
 
-  #refused(outgoing: OutgoingMessage): ConnectionLostError {
+  #refusalError(outgoing: OutgoingMessage): ConnectionLostError {
     const { target, messageType } = aboutOf(outgoing);
     const { reason, cause } = this.#refusal!;
     const options = { target, messageType, outcome: "not-delivered", cause } as const;
@@ -636,7 +638,7 @@ export class Target {
   /** Asks that were sent and have no answer yet. */
   openAsks = 0;
   // A `Set` keeps insertion order and allows removal from the middle.
-  readonly #line: Set<PendingSend> = new Set();
+  readonly #queue: Set<PendingSend> = new Set();
   #session: Session | undefined;
   #window: SendWindow<UnacknowledgedTell> | undefined;
   // This actor's target on the large-message connection, until all messages sent there are accepted.
@@ -644,7 +646,7 @@ export class Target {
   // Like `#large`, but never cleared, because asks sent there may still be open.
   #lastLarge: Target | undefined;
   // On a large-message target: the normal target whose earlier messages must be accepted first.
-  #first: Target | undefined;
+  #predecessor: Target | undefined;
 
   constructor(outbox: Outbox, name: string, id: string) {
     this.outbox = outbox;
@@ -654,7 +656,7 @@ export class Target {
 
   /** How many messages wait. */
   get waiting(): number {
-    return this.#line.size;
+    return this.#queue.size;
   }
 
   /** Messages that wait here, asks without an answer, and tells that are not acknowledged. */
@@ -673,7 +675,7 @@ export class Target {
     if (!isLarge) return this;
     const target = this.#large = this.#lastLarge = large().target(this.name, this.id);
     if (!this.isAllAccepted) {
-      target.#first = this;
+      target.#predecessor = this;
       this.outbox.addFollower(target);
     }
     return target;
@@ -682,14 +684,14 @@ export class Target {
   /** Whether the actor has accepted everything that was sent to it. */
   get isAllAccepted(): boolean {
     const window = this.#window;
-    if (this.#line.size > 0) return false;
+    if (this.#queue.size > 0) return false;
     return window === undefined || window.isAllAccepted || (window.unacknowledged === 0 && this.openAsks === 0);
   }
 
   /** Whether all earlier messages on the other connection were accepted, so that sending cannot reorder them. */
   maySend(): boolean {
-    if (this.#first?.isAllAccepted !== false) this.#first = undefined;
-    return this.#first === undefined;
+    if (this.#predecessor?.isAllAccepted !== false) this.#predecessor = undefined;
+    return this.#predecessor === undefined;
   }
 
   /** Returns the actor's send window in `session`. */
@@ -708,18 +710,18 @@ export class Target {
 
   /** Adds a message to the queue. */
   join(pending: PendingSend): void {
-    this.#line.add(pending);
+    this.#queue.add(pending);
     this.outbox.joined(this, pending.outgoing.payload.length);
   }
 
   /** Removes a message from the queue, if present. */
   leave(pending: PendingSend): void {
-    if (this.#line.delete(pending)) this.outbox.left(this, pending.outgoing.payload.length);
+    if (this.#queue.delete(pending)) this.outbox.left(this, pending.outgoing.payload.length);
   }
 
   /** Sends queued messages in order, while there is room. */
   sendWaiting(session: Session, now: () => number): void {
-    for (const pending of this.#line) {
+    for (const pending of this.#queue) {
       if (!pending.sendNow(session, now)) return;
       this.leave(pending);
     }
@@ -727,7 +729,7 @@ export class Target {
 
   /** Rejects every queued message. */
   reject(error: (pending: PendingSend) => Error): void {
-    for (const pending of this.#line) pending.reject("closed", error(pending));
+    for (const pending of this.#queue) pending.reject("closed", error(pending));
   }
 }
 

@@ -198,6 +198,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
       return this.#refuse(message, describe("refused", error), error);
     }
     if (!message.isAsk) {
+      // While the mailbox is full, this callback is deferred, and so is the sender's next grant.
       offerTo(route.ref, decoded, (result) => {
         if (result === "sent") this.#acknowledge(message);
         else this.#refuse(message, faultOfResult(result), result);
@@ -338,7 +339,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
 
   #checkIfDone(): void {
     if (this.#session.shouldBeRenewed || this.#encrypted?.needsNewConnection(this.#session.isIdle)) {
-      this.#askToConnectAnew();
+      this.#requestReconnect();
     }
     // Our clients disconnect once they have their replies. For other clients, the server must disconnect.
     if (!this.#isClosing || !this.#session.mayDisconnect) return;
@@ -350,7 +351,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
    * Asks the client to reconnect, because the session tracks too many unknown names or its key has reached the usage
    * limit. The client reconnects once it has its replies. Otherwise the server disconnects it when the session is idle.
    */
-  #askToConnectAnew(): void {
+  #requestReconnect(): void {
     if (this.#isOver || this.#renewalTimer !== undefined) return;
     this.#session.goodbye();
     const close = () => {

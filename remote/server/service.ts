@@ -34,7 +34,7 @@ export class IncomingCall {
   readonly timeout: number;
   readonly #accepted: () => void;
   #stop: AbortController | undefined;
-  #givenUp: { readonly reason: unknown } | undefined;
+  #cancelled: { readonly reason: unknown } | undefined;
 
   constructor(envelope: Envelope, node: string, isAsk: boolean, accepted: () => void) {
     this.key = envelope.key;
@@ -48,7 +48,7 @@ export class IncomingCall {
   get signal(): AbortSignal {
     if (this.#stop === undefined) {
       this.#stop = new AbortController();
-      if (this.#givenUp !== undefined) this.#stop.abort(this.#givenUp.reason);
+      if (this.#cancelled !== undefined) this.#stop.abort(this.#cancelled.reason);
     }
     return this.#stop.signal;
   }
@@ -63,7 +63,7 @@ export class IncomingCall {
 
   /** Aborts `signal`. */
   giveUp(reason: unknown): void {
-    this.#givenUp = { reason };
+    this.#cancelled = { reason };
     this.#stop?.abort(reason);
   }
 }

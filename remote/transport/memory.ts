@@ -222,7 +222,7 @@ export interface Faults {
 }
 
 /** Writes wait when more bytes than this are unread, as with a socket buffer. */
-const BEHIND_BYTES_MAX = 65_536;
+const UNREAD_BYTES_MAX = 65_536;
 
 /** The maximum size of a read with the `split` fault, so that a frame arrives in many pieces. */
 const PIECE_BYTES_MAX = 1_024;
@@ -236,8 +236,8 @@ class Pipe {
   readonly #faults: Faults;
   readonly #over: () => void;
   #chunks: Uint8Array[] = [];
-  #behind = 0;
-  readonly #onWay: Set<ClockTimer> = new Set();
+  #unreadBytes = 0;
+  readonly #inFlight: Set<ClockTimer> = new Set();
   #arrivesAt = 0;
   #state: "open" | "ending" | "stopped" | "broken" = "open";
   // One delivery per pending timer, oldest first.
@@ -258,17 +258,17 @@ class Pipe {
   /** Sends bytes; resolves when the reader is not too far behind. */
   async write(bytes: Uint8Array): Promise<void> {
     this.#checkWritable();
-    this.#behind += bytes.length;
+    this.#unreadBytes += bytes.length;
     // Copy the bytes, because the caller may reuse them once the write resolves.
     const isCut = this.#random.next() < (this.#faults.reset ?? 0);
     const sent = bytes.slice(0, isCut ? Math.floor(this.#random.next() * bytes.length) : bytes.length);
     this.#send(() => {
       if (sent.length > 0) this.#chunks.push(sent);
       if (isCut) this.onReset();
-      this.#give();
+      this.#completeRead();
     });
     // If this write broke the pipe, nothing would ever end the wait.
-    if (this.#behind <= BEHIND_BYTES_MAX || this.#state !== "open") return;
+    if (this.#unreadBytes <= UNREAD_BYTES_MAX || this.#state !== "open") return;
     const room = Promise.withResolvers<void>();
     this.#writers.push(room);
     await room.promise;
@@ -279,7 +279,7 @@ class Pipe {
     if (this.#reader !== undefined) return Promise.reject(new Error("Cannot read: another read waits"));
     this.#reader = Promise.withResolvers<Uint8Array | undefined>();
     const { promise } = this.#reader;
-    this.#give();
+    this.#completeRead();
     return promise;
   }
 
@@ -287,10 +287,10 @@ class Pipe {
   end(): void {
     if (this.#state !== "open" || this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#turnWritersAway("Cannot write: the connection is closed");
+    this.#rejectWriters("Cannot write: the connection is closed");
     this.#send(() => {
       if (this.#state === "open") this.#state = "ending";
-      this.#give();
+      this.#completeRead();
     });
   }
 
@@ -313,7 +313,7 @@ class Pipe {
   /** Resumes delivery. */
   resume(): void {
     this.#isPaused = false;
-    this.#give();
+    this.#completeRead();
   }
 
   /** Calls `arrive` after the configured delay, and never before an earlier delivery. */
@@ -321,24 +321,24 @@ class Pipe {
     const [least, most] = this.#faults.delayMs ?? [0, 0];
     const now = this.#clock.now();
     this.#arrivesAt = Math.max(this.#arrivesAt, now + least + this.#random.next() * (most - least));
-    if (this.#arrivesAt <= now && this.#onWay.size === 0) return arrive();
+    if (this.#arrivesAt <= now && this.#inFlight.size === 0) return arrive();
     // Timers due in the same ms may fire in any order, so each one performs the oldest delivery.
     this.#arrivals.push(arrive);
     const timer = this.#clock.schedule(this.#arrivesAt - now, () => {
-      this.#onWay.delete(timer);
+      this.#inFlight.delete(timer);
       this.#arrivals.shift()!();
     });
-    this.#onWay.add(timer);
+    this.#inFlight.add(timer);
   }
 
   /** Ends the pipe on both sides, and discards data in flight. */
   #finish(state: "stopped" | "broken", why: string): void {
     this.#state = state;
-    for (const timer of this.#onWay) timer.cancel();
-    this.#onWay.clear();
+    for (const timer of this.#inFlight) timer.cancel();
+    this.#inFlight.clear();
     this.#arrivals = [];
-    this.#turnWritersAway(why);
-    this.#give();
+    this.#rejectWriters(why);
+    this.#completeRead();
     this.#over();
   }
 
@@ -347,7 +347,7 @@ class Pipe {
   }
 
   /** Completes a pending read with the available data, or with the end of the stream. */
-  #give(): void {
+  #completeRead(): void {
     const reader = this.#reader;
     if (reader === undefined || (this.#isPaused && !this.#isOver())) return;
     const bytes = this.#next();
@@ -373,8 +373,8 @@ class Pipe {
   }
 
   #take(bytes: Uint8Array, reader: PromiseWithResolvers<Uint8Array | undefined>): void {
-    this.#behind -= bytes.length;
-    if (this.#behind <= BEHIND_BYTES_MAX) {
+    this.#unreadBytes -= bytes.length;
+    if (this.#unreadBytes <= UNREAD_BYTES_MAX) {
       for (const writer of this.#writers) writer.resolve();
       this.#writers = [];
     }
@@ -386,7 +386,7 @@ class Pipe {
     if (this.#state !== "open" || this.#hasEnded) throw new Error("Cannot write: the connection is closed");
   }
 
-  #turnWritersAway(why: string): void {
+  #rejectWriters(why: string): void {
     for (const writer of this.#writers) writer.reject(new Error(why));
     this.#writers = [];
   }

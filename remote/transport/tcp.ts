@@ -83,7 +83,7 @@ export class TcpListener implements Listener {
   readonly #listener: DenoListener;
   readonly #clock: Clock;
   #isClosed = false;
-  #endRest: (() => void) | undefined;
+  #endBackoff: (() => void) | undefined;
 
   /** Wraps `listener`; `clock` times the next accept after one that failed. */
   constructor(listener: DenoListener, clock: Clock) {
@@ -98,7 +98,7 @@ export class TcpListener implements Listener {
         return new TcpConnection(await this.#listener.accept());
       } catch (error) {
         // Back off only on local errors, which tend to persist. A peer that resets must not delay other peers.
-        if (!this.#isClosed && !isOfPeer(error)) await this.#rest();
+        if (!this.#isClosed && !isCausedByPeer(error)) await this.#backOff();
       }
     }
     return undefined;
@@ -108,18 +108,18 @@ export class TcpListener implements Listener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#listener.close();
-    this.#endRest?.();
+    this.#endBackoff?.();
   }
 
-  async #rest(): Promise<void> {
-    const rest = new Delay(this.#clock, ACCEPT_RETRY_MS);
-    this.#endRest = rest.end;
-    await rest.over;
+  async #backOff(): Promise<void> {
+    const backoff = new Delay(this.#clock, ACCEPT_RETRY_MS);
+    this.#endBackoff = backoff.end;
+    await backoff.over;
   }
 }
 
 /** Whether an accept failed because of what the peer did. Deno says `NotConnected` when it has reset already. */
-function isOfPeer(error: unknown): boolean {
+function isCausedByPeer(error: unknown): boolean {
   const { ConnectionAborted, ConnectionReset, NotConnected } = Deno.errors;
   return error instanceof NotConnected || error instanceof ConnectionAborted || error instanceof ConnectionReset;
 }

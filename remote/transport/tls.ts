@@ -287,10 +287,10 @@ class TlsListener implements Listener {
   readonly #listener: Listener;
   readonly #options: NodeTlsOptions;
   readonly #watch: TlsListenerOptions;
-  readonly #shaking: Set<Carrier> = new Set();
+  readonly #handshaking: Set<Carrier> = new Set();
   readonly #ready: Connection[] = [];
   #isClosed = false;
-  #news: PromiseWithResolvers<void> = Promise.withResolvers();
+  #readyChanged: PromiseWithResolvers<void> = Promise.withResolvers();
 
   /** Starts accepting connections from `listener`. */
   constructor(listener: Listener, options: NodeTlsOptions, watch: TlsListenerOptions) {
@@ -305,7 +305,7 @@ class TlsListener implements Listener {
     while (!this.#isClosed) {
       const connection = this.#ready.shift();
       if (connection !== undefined) return connection;
-      await this.#news.promise;
+      await this.#readyChanged.promise;
     }
     return undefined;
   }
@@ -314,9 +314,9 @@ class TlsListener implements Listener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#listener.close();
-    for (const carrier of this.#shaking) carrier.destroy();
+    for (const carrier of this.#handshaking) carrier.destroy();
     for (const connection of this.#ready) connection.close();
-    this.#news.resolve();
+    this.#readyChanged.resolve();
   }
 
   async #run(): Promise<void> {
@@ -330,8 +330,8 @@ class TlsListener implements Listener {
   async #secure(connection: Connection): Promise<void> {
     const carrier = new Carrier(connection);
     const timer = this.#watch.clock.schedule(CONNECT_TIMEOUT_MS, () => carrier.destroy());
-    this.#shaking.add(carrier);
-    if (this.#shaking.size > HANDSHAKES_MAX) this.#shaking.values().next().value?.destroy();
+    this.#handshaking.add(carrier);
+    if (this.#handshaking.size > HANDSHAKES_MAX) this.#handshaking.values().next().value?.destroy();
     try {
       const socket = await shakeHands(carrier, (done, failed) => {
         // A non-listening server is the documented way to run TLS over a custom stream. Each connection gets its own.
@@ -342,15 +342,15 @@ class TlsListener implements Listener {
       });
       if (this.#options.requestCert && !socket.authorized) throw socket.authorizationError;
       this.#ready.push(new TlsConnection(socket, carrier, connection.remote));
-      this.#news.resolve();
-      this.#news = Promise.withResolvers();
+      this.#readyChanged.resolve();
+      this.#readyChanged = Promise.withResolvers();
     } catch (error) {
       // The client gets no answer but the alert of TLS.
       carrier.destroy();
       if (!this.#isClosed) this.#watch.refused?.(connection.remote, error);
     } finally {
       timer.cancel();
-      this.#shaking.delete(carrier);
+      this.#handshaking.delete(carrier);
     }
   }
 }
@@ -402,7 +402,7 @@ class Carrier extends Duplex {
  * Runs the handshake that `start` begins over `carrier`, and resolves with the socket. If the handshake fails or the
  * carrier ends first, closes the carrier and rejects.
  */
-export async function shakeHands(
+async function shakeHands(
   carrier: Carrier,
   start: (done: (socket: TLSSocket) => void, failed: (error: Error) => void) => void,
 ): Promise<TLSSocket> {

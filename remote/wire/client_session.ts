@@ -80,7 +80,7 @@ export class ClientSession<A, T> {
   #unacknowledged = 0;
   #isClosing = false;
   // Whether a sender is waiting because the write buffer is full.
-  #isChoked = false;
+  #isBufferFull = false;
 
   constructor(writer: MessageWriter, effects: ClientEffects<A, T>, options: ClientSessionOptions) {
     this.#writer = writer;
@@ -111,8 +111,8 @@ export class ClientSession<A, T> {
   /** Whether a tell may be sent now. */
   canTell(window: SendWindow<T>): boolean {
     if (this.#isClosing || !window.hasRoom) return false;
-    this.#isChoked = this.#writer.length >= this.#options.sendBytesMax;
-    return !this.#isChoked;
+    this.#isBufferFull = this.#writer.length >= this.#options.sendBytesMax;
+    return !this.#isBufferFull;
   }
 
   /** Whether an ask may be sent now. */
@@ -154,7 +154,7 @@ export class ClientSession<A, T> {
       this.#writer.append({ correlationId: correlation, control: "cancel" });
       this.#effects.wantFlush();
     }
-    this.#freed();
+    this.#askSlotFreed();
     this.#effects.fewerOpen();
   }
 
@@ -166,8 +166,8 @@ export class ClientSession<A, T> {
   /** Called when the writer's contents are handed to the connection. */
   flushed(): void {
     this.#written = this.#ordinal;
-    if (!this.#isChoked || this.#isClosing) return;
-    this.#isChoked = false;
+    if (!this.#isBufferFull || this.#isClosing) return;
+    this.#isBufferFull = false;
     this.#effects.room();
   }
 
@@ -220,11 +220,11 @@ export class ClientSession<A, T> {
     if (open === undefined) return this.#effects.stray(envelope);
     this.#asks.delete(correlation as number);
     this.#effects.answered(open.ask, envelope);
-    this.#freed();
+    this.#askSlotFreed();
   }
 
   #grant(envelope: Envelope): void {
-    const window = this.#known(envelope.targetActor);
+    const window = this.#existingWindow(envelope.targetActor);
     const before = window.unacknowledged;
     const hasRoom = window.grant(envelope.credit!);
     this.#unacknowledged += window.unacknowledged - before;
@@ -233,7 +233,7 @@ export class ClientSession<A, T> {
   }
 
   #refuse(envelope: Envelope, fault: Fault): void {
-    const window = this.#known(envelope.targetActor);
+    const window = this.#existingWindow(envelope.targetActor);
     let tell = window.refuse(fault.sequence);
     // Past its limit of unknown names, a server stops counting messages to further ones. Each such fault has sequence
     // 1, and the faults arrive in the order of the tells.
@@ -244,7 +244,7 @@ export class ClientSession<A, T> {
   }
 
   /** Called when an ask ends. The ask limit is shared, so a freed slot may unblock any target. */
-  #freed(): void {
+  #askSlotFreed(): void {
     if (!this.#isClosing && this.#asks.size === this.#options.asksMax - 1) this.#effects.room();
   }
 
@@ -253,7 +253,7 @@ export class ClientSession<A, T> {
     this.#effects.goodbye();
   }
 
-  #known(target: string): SendWindow<T> {
+  #existingWindow(target: string): SendWindow<T> {
     const window = this.#windows.get(target);
     if (window !== undefined) return window;
     throw new WireError("malformed", `Cannot take a grant or fault for "${target}": nothing was sent there`);

@@ -252,7 +252,7 @@ export function decodeEnvelope(frame: FrameRange, strings: StringCache): Envelop
         envelope.isResponse = reader.uint() !== 0;
         break;
       default:
-        decodeOurs(envelope, frame, { reader, tag, strings });
+        decodeExtension(envelope, frame, { reader, tag, strings });
     }
   }
   return envelope;
@@ -265,7 +265,7 @@ interface Position {
 }
 
 /** Decodes a field numbered 16 or higher: our extensions to the envelope of Cinema-rs. */
-function decodeOurs(envelope: Envelope, frame: FrameRange, { reader, tag, strings }: Position): void {
+function decodeExtension(envelope: Envelope, frame: FrameRange, { reader, tag, strings }: Position): void {
   const { bytes } = frame;
   switch (tag) {
     case 16 << 3 | DELIMITED:
@@ -418,7 +418,7 @@ export class FrameWriter {
     if (envelope.deadlineMs) this.uint(18, envelope.deadlineMs);
     this.text(19, envelope.traceparent);
     if (handshake !== undefined) this.blob(20, handshake);
-    if (envelope.control !== undefined) this.#word(21, CONTROLS.indexOf(envelope.control as Control));
+    if (envelope.control !== undefined) this.#uintUnlessZero(21, CONTROLS.indexOf(envelope.control as Control));
     this.text(22, envelope.key);
     this.#end(start);
   }
@@ -492,22 +492,22 @@ export class FrameWriter {
     else this.#varint(value);
   }
 
-  #word(field: number, value: number): void {
+  #uintUnlessZero(field: number, value: number): void {
     if (value > 0) this.uint(field, value);
   }
 
   #fault({ code, message, name, detail, sequence }: Fault): void {
-    this.#word(1, FAULT_CODES.indexOf(code));
+    this.#uintUnlessZero(1, FAULT_CODES.indexOf(code));
     this.text(2, message);
     this.text(3, name);
     this.text(4, detail);
-    this.#word(5, sequence);
+    this.#uintUnlessZero(5, sequence);
   }
 
   #credit({ accepted, messages, bytes }: Credit): void {
-    this.#word(1, accepted);
-    this.#word(2, messages);
-    this.#word(3, bytes);
+    this.#uintUnlessZero(1, accepted);
+    this.#uintUnlessZero(2, messages);
+    this.#uintUnlessZero(3, bytes);
   }
 
   /** Writes a message within the message, whose length is known only afterwards. */

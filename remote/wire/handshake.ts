@@ -115,7 +115,7 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
 /** The identity that a client presents. */
 export type ClientIdentity = Pick<Hello, "node" | "uid" | "epoch" | "frameBytesMax">;
 
-type ClientState = "new" | "greeted" | "verifying" | "signing" | "proved" | "over";
+type ClientState = "new" | "hello-sent" | "verifying" | "signing" | "proved" | "over";
 
 /** The client's state machine. Any input out of order, or after the end, fails the handshake. */
 export class ClientHandshake {
@@ -138,7 +138,7 @@ export class ClientHandshake {
   /** Sends the hello. */
   start(): readonly Effect[] {
     if (this.#leave() !== "new") return fail("malformed", "The handshake has begun already");
-    this.#state = "greeted";
+    this.#state = "hello-sent";
     return [{ kind: "send", message: this.#hello }];
   }
 
@@ -150,11 +150,11 @@ export class ClientHandshake {
   receive(step: Uint8Array): readonly Effect[] {
     const state = this.#leave();
     const message = decodeHandshake(step);
-    if (state === "greeted" || state === "proved") {
+    if (state === "hello-sent" || state === "proved") {
       if (message.step === "refusal") return refused(message);
-      if (message.step === "welcome") return this.#welcomed(message, state);
+      if (message.step === "welcome") return this.#onWelcome(message, state);
     }
-    if (message.step === "challenge" && state === "greeted") return this.#challenged(message);
+    if (message.step === "challenge" && state === "hello-sent") return this.#onChallenge(message);
     return fail("malformed", `The server has sent a ${message.step} out of turn`);
   }
 
@@ -181,9 +181,9 @@ export class ClientHandshake {
     return state;
   }
 
-  #challenged(challenge: Challenge): readonly Effect[] {
+  #onChallenge(challenge: Challenge): readonly Effect[] {
     const { keyIds, nonce } = this.#hello;
-    if (!isSpoken(challenge.version)) return fail("version", `The server has chosen version ${challenge.version}`);
+    if (!isSupported(challenge.version)) return fail("version", `The server has chosen version ${challenge.version}`);
     if (keyIds.length === 0) return fail("key", "The server asks for a key, and there is none");
     const key = keyIds.findIndex((id) => isSame(id, challenge.keyId));
     if (key === -1) return fail("key", "The server has chosen a key that was not offered");
@@ -192,16 +192,16 @@ export class ClientHandshake {
     return [{ kind: "verify", key, data: this.#agreement.signedBy("server"), proof: challenge.proof }];
   }
 
-  #welcomed(welcome: Welcome, state: "greeted" | "proved"): readonly Effect[] {
-    if (state === "greeted" && this.#hello.keyIds.length > 0) {
+  #onWelcome(welcome: Welcome, state: "hello-sent" | "proved"): readonly Effect[] {
+    if (state === "hello-sent" && this.#hello.keyIds.length > 0) {
       return fail("key", "The server has not proved that it has the key");
     }
-    if (!isSpoken(welcome.version)) return fail("version", `The server has chosen version ${welcome.version}`);
+    if (!isSupported(welcome.version)) return fail("version", `The server has chosen version ${welcome.version}`);
     return [{ kind: "done", peer: welcome }];
   }
 }
 
-function isSpoken(version: number): boolean {
+function isSupported(version: number): boolean {
   return version >= VERSION_MIN && version <= VERSION_MAX;
 }
 
@@ -236,7 +236,7 @@ export class ServerHandshake {
   receive(step: Uint8Array): readonly Effect[] {
     const state = this.#leave();
     const message = decodeHandshake(step);
-    if (message.step === "hello" && state === "new") return this.#greeted(message, step);
+    if (message.step === "hello" && state === "new") return this.#onHello(message, step);
     if (message.step === "proof" && state === "challenged") {
       this.#state = "verifying";
       const { key } = this.#agreement!;
@@ -279,7 +279,7 @@ export class ServerHandshake {
     return state;
   }
 
-  #greeted(hello: Hello, step: Uint8Array): readonly Effect[] {
+  #onHello(hello: Hello, step: Uint8Array): readonly Effect[] {
     const { keyIds: own, nonce } = this.#options;
     const { keyIds: offered } = hello;
     const key = own.findIndex((id) => offered.some((other) => isSame(id, other)));

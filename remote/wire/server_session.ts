@@ -111,7 +111,7 @@ export class ServerSession implements ServerSide {
   readonly #unacknowledged: Set<ReceiveWindow> = new Set();
   readonly #asks: Map<number | bigint, Inbound> = new Map();
   #unknownNames = 0;
-  #inHand = 0;
+  #pending = 0;
 
   constructor(writer: FrameWriter, effects: ServerEffects, budget: Budget, options: ServerSessionOptions) {
     this.#writer = writer;
@@ -130,7 +130,7 @@ export class ServerSession implements ServerSide {
   }
 
   get isIdle(): boolean {
-    return this.#inHand === 0 && this.#asks.size === 0;
+    return this.#pending === 0 && this.#asks.size === 0;
   }
 
   get shouldBeRenewed(): boolean {
@@ -154,7 +154,7 @@ export class ServerSession implements ServerSide {
   }
 
   acknowledge({ window, sequence, envelope }: Inbound): void {
-    this.#inHand--;
+    this.#pending--;
     window.accept(sequence, envelope.payload.length);
     if (window.isDue) this.#grant(window);
     else if (window.hasUnacknowledged) {
@@ -178,7 +178,7 @@ export class ServerSession implements ServerSide {
   /** Sends a fault for a tell, or for an ask that is still open. */
   fault({ envelope, window, sequence }: Inbound, reason: FaultReason): void {
     const { correlationId } = envelope;
-    const fault: Fault = { ...fitted(reason, this.#options.frameBytesMax - FAULT_OVERHEAD), sequence: 0 };
+    const fault: Fault = { ...truncateFault(reason, this.#options.frameBytesMax - FAULT_OVERHEAD), sequence: 0 };
     if (correlationId === 0) {
       this.#writer.append({ targetActor: window.target, fault: { ...fault, sequence } });
     } else if (this.#asks.delete(correlationId)) {
@@ -209,7 +209,7 @@ export class ServerSession implements ServerSide {
     const { correlationId } = envelope;
     const window = this.#windowOf(envelope.targetActor);
     if (window === undefined) return this.#refuseUnknownName(envelope);
-    this.#inHand++;
+    this.#pending++;
     const message = new Inbound(envelope, window, window.receive(envelope.payload.length));
     if (correlationId !== 0) {
       if (this.#asks.has(correlationId)) {
@@ -246,7 +246,7 @@ export class ServerSession implements ServerSide {
       `no actor is routed as "${targetActor}", nor under ${UNKNOWN_NAMES_MAX} other names that were used on this ` +
       "connection: that is its limit";
     const reason = { code: "no-such-actor", message: text, name: "NoRouteError", detail: "" } as const;
-    const fault = fitted(reason, this.#options.frameBytesMax - FAULT_OVERHEAD);
+    const fault = truncateFault(reason, this.#options.frameBytesMax - FAULT_OVERHEAD);
     if (correlationId === 0) this.#writer.append({ targetActor, fault: { ...fault, sequence: 1 } });
     else this.#writer.append({ correlationId, isResponse: true, fault: { ...fault, sequence: 0 } });
     this.#effects.wantFlush();
@@ -269,11 +269,11 @@ export class ServerSession implements ServerSide {
 }
 
 /** Truncates a fault to `bytesMax`, because an oversized frame would end the connection. */
-function fitted({ code, message, name, detail }: FaultReason, bytesMax: number): FaultReason {
+function truncateFault({ code, message, name, detail }: FaultReason, bytesMax: number): FaultReason {
   const short = { code, name: keepStart(name, FAULT_NAME_MAX), detail };
   const text = detail.length <= bytesMax / 5 ? message : `${message} (its detail is too large to send)`;
-  // A character of a text takes up to three bytes.
   if (text !== message) short.detail = "";
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   const room = bytesMax - 3 * (short.name.length + short.detail.length);
   const chars = 3 * text.length <= room ? text.length : charsWithin(text, room);
   return { ...short, message: keepStart(text, Math.min(chars, FAULT_TEXT_MAX)) };
@@ -318,7 +318,7 @@ export class ReceiveWindow {
   #messagesMax: number;
   #bytesMax: number;
   // Accepted out of order: refused while earlier messages still wait for their mailbox.
-  #ahead: Set<number> | undefined;
+  #outOfOrder: Set<number> | undefined;
 
   /** Creates the window that was announced in the handshake. */
   constructor(target: string, limits: WindowLimits, budget: Budget) {
@@ -363,11 +363,11 @@ export class ReceiveWindow {
     this.#acceptedBytes += bytes;
     this.#budget.add(-bytes);
     if (sequence !== this.#accepted + 1) {
-      (this.#ahead ??= new Set()).add(sequence);
+      (this.#outOfOrder ??= new Set()).add(sequence);
       return;
     }
     this.#accepted = sequence;
-    while (this.#ahead?.delete(this.#accepted + 1)) this.#accepted++;
+    while (this.#outOfOrder?.delete(this.#accepted + 1)) this.#accepted++;
   }
 
   /** Makes the grant that acknowledges what was accepted. */
