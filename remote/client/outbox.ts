@@ -231,7 +231,8 @@ export class Outbox {
         const message = messageOf(tell);
         const target = this.#targets.get(name)?.id ?? name;
         const options = { target, messageType: message.type, outcome, cause };
-        const error = new ConnectionLostError(`Cannot tell whether ${target} got it: the connection was lost`, options);
+        const action = outcome === "unknown" ? `tell whether ${target} got it` : `send "${message.type}" to ${target}`;
+        const error = new ConnectionLostError(`Cannot ${action}: the connection was lost`, options);
         this.deadLetter(target, message, outcome, error);
         if (tell instanceof StreamedTell) tell.failed(error);
       },

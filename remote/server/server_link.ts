@@ -232,9 +232,8 @@ export class ServerLink implements LinkSession, ChannelPeer {
     } catch (error) {
       if (!message.isAsk) this.#options.undelivered(envelope, error);
       // An accepted tell is already acknowledged, so no fault can be sent for it.
-      if (!this.#isOver && (message.isAsk || !isAccepted)) this.#session.fault(message, faultOf(error));
+      if (message.isAsk || !isAccepted) this.#fault(message, faultOf(error));
       accepted();
-      this.#checkIfDone();
     }
   }
 
@@ -255,9 +254,8 @@ export class ServerLink implements LinkSession, ChannelPeer {
       failed: (error) => {
         const { tellsFaults } = this.#session;
         if (!this.#isOver && !tellsFaults) this.#options.undelivered(message.envelope, error);
-        if (!this.#isOver) this.#session.fault(message, faultOf(error));
+        this.#fault(message, faultOf(error));
         accepted();
-        this.#checkIfDone();
         // If the peer cannot receive faults, the local system reports the failure as unhandled.
         return tellsFaults;
       },
@@ -294,7 +292,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
       cause,
     });
     this.#options.undelivered(message.envelope, error);
-    if (!this.#isOver) this.#session.fault(message, faultOf(error));
+    this.#fault(message, faultOf(error));
   }
 
   #deliverUnrouted(message: Inbound, why: NoRoute): void {
@@ -324,8 +322,16 @@ export class ServerLink implements LinkSession, ChannelPeer {
 
   #refuse(message: Inbound, reason: FaultReason, error: unknown): void {
     this.#options.undelivered(message.envelope, error);
-    if (!this.#isOver) this.#session.fault(message, reason);
+    this.#fault(message, reason);
     this.#acknowledge(message);
+  }
+
+  #fault(message: Inbound, reason: FaultReason): void {
+    if (this.#isOver) return;
+    this.#session.fault(message, reason);
+    // A Cinema-rs session writes nothing for a fault, so no flush follows that would resume reading.
+    this.#resumeReadingIfPossible();
+    this.#checkIfDone();
   }
 
   #acknowledge(message: Inbound): void {

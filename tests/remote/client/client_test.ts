@@ -300,3 +300,25 @@ Deno.test("backoffMs() doubles up to a bound, and is a random part of that, from
   const random = new SeededRandom(1);
   assert(new Set(Array.from({ length: 20 }, () => backoffMs(3, random))).size > 15);
 });
+
+Deno.test("the error of a tell that is lost with its connection agrees with its outcome", async () => {
+  const clock = new ManualClock();
+  const network = new MemoryNetwork();
+  const office = await Office.open({ transport: network, clock });
+  const client = await office.connect();
+  const desk = client.remoteAddr("desk", DeskProtocol);
+  const events = Array.fromAsync(client.events);
+  // The write of the first message never completes, so the second stays in the buffer.
+  network.pause();
+  desk.trySend({ type: "echo", text: "x".repeat(100_000) });
+  await clock.settle();
+  desk.trySend({ type: "note", n: 2 });
+  network.reset();
+  await clock.settle();
+  await Promise.all([office[Symbol.asyncDispose](), clock.advance(1_000)]);
+  const letters = (await events).filter((event) => event.kind === "dead-letter");
+  assertEquals(letters.map(({ outcome, error }) => [outcome, (error as Error).message]), [
+    ["unknown", `Cannot tell whether ${desk.id} got it: the connection was lost`],
+    ["not-delivered", `Cannot send "note" to ${desk.id}: the connection was lost`],
+  ]);
+});

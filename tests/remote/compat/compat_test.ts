@@ -4,6 +4,7 @@ import protobuf from "protobufjs";
 import { Actor, ActorSystem, AskTimeoutError, type Message, Rejection } from "../../../mod.ts";
 import {
   LocalNode,
+  MemoryNetwork,
   MessageRouter,
   NoRouteError,
   type Protocol,
@@ -11,8 +12,11 @@ import {
   RemoteClient,
   RemoteServer,
 } from "../../../remote/mod.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
+import { DeskProtocol, Office } from "../../support/desk.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
+import { watch } from "../../support/signals.ts";
 
 // Both sides of the mode for peers of Cinema-rs 0.1, against frames that the running original was seen to send.
 
@@ -300,3 +304,36 @@ Deno.test({
     assertEquals(await reported.promise, "Error: unlucky");
   },
 });
+
+for (const [how, what] of [["reject", "is rejected"], ["unencodable", "has a reply that cannot be sent"]] as const) {
+  /** A server whose only open ask waits in the mailbox, and fails once the gate "go" opens. */
+  const stage = async (maxAsks: number) => {
+    const clock = new ManualClock();
+    const office = await Office.open({ transport: new MemoryNetwork(), compat, clock, maxAsks });
+    office.addDesk("busy").trySend({ type: "wait", gate: "go" });
+    const desk = (await office.connect({ maxAsks: 10 })).remoteAddr("busy", DeskProtocol);
+    watch(desk.send({ type: "fail", how }));
+    await clock.settle();
+    return { clock, office, desk };
+  };
+
+  Deno.test(`a server at maxAsks reads on when the ask of a Cinema-rs client ${what}`, async () => {
+    const { clock, office, desk } = await stage(1);
+    const next = watch(desk.send({ type: "echo", text: "next" }));
+    office.gates.open("go");
+    await clock.settle();
+    const { ended } = next;
+    await Promise.all([office[Symbol.asyncDispose](), clock.advance(1_000)]);
+    assertEquals(ended, "next");
+  });
+
+  Deno.test(`a shutdown ends as soon as the last ask of a Cinema-rs client ${what}`, async () => {
+    const { clock, office } = await stage(10);
+    const endedAt = office.server.shutdown({ timeout: 1_000 }).then(() => clock.now());
+    await clock.advance(100);
+    office.gates.open("go");
+    await clock.advance(1_000);
+    await Promise.all([office[Symbol.asyncDispose](), clock.advance(1_000)]);
+    assertEquals(await endedAt, 100);
+  });
+}
