@@ -42,6 +42,7 @@ export class Joining {
   readonly #awaited: Set<string> = new Set();
   readonly #asked: Set<string> = new Set();
   readonly #met: Set<string> = new Set();
+  readonly #newlyMet: string[] = [];
   // The last error of each address, kept until an `unreachable` event reports its seed.
   readonly #failures: Map<string, unknown> = new Map();
   #refusedAt: number | undefined;
@@ -86,7 +87,12 @@ export class Joining {
   metMember(address: string): void {
     if (!this.#isAsking || this.#met.has(address)) return;
     this.#met.add(address);
-    this.#options.ask([...this.#options.seeds.addresses, address]);
+    if (this.#newlyMet.push(address) > 1) return;
+    // A seed's answer reports each member as up just before `synced`, which makes these requests unnecessary.
+    queueMicrotask(() => {
+      const met = this.#newlyMet.splice(0);
+      if (this.#isAsking) this.#options.ask([...new Set([...this.#options.seeds.addresses, ...met])]);
+    });
   }
 
   /** The directory entries of the seed's members have been fetched. */

@@ -304,8 +304,10 @@ Deno.test({
     asked.length = 0;
     joining.metMember("new:1");
     joining.metMember("new:1");
+    await clock.settle();
     joining.synced("new:1");
     joining.metMember("newer:1");
+    await clock.settle();
     assertEquals(asked, ["10000: balancer:1 new:1"]);
     joining.caughtUp();
     await clock.runUntilIdle();
@@ -328,5 +330,21 @@ Deno.test({
     joining.refused("a:1", "unreachable", "nobody listens there");
     const error = await assertRejects(() => done, JoinError, "Cannot join by way of a:1: nobody listens there");
     assertEquals(error.code, "unreachable");
+  },
+});
+
+Deno.test({
+  name: "members that show up together are asked together, and those in the answer of a seed are not asked",
+  permissions,
+  async fn() {
+    const { clock, asked, joining } = stage(["a:1"]);
+    await clock.settle();
+    asked.length = 0;
+    for (const address of ["a:1", "b:1", "c:1"]) joining.metMember(address);
+    await clock.settle();
+    for (const address of ["d:1", "e:1"]) joining.metMember(address);
+    joining.synced("a:1");
+    await clock.settle();
+    assertEquals(asked, ["0: a:1 b:1 c:1"]);
   },
 });
