@@ -63,7 +63,7 @@ export interface MailboxOptions<in M extends AnyMessage> {
   readonly mailbox?: QueuingStrategy<M>;
   /**
    * How many senders may wait for room; further senders get `"full"`. It must be >= 0; with `0` nobody waits. It also
-   * limits how many messages are accepted above the bound to break a deadlock. With the default, an actor whose handler
+   * limits how many messages are accepted above the bound to break a deadlock. If it is not set, an actor whose handler
    * waits for nothing else may always wait, even beyond the limit.
    *
    * @default {10_000}
@@ -366,7 +366,7 @@ export class Mailbox implements Resumable {
   isDue = false;
   readonly #mark: number;
   readonly #size: ((message: never) => unknown) | undefined;
-  readonly #waitingMax: number;
+  readonly #waitingMax: number | undefined;
   readonly #queue: Queue<Queued> = new Queue();
   #used = 0;
   /** The senders that wait; made with the first of them. */
@@ -380,7 +380,7 @@ export class Mailbox implements Resumable {
   constructor(options: MailboxOptions<never>) {
     this.#mark = markOf(options);
     this.#size = options.mailbox?.size?.bind(options.mailbox);
-    this.#waitingMax = options.maxWaiting ?? WAITING_MAX;
+    this.#waitingMax = options.maxWaiting;
   }
 
   /** How many messages and turns are queued, waiting senders not counted. */
@@ -443,12 +443,12 @@ export class Mailbox implements Resumable {
   }
 
   /**
-   * Queues a sender to wait for room; false if too many are waiting. With the default `maxWaiting`, an actor that waits
+   * Queues a sender to wait for room; false if too many are waiting. Unless `maxWaiting` is set, an actor that waits
    * for nothing else is always queued.
    */
   wait(waiter: Waiter): boolean {
-    const isFull = this.waiting >= this.#waitingMax;
-    if (isFull && !(this.#waitingMax === WAITING_MAX && waiter.isOnlyWait)) return false;
+    const isFull = this.waiting >= (this.#waitingMax ?? WAITING_MAX);
+    if (isFull && !(this.#waitingMax === undefined && waiter.isOnlyWait)) return false;
     (this.#line ??= new WaitingLine()).add(waiter);
     return true;
   }
@@ -472,7 +472,7 @@ export class Mailbox implements Resumable {
 
   /** Whether fewer than `maxWaiting` messages are above the bound, estimated from their average size. */
   get #hasSpareRoom(): boolean {
-    return this.queued * (1 - this.#mark / this.#used) < this.#waitingMax;
+    return this.queued * (1 - this.#mark / this.#used) < (this.#waitingMax ?? WAITING_MAX);
   }
 
   /** Dequeues the next entry. */

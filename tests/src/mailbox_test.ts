@@ -403,3 +403,22 @@ Deno.test({
     assertEquals([mailbox.taken, mailbox.queued, mailbox.take()], [8, 0, undefined]);
   },
 });
+
+Deno.test({
+  name: "Mailbox keeps to an explicit maxWaiting, even one that equals the default",
+  permissions: "none",
+  fn() {
+    class OnlyWait extends Waiter {
+      override get isOnlyWait(): boolean {
+        return true;
+      }
+    }
+    const waiting = [{}, { maxWaiting: WAITING_MAX }].map((options) => {
+      const mailbox = new Mailbox({ capacity: 1, ...options });
+      mailbox.accept(letter(0));
+      for (let n = 0; n <= WAITING_MAX; n++) mailbox.wait(new OnlyWait(letter(n)));
+      return mailbox.waiting;
+    });
+    assertEquals(waiting, [WAITING_MAX + 1, WAITING_MAX]);
+  },
+});
