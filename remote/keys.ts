@@ -18,14 +18,6 @@ const SECRET_BYTES_MIN = 32;
 const SECRETS_MAX = 16;
 const KEY_ID_BITS = 64;
 
-/** The keys of the two directions of a connection. */
-export interface TrafficKeys {
-  /** Seals what the client sends. */
-  readonly fromClient: CryptoKey;
-  /** Seals what the server sends. */
-  readonly fromServer: CryptoKey;
-}
-
 /** Derives the nth key for one direction of a connection, counted from 0. */
 export type KeySeries = (number: number) => Promise<CryptoKey>;
 
@@ -73,14 +65,7 @@ export class KeyRing {
     return crypto.subtle.verify("HMAC", this.#keys[key]!.mac, owned(proof), owned(data));
   }
 
-  /** The first keys of one connection: no two have the same, because the nonces in `salt` differ. */
-  async trafficKeys(key: number, salt: Uint8Array, transcript: Uint8Array): Promise<TrafficKeys> {
-    const { fromClient, fromServer } = this.keySeries(key, salt, transcript);
-    const [client, server] = await Promise.all([fromClient(0), fromServer(0)]);
-    return { fromClient: client, fromServer: server };
-  }
-
-  /** All keys of one connection. */
+  /** All keys of one connection. No two connections share a key, because the nonces in `salt` differ. */
   keySeries(
     key: number,
     salt: Uint8Array,

@@ -58,14 +58,15 @@ Deno.test({
 });
 
 Deno.test({
-  name: "KeyRing.trafficKeys() makes a key for each direction from the secret, the nonces and the transcript",
+  name: "KeyRing.keySeries() makes a key for each direction from the secret, the nonces and the transcript",
   permissions: "none",
   async fn() {
     const ring = await KeyRing.import(SECRET);
     const salt = new Uint8Array(64).fill(5);
     const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", DATA));
-    const { fromClient, fromServer } = await ring.trafficKeys(0, salt, DATA);
-    for (const [key, direction] of [[fromClient, "client to server"], [fromServer, "server to client"]] as const) {
+    const { fromClient, fromServer } = ring.keySeries(0, salt, DATA);
+    for (const [keys, direction] of [[fromClient, "client to server"], [fromServer, "server to client"]] as const) {
+      const key = await keys(0);
       const info = new Uint8Array([...new TextEncoder().encode(`cinema/1 ${direction}`), ...hash]);
       const raw = hkdf(SECRET, salt, info, 32);
       const iv = new Uint8Array(12);
@@ -80,14 +81,15 @@ Deno.test({
 });
 
 Deno.test({
-  name: "KeyRing.trafficKeys() gives other keys for other nonces and for another transcript",
+  name: "KeyRing.keySeries() gives other keys for other nonces and for another transcript",
   permissions: "none",
   async fn() {
     const ring = await KeyRing.import([SECRET, new Uint8Array(32)]);
     const seals = async (key: number, salt: number, transcript: Uint8Array): Promise<string[]> => {
-      const keys = await ring.trafficKeys(key, new Uint8Array(64).fill(salt), transcript);
+      const keys = ring.keySeries(key, new Uint8Array(64).fill(salt), transcript);
       const algorithm = { name: "AES-GCM", iv: new Uint8Array(12) };
-      const sealed = [keys.fromClient, keys.fromServer].map((it) => crypto.subtle.encrypt(algorithm, it, DATA));
+      const firstKeys = [await keys.fromClient(0), await keys.fromServer(0)];
+      const sealed = firstKeys.map((it) => crypto.subtle.encrypt(algorithm, it, DATA));
       return (await Promise.all(sealed)).map((bytes) => new Uint8Array(bytes).toHex());
     };
     const all = [await seals(0, 5, DATA), await seals(1, 5, DATA), await seals(0, 6, DATA), await seals(0, 5, NONE)];

@@ -70,3 +70,14 @@ export function randomEnvelope(random: Seeded, payloadMax = 300): Envelope {
     control: random.pick(CONTROLS),
   });
 }
+
+/** All that was captured: it lies beside the repository where Cinema-rs was run, and nowhere else. */
+export async function readCapture(): Promise<string[][]> {
+  try {
+    const text = await Deno.readTextFile(new URL("../../../shared/wire/cinema-rs-vectors.tsv", import.meta.url));
+    return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound) return [];
+    throw error;
+  }
+}

@@ -7,7 +7,7 @@ import { checkAddress, decodeRecord, decodeUpdate, encodeRecord, fixed32 } from 
 import { Reader, StringCache } from "../../../remote/spi.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { nodeInfo, randomRecord, randomUpdate, recordOf, updateOf } from "../../support/cluster_records.ts";
-import { fromHex, readFrames, toHex } from "../../support/frames.ts";
+import { fromHex, readCapture, readFrames, toHex } from "../../support/frames.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const permissions = "none";
@@ -241,17 +241,6 @@ Deno.test({
     assertEquals(toHex(ClusterMessage.encode(message).finish()), toHex(payload));
   },
 });
-
-/** All that was captured: it lies beside the repository where Cinema-rs was run, and nowhere else. */
-async function readCapture(): Promise<string[][]> {
-  try {
-    const text = await Deno.readTextFile(new URL("../../../../shared/wire/cinema-rs-vectors.tsv", import.meta.url));
-    return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
-}
 
 const capture = await readCapture();
 

@@ -4,7 +4,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { decodeEnvelope, type Envelope, FrameDecoder } from "../../../remote/wire/frame.ts";
 import { StringCache } from "../../../remote/wire/string_cache.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
-import { envelopeOf, framesOf, fromHex, readFrames, toHex } from "../../support/frames.ts";
+import { envelopeOf, framesOf, fromHex, readCapture, readFrames, toHex } from "../../support/frames.ts";
 
 const add = { messageType: "calc.Add", payload: new Uint8Array([8, 5]), correlationId: 1 };
 
@@ -89,17 +89,6 @@ for (const [name, hex, expected] of ODD) {
       else assertEquals(decode(hex), envelopeOf(expected));
     },
   });
-}
-
-/** All that was captured: it lies beside the repository where the original was run, and nowhere else. */
-async function readCapture(): Promise<string[][]> {
-  try {
-    const text = await Deno.readTextFile(new URL("../../../../shared/wire/cinema-rs-vectors.tsv", import.meta.url));
-    return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
 }
 
 const capture = await readCapture();
