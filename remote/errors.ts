@@ -4,6 +4,7 @@
  */
 
 import { CinemaError, MessageError, type MessageErrorOptions } from "../mod.ts";
+import { brand } from "../src/spi.ts";
 
 /**
  * Connecting or the handshake failed. No message was sent. `cause` is the platform's error or a
@@ -21,6 +22,10 @@ import { CinemaError, MessageError, type MessageErrorOptions } from "../mod.ts";
  * ```
  */
 export class ConnectError extends CinemaError {
+  static {
+    brand(this, "ConnectError");
+  }
+
   /** The name of the class. */
   override name = "ConnectError";
 }
@@ -39,6 +44,10 @@ export class ConnectError extends CinemaError {
  * ```
  */
 export class BindError extends CinemaError {
+  static {
+    brand(this, "BindError");
+  }
+
   /** The name of the class. */
   override name = "BindError";
 }
@@ -81,6 +90,10 @@ export interface ConnectionLostErrorOptions extends MessageErrorOptions {
  * ```
  */
 export class ConnectionLostError extends MessageError {
+  static {
+    brand(this, "ConnectionLostError");
+  }
+
   /** The name of the class. */
   override name = "ConnectionLostError";
   /** What became of the message. */
@@ -115,6 +128,10 @@ export class ConnectionLostError extends MessageError {
  * ```
  */
 export class NoRouteError extends MessageError {
+  static {
+    brand(this, "NoRouteError");
+  }
+
   /** The name of the class. */
   override name = "NoRouteError";
   /** What became of the message. */
@@ -145,6 +162,10 @@ export class NoRouteError extends MessageError {
  * ```
  */
 export class ReplyLostError extends MessageError {
+  static {
+    brand(this, "ReplyLostError");
+  }
+
   /** The name of the class. */
   override name = "ReplyLostError";
   /** What became of the message. */
@@ -177,6 +198,10 @@ export class ReplyLostError extends MessageError {
  * ```
  */
 export class RemoteFailure extends CinemaError {
+  static {
+    brand(this, "RemoteFailure");
+  }
+
   /** The name of the class. */
   override name = "RemoteFailure";
   /** The class name of the original error. */
@@ -218,6 +243,10 @@ export type HandshakeErrorCode = "version" | "key" | "epoch" | "connections" | "
  * ```
  */
 export class HandshakeError extends CinemaError {
+  static {
+    brand(this, "HandshakeError");
+  }
+
   /** The name of the class. */
   override name = "HandshakeError";
   /** Why it failed. */

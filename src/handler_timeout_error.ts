@@ -4,6 +4,7 @@
  */
 
 import { CinemaError } from "./errors.ts";
+import { brand } from "./internal/brand.ts";
 
 /**
  * A handler, or a hook, did not settle within the `handlerTimeout` of its actor, which counts as a failure of the
@@ -30,6 +31,10 @@ import { CinemaError } from "./errors.ts";
  * ```
  */
 export class HandlerTimeoutError extends CinemaError {
+  static {
+    brand(this, "HandlerTimeoutError");
+  }
+
   /** The name of the class. */
   override name = "HandlerTimeoutError";
   /** The `id` of the actor. */

@@ -21,7 +21,8 @@ export type { Peers, PeersListener, Request as EntityRequest } from "./durable/s
 export { CinemaError } from "./errors.ts";
 export { Events, type Trouble, type TroubleListener } from "./events.ts";
 export { onAbort } from "./internal/abort_listeners.ts";
-export { checkNumber, type NumberRule } from "./internal/check_number.ts";
+export { brand } from "./internal/brand.ts";
+export { checkNumber, type NumberRule, refuseText } from "./internal/check_number.ts";
 export { Deadline, Deadlines } from "./internal/deadlines.ts";
 export { Delay } from "./internal/delay.ts";
 export { askActor, endOf, offerTo } from "./internal/delivery.ts";

@@ -4,6 +4,7 @@
  */
 
 import { CinemaError, MessageError } from "../../mod.ts";
+import { brand } from "../../src/spi.ts";
 
 /**
  * This node knows no actor of that name in the cluster, so no handler has seen the message. A new name takes up to
@@ -28,6 +29,10 @@ import { CinemaError, MessageError } from "../../mod.ts";
  * ```
  */
 export class NoActorError extends MessageError {
+  static {
+    brand(this, "NoActorError");
+  }
+
   /** The name of the class. */
   override name = "NoActorError";
   /** What became of the message. */
@@ -49,6 +54,10 @@ export class NoActorError extends MessageError {
  * ```
  */
 export class NodeDownError extends CinemaError {
+  static {
+    brand(this, "NodeDownError");
+  }
+
   /** The name of the class. */
   override name = "NodeDownError";
   /** The id of the node. */
@@ -90,6 +99,10 @@ export type JoinErrorCode = "cluster" | "id-taken" | "unreachable" | "key" | "cl
  * ```
  */
 export class JoinError extends CinemaError {
+  static {
+    brand(this, "JoinError");
+  }
+
   /** The name of the class. */
   override name = "JoinError";
   /** Why the join failed. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Clock, type Random, type Store, StoreError } from "../../src/spi.ts";
+import { type Clock, type Random, refuseText, type Store, StoreError } from "../../src/spi.ts";
 import { distantStore, SeededRandom } from "../../src/testing/mod.ts";
 import type { Transport } from "../../remote/transport/transport.ts";
 import { CALM_NETWORK, type NetworkFault, SimulatedNetwork } from "./network.ts";
@@ -156,6 +156,7 @@ export class Simulation {
 
   /** Lets `ms` of virtual time pass. */
   async advance(ms: number): Promise<void> {
+    refuseText("ms", ms);
     const end = this.now + ms;
     await this.#timeline.settle();
     while (await this.#timeline.step(end));
@@ -180,6 +181,7 @@ export class Simulation {
    * @throws {SimulationError} When the condition is not met within `limitMs`.
    */
   async until(holds: () => boolean, limitMs = 60_000): Promise<number> {
+    refuseText("limitMs", limitMs);
     const start = this.now;
     await this.#timeline.settle();
     while (!holds()) {

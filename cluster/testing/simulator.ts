@@ -3,6 +3,7 @@
  * @module
  */
 
+import { refuseText } from "../../src/spi.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { checkConfig, type MembershipConfig, PRESETS } from "../membership/config.ts";
 import type { NodeStatus } from "../membership/member.ts";
@@ -123,6 +124,7 @@ export class ClusterSimulator {
 
   /** Advances virtual time by `ms`, and then checks the invariants. */
   run(ms: number): void {
+    refuseText("ms", ms);
     this.#engine.runTo(this.now + ms);
     this.check();
   }
@@ -133,6 +135,7 @@ export class ClusterSimulator {
    * @throws {SimulationError} When the condition is not met within `limitMs`.
    */
   runUntil(condition: () => boolean, limitMs: number, everyMs = 10): number {
+    refuseText("everyMs", everyMs);
     const start = this.now;
     while (!condition()) {
       if (this.now - start >= limitMs) this.fail(`What was waited for did not come within ${limitMs} ms: ${condition}`);
@@ -171,6 +174,7 @@ export class ClusterSimulator {
 
   /** Pauses a process for `ms` virtual ms. Its input is queued, and delivered all at once when it resumes. */
   pause(host: string, ms: number): void {
+    refuseText("ms", ms);
     const paused = this.#host(host);
     const { core } = paused;
     if (paused.state !== "running") return;
@@ -185,12 +189,14 @@ export class ClusterSimulator {
 
   /** Puts the clock of one host forward by `ms`, or back where that is negative. */
   jumpClock(host: string, ms: number): void {
+    refuseText("ms", ms);
     this.#trace.add(this.now, () => `the clock of ${host} jumps by ${ms} ms`);
     this.#host(host).jump(ms);
   }
 
   /** Calls `act` after `ms` virtual ms, as a part of the simulation. */
   after(ms: number, act: () => void): void {
+    refuseText("ms", ms);
     this.#engine.at(this.now + ms, act);
   }
 

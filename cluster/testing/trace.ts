@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../../src/spi.ts";
+import { brand, CinemaError } from "../../src/spi.ts";
 import type { ClusterMessage } from "../wire/cluster_codec.ts";
 
 /** A lazily formatted line, since most lines are never read. */
@@ -90,6 +90,10 @@ function bodyText(body: (ClusterMessage & { kind: "packet" })["packet"]["body"])
  * ```
  */
 export class SimulationError extends CinemaError {
+  static {
+    brand(this, "SimulationError");
+  }
+
   /** The name of the class. */
   override readonly name: string = "SimulationError";
   /** The seed that reproduces the failure. */

@@ -40,6 +40,12 @@ export function checkNumber(option: string, value: unknown, rule: NumberRule = {
   );
 }
 
+/** Throws a `RangeError` for text, where any number is allowed or the range is checked separately. */
+export function refuseText(name: string, value: unknown): void {
+  if (typeof value !== "string") return;
+  throw new RangeError(`Cannot use ${shown(value)} as ${name}: it must be a number, not text`);
+}
+
 function shown(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(keepStart(value, VALUE_CHARS_MAX));
   return typeof value === "number" || value === null || value === undefined

@@ -4,6 +4,7 @@
  */
 
 import { type Clock, type ClockTimer, systemClock } from "../clock.ts";
+import { refuseText } from "../internal/check_number.ts";
 import { type Due, Heap, isDueBefore } from "../internal/heap.ts";
 
 /**
@@ -85,6 +86,7 @@ export class ManualClock implements Clock {
 
   /** Creates a clock that starts at `startMs` ms; 0 by default. */
   constructor(startMs: number = 0) {
+    refuseText("startMs", startMs);
     this.#now = startMs;
   }
 
@@ -96,8 +98,8 @@ export class ManualClock implements Clock {
   /** Calls back when the virtual time has moved by `delayMs` ms; timers of the same moment fire in the order set. */
   schedule(delayMs: number, callback: () => void): ClockTimer {
     const timer: ManualTimer = {
-      // As with a real timer, a negative or NaN delay counts as 0.
-      dueAt: this.#now + (delayMs > 0 ? delayMs : 0),
+      // As with a real timer, a negative or NaN delay counts as 0, and text is converted.
+      dueAt: this.#now + (delayMs > 0 ? Number(delayMs) : 0),
       order: this.#order++,
       callback,
       isOver: false,
@@ -152,6 +154,7 @@ export class ManualClock implements Clock {
    * ```
    */
   async advance(ms: number): Promise<void> {
+    refuseText("ms", ms);
     if (!(ms >= 0 && ms < Infinity)) throw new RangeError(`Cannot advance by ${ms} ms: it must be finite and >= 0`);
     const target = this.#now + ms;
     await this.settle();
@@ -171,6 +174,7 @@ export class ManualClock implements Clock {
    */
   async runUntilIdle(options?: RunOptions): Promise<void> {
     const { maxMs = 86_400_000 } = options ?? {};
+    refuseText("maxMs", maxMs);
     if (!(maxMs >= 0)) throw new RangeError(`Cannot run for up to ${maxMs} ms: maxMs must be >= 0`);
     const last = this.#now + maxMs;
     await this.settle();

@@ -2,10 +2,16 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as first from "../../mod.ts";
 import { Consumer } from "../support/pack.ts";
 
+const ENTRIES = ["mod.ts", "remote/mod.ts", "cluster/mod.ts", "cluster/testing/mod.ts"];
+
 /** A second copy of the library, as a package brings it that needs another version: the same files by other names. */
-async function secondCopy(): Promise<typeof first> {
+async function secondCopy(): Promise<typeof first & Record<string, unknown>> {
   await using packed = await Consumer.create({});
-  return await import(`file://${packed.folder}/package/mod.ts`);
+  return await exportsOf(`file://${packed.folder}/package/`);
+}
+
+async function exportsOf(root: string): Promise<typeof first & Record<string, unknown>> {
+  return Object.assign({}, ...await Promise.all(ENTRIES.map((entry) => import(root + entry))));
 }
 
 const second = await secondCopy();
@@ -90,4 +96,14 @@ Deno.test("an actor class and a strategy of another copy of the library work", a
   const other = system.spawn((() => new Other()) as unknown as first.Factory<Pay>, { strategy });
   for (let i = 0; i < 2; i++) await assertRejects(() => other.send({ type: "pay" }), first.ActorFailedError);
   assertEquals([(await other.closed).reason, starts], ["restart-limit", 2]);
+});
+
+Deno.test("`instanceof` gives the same answers for the error classes of both copies", async () => {
+  const own = await exportsOf(new URL("../../", import.meta.url).href);
+  const errors = (Object.entries(own) as [string, ErrorConstructor][])
+    .filter(([name, type]) => type.prototype instanceof Error && name !== "WireError");
+  const classesOf = ({ prototype }: ErrorConstructor) =>
+    errors.filter(([, type]) => Object.create(prototype) instanceof type).map(([name]) => name).join();
+  const differing = errors.filter(([name, type]) => classesOf(second[name] as ErrorConstructor) !== classesOf(type));
+  assertEquals(differing.map(([name]) => name), []);
 });

@@ -139,3 +139,10 @@ Deno.test("a timer that was due while its process was stopped can be cancelled w
   await sim.advance(2_000);
   assertEquals(fired, ["first"]);
 });
+
+Deno.test("a simulation refuses text as a time", async () => {
+  const sim = new Simulation();
+  await assertRejects(() => sim.advance("100" as never), RangeError, "not text");
+  await assertRejects(() => sim.until(() => false, "100" as never), RangeError, "not text");
+  assertEquals(sim.now, 0);
+});

@@ -162,3 +162,14 @@ Deno.test({
     assertGreater(bytes, packets * 30);
   },
 });
+
+Deno.test("the simulator refuses text as a time", () => {
+  const sim = new ClusterSimulator({ nodes: 1, seed: 1 });
+  const text = "100" as never;
+  assertThrows(() => sim.run(text), RangeError, "not text");
+  assertThrows(() => sim.runUntil(() => false, 100, text), RangeError, "not text");
+  assertThrows(() => sim.pause("node-1", text), RangeError, "not text");
+  assertThrows(() => sim.jumpClock("node-1", text), RangeError, "not text");
+  assertThrows(() => sim.after(text, () => {}), RangeError, "not text");
+  assertEquals([sim.now, sim.running], [0, ["node-1"]]);
+});

@@ -1,4 +1,4 @@
-import { assertEquals, assertLess, assertRejects } from "@std/assert";
+import { assertEquals, assertLess, assertRejects, assertThrows } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Actor, ActorSystem, type Addr, type Message } from "../../../mod.ts";
@@ -205,4 +205,19 @@ Deno.test("ManualClock keeps next to nothing of timers that were cancelled, and 
   assertLess(refs.filter((ref) => ref.deref() !== undefined).length, 200);
   await clock.advance(60_000);
   assertEquals(fired, Array.from({ length: 10 }, (_, i) => 1_000 * i));
+});
+
+Deno.test({
+  name: "ManualClock refuses text as a time, except as the delay of a timer, which setTimeout() converts too",
+  permissions: "none",
+  async fn() {
+    const text = "100" as never;
+    const clock = new ManualClock(5);
+    await assertRejects(() => clock.advance(text), RangeError, "not text");
+    await assertRejects(() => clock.runUntilIdle({ maxMs: text }), RangeError, "not text");
+    assertThrows(() => new ManualClock(text), RangeError, "not text");
+    clock.schedule(text, () => {});
+    await clock.runUntilIdle();
+    assertEquals(clock.now(), 105);
+  },
 });
