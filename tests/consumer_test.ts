@@ -387,10 +387,6 @@ async function packedAsItShould(t: Deno.TestContext, consumer: Consumer): Promis
 }
 
 async function usedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<void> {
-  await t.step("programs for all entries pass the type-check of a careful project", async () => {
-    assertEquals(await consumer.run("app", "check", "--quiet", ...files), { code: 0, stdout: "", stderr: "" });
-  });
-
   for (const [entry, [prints]] of Object.entries(PROGRAMS)) {
     await t.step(
       `a program that imports ${name}${entry.slice(1)} runs, with no permission but the loopback`,
@@ -416,26 +412,19 @@ async function usedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<
   );
 }
 
-/** The complaints of the compiler about `wrong.ts`, by the line that they are about. */
-async function complaints(consumer: Consumer): Promise<Map<number, string>> {
-  const { code, stderr } = await consumer.run("app", "check", "--quiet", "wrong.ts");
-  assertEquals(code, 1);
-  const found: Map<number, string> = new Map();
-  for (const text of stderr.split(/^(?=TS\d+ \[ERROR\])/m)) {
-    const line = /^\s+at file:\S*\/app\/wrong\.ts:(\d+):\d+$/m.exec(text)?.[1];
-    if (line !== undefined) found.set(Number(line), text);
+/** One run of the compiler checks the right programs and `wrong.ts`, since each run checks the whole package. */
+async function checkedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<void> {
+  const { stderr } = await consumer.run("app", "check", "--quiet", "wrong.ts", ...files);
+  const errors = stderr.split(/^(?=TS\d+ \[ERROR\])/m);
+  const lineOf = (error: string) => Number(/^\s+at file:\S*\/app\/wrong\.ts:(\d+):\d+$/m.exec(error)?.[1]);
+  const mistakeOf = (error: string) => MISTAKES[lineOf(error) - WRONG.split("\n").length];
+  for (const mistake of MISTAKES) {
+    const [code, says] = mistake;
+    const found = errors.filter((error) => mistakeOf(error) === mistake).join("");
+    await t.step(`the compiler refuses ${code}`, () => assertStringIncludes(found, says));
   }
-  return found;
-}
-
-async function refusedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<void> {
-  const found = await complaints(consumer);
-  const first = WRONG.split("\n").length;
-  for (const [index, [code, says]] of MISTAKES.entries()) {
-    await t.step(`the compiler refuses ${code}`, () => assertStringIncludes(found.get(first + index) ?? "", says));
-  }
-  await t.step("the compiler refuses nothing else", () => {
-    assertEquals([...found.keys()], MISTAKES.map((_, index) => first + index));
+  await t.step("it refuses nothing else: programs for all entries pass the type-check of a careful project", () => {
+    assertEquals(errors.filter((error) => mistakeOf(error) === undefined), []);
   });
 }
 
@@ -455,7 +444,7 @@ Deno.test("the package works in projects that import it by name, and leaves noth
     folder = consumer.folder;
     await packedAsItShould(t, consumer);
     await usedAsItShould(t, consumer);
-    await refusedAsItShould(t, consumer);
+    await checkedAsItShould(t, consumer);
   }
   await assertRejects(() => Deno.stat(folder), Deno.errors.NotFound);
 });

@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+
 import { assert, assertEquals, assertInstanceOf, assertRejects } from "@std/assert";
 import { ClusterClient, ClusterNode, type ClusterNodeOptions, JoinError } from "../../cluster/mod.ts";
 import { clusterTag } from "../../cluster/membership/messages.ts";
@@ -112,7 +114,9 @@ Deno.test("a header of 4 GiB, a flood behind it, and bytes that trickle cost the
   await using node = nodeOf("one");
   await node.join([]);
   const port = Number(node.addr.split(":")[1]);
-  const before = Deno.memoryUsage().rss;
+  // Not `rss`, which includes the tests that run in parallel.
+  const used = () => Deno.memoryUsage().external + Deno.memoryUsage().heapUsed;
+  const before = used();
   for (const isGreeted of [false, true]) {
     using peer = isGreeted ? await RawPeer.greet(port) : await RawPeer.connect(port);
     await peer.write(Uint8Array.of(0xFF, 0xFF, 0xFF, 0xFF));
@@ -128,7 +132,7 @@ Deno.test("a header of 4 GiB, a flood behind it, and bytes that trickle cost the
   await using two = nodeOf("two");
   await two.join([node.addr]);
   assertEquals(membersOf(node), "one up,two up");
-  const grown = Deno.memoryUsage().rss - before;
+  const grown = used() - before;
   assert(grown < 64 * 1_048_576, `${grown} bytes`);
 });
 

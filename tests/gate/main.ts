@@ -10,6 +10,7 @@
 
 import { exampleProblems } from "./doc_examples.ts";
 import { type Result, runDeno } from "./run_deno.ts";
+import { benchModule, testModules } from "./shared_isolates.ts";
 import { countTests, snippetProblems, type Tally } from "./tally.ts";
 
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
@@ -19,6 +20,8 @@ const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--all
 interface Step {
   readonly name: string;
   readonly args: readonly string[];
+  /** Paths that are passed in place of a folder in `args`, with the same tests in fewer modules. */
+  readonly modules?: Readonly<Record<string, readonly string[]>>;
   /** Problems that the command itself does not notice. */
   readonly inspect?: (output: string) => string[];
   /** Whether the tests that the command ran are counted, rather than the step. */
@@ -30,6 +33,7 @@ interface Step {
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
 const entries = Object.values<string>(config.exports);
 const documented = ["README.md", "examples/guide/", "mod.ts", "src/", "remote/", "cluster/"];
+const directory = await Deno.makeTempDir();
 
 const steps: readonly Step[] = [
   { name: "format", args: ["fmt", "--check"] },
@@ -64,7 +68,8 @@ const steps: readonly Step[] = [
   },
   { name: "doc comments", args: ["doc", "--lint", ...entries] },
   { name: "doc examples", args: ["doc", "--json", ...entries], inspect: exampleProblems },
-  { name: "publish, dry run", args: ["publish", "--dry-run", "--allow-dirty"] },
+  // The step "types" has checked these files, with `isolatedDeclarations`.
+  { name: "publish, dry run", args: ["publish", "--dry-run", "--allow-dirty", "--no-check"] },
   // They need Linux, and tools of Debian; where there are none, the line says so.
   { name: "several hosts", args: ["run", "--allow-run", "--allow-sys=uid", "tests/hosts/main.ts"], countsTests: true },
   // They have a configuration and a lock of their own, so that nobody else downloads what they need.
@@ -97,6 +102,7 @@ const steps: readonly Step[] = [
     name: "benchmarks, a short run",
     args: [
       "bench",
+      "--config=deno.json",
       "--no-check",
       "--v8-flags=--expose-gc",
       "--allow-net",
@@ -107,6 +113,7 @@ const steps: readonly Step[] = [
       "--",
       "--smoke",
     ],
+    modules: { "bench/": [await benchModule(directory)] },
   },
   { name: "growth, a short run", args: ["run", "bench/growth.ts", "--smoke"] },
   {
@@ -125,7 +132,8 @@ const steps: readonly Step[] = [
 /** It has the machine to itself, because some tests run programs that wait for each other in real time. */
 const allTests: Step = {
   name: "tests",
-  args: ["test", "--no-check", "--parallel", ...TEST_PERMISSIONS, "tests/"],
+  args: ["test", "--no-check", "--config=deno.json", "--parallel", ...TEST_PERMISSIONS, "tests/"],
+  modules: { "tests/": await testModules(directory, config.exclude) },
   countsTests: true,
   isOptimized: true,
 };
@@ -136,7 +144,7 @@ const STEPS_MAX = 2;
 /** Runs one step, prints what came of it, and returns what it counts for. */
 async function perform(step: Step): Promise<Tally> {
   const start = performance.now();
-  const result = await runDeno(step.args, step.isOptimized);
+  const result = await runDeno(step.args.flatMap((arg) => step.modules?.[arg] ?? arg), step.isOptimized);
   const skipped = result.success ? /^skipped: .*/m.exec(result.output)?.[0] : undefined;
   if (skipped !== undefined) {
     console.log(`${step.name}: ${skipped}`);
@@ -198,6 +206,7 @@ for (const step of steps) {
 await Promise.all(running);
 console.log(`${allTests.name}: running`);
 await count(allTests);
+await Deno.remove(directory, { recursive: true });
 if (failures.length > 0) console.log(`\nFailed: ${failures.join("; ")}`);
 console.log(`${total.passed} passed, ${total.failed} failed`);
 if (total.failed > 0) Deno.exit(1);

@@ -1,3 +1,5 @@
+// Needs its own isolate: fake time moves the system clock for good.
+
 import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
 import { Actor, ActorSystem, type Context, type Message } from "../../mod.ts";
 import { type Clock, systemClock } from "../../src/clock.ts";

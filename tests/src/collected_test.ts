@@ -1,3 +1,5 @@
+// Needs its own isolate: it waits for garbage collection.
+
 import { assertEquals } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

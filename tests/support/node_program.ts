@@ -173,8 +173,7 @@ async function perform(command: NodeCommand): Promise<unknown> {
       return node.actors;
     case "block":
       for (let left = command.times ?? 1; left > 0; left--) {
-        const end = performance.now() + command.ms;
-        while (performance.now() < end);
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, command.ms);
         // In one turn it can send, but not hear an answer before it is blocked again.
         await new Promise((resolve) => setTimeout(resolve, left % 2 === 0 ? 0 : LISTEN_MS));
       }

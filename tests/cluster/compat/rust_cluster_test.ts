@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+//
 // A cluster of Cinema-rs 0.1 and a node of ours, over real sockets and in real time.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";

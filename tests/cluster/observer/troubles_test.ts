@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+
 import { assert, assertAlmostEquals, assertEquals, assertLess } from "@std/assert";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

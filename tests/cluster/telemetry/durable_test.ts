@@ -1,3 +1,5 @@
+// Needs its own isolate: it installs the global providers of OpenTelemetry.
+
 import { SpanStatusCode } from "@opentelemetry/api";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { startTelemetry } from "../../../cluster/telemetry/mod.ts";

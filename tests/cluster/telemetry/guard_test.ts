@@ -1,3 +1,5 @@
+// Needs its own isolate: it installs the global providers of OpenTelemetry.
+
 import { context, type ContextManager, ROOT_CONTEXT } from "@opentelemetry/api";
 import { assertEquals, assertThrows } from "@std/assert";
 import { Guard } from "../../../cluster/telemetry/guard.ts";

@@ -1,3 +1,5 @@
+// Needs its own isolate: it installs the global providers of OpenTelemetry.
+//
 // Traces and metrics of what crosses from one process to another. Both sides are in this process, over real sockets or
 // in virtual time, and tell one and the same memory.
 

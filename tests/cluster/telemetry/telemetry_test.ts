@@ -1,3 +1,5 @@
+// Needs its own isolate: it installs the global providers of OpenTelemetry.
+
 import { SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { ActorSystem, AskTimeoutError, CinemaError, Rejection, SupervisorStrategy } from "../../../mod.ts";

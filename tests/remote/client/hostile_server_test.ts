@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+
 import { assert, assertEquals } from "@std/assert";
 import { deadline } from "@std/async";
 import { json } from "../../../remote/mod.ts";

@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+
 import { assert, assertEquals, assertLess, assertNotStrictEquals, assertThrows } from "@std/assert";
 import { cinema } from "../../../proto/gen/envelope.js";
 import {

@@ -1,3 +1,5 @@
+// Needs its own isolate: it measures memory.
+
 import { assert } from "@std/assert";
 import { fuzz } from "./fuzz.ts";
 

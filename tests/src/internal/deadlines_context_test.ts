@@ -1,3 +1,5 @@
+// Needs its own isolate: it waits for garbage collection.
+
 import { assertEquals } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setFlagsFromString } from "node:v8";
