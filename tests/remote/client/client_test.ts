@@ -89,7 +89,9 @@ Deno.test("an outage that lasts turns senders away, as not delivered, until the 
   await using office = await Office.open();
   const client = await office.connect({ outageTimeout: 50 });
   const desk = client.remoteAddr("desk", DeskProtocol);
+  const lost = next(client, "disconnected");
   await office.server.shutdown({ timeout: 0 });
+  await lost;
   const error = await assertRejects(
     () => desk.send({ type: "echo", text: "" }, { timeout: 60_000 }),
     ConnectionLostError,
