@@ -71,13 +71,8 @@ export function randomEnvelope(random: Seeded, payloadMax = 300): Envelope {
   });
 }
 
-/** All that was captured: it lies beside the repository where Cinema-rs was run, and nowhere else. */
+/** The rows of `cinema_rs_frames.tsv`: frames that were captured from a running Cinema-rs 0.1. */
 export async function readCapture(): Promise<string[][]> {
-  try {
-    const text = await Deno.readTextFile(new URL("../../../shared/wire/cinema-rs-vectors.tsv", import.meta.url));
-    return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
+  const text = await Deno.readTextFile(new URL("cinema_rs_frames.tsv", import.meta.url));
+  return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
 }

@@ -257,5 +257,5 @@ Deno.test("every member in every captured gossip of Cinema-rs is read, and writt
       members++;
     }
   }
-  assert(capture.length === 0 || members > 20, `${members}`);
+  assert(members > 20, `${members}`);
 });
