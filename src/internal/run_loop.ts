@@ -179,9 +179,10 @@ export class RunLoop implements Resumable, Waiting {
 
   #launch(): void {
     const { scheduler } = this.#cell.runtime;
-    if (this.#parkedIn !== scheduler.runs) this.#idleWakes++;
-    this.#state = DUE;
     const wake = this.#wake;
+    // A wake-up in the actor's own context bypasses the scheduler, whose runs then say nothing about idle time.
+    if (wake !== undefined || this.#parkedIn !== scheduler.runs) this.#idleWakes++;
+    this.#state = DUE;
     if (wake === undefined) return scheduler.launch(this);
     this.#wake = undefined;
     wake();

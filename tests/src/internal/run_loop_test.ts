@@ -3,6 +3,7 @@ import { Actor, ActorSystem, type Addr, MailboxClosedError, type Message } from 
 import { type ActorProbe, type Instrument, setInstrument } from "../../../src/internal/instrument.ts";
 import { type Resumable, Scheduler } from "../../../src/internal/scheduler.ts";
 import { TURNS_PER_YIELD } from "../../../src/limits.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
 import { act, type Do, Scripted, Stage } from "../../support/scripted.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
 
@@ -75,7 +76,8 @@ Deno.test({
   name: "an actor that rests seldom has no stream, one that rests often gets one, and neither loses a message",
   permissions: "none",
   async fn() {
-    await using system = new ActorSystem();
+    // In real time the scheduler may pause the actor, and a paused actor is not idle.
+    await using system = new ActorSystem({ clock: new ManualClock() });
     const { addr, ledger } = spawnTaker(system);
     let n = 0;
     const rest = async (times: number) => {
@@ -88,6 +90,22 @@ Deno.test({
     assertEquals(await countStreams(() => rest(16)), 1);
     assertEquals(ledger.handled, Array.from({ length: 32 }, (_, i) => i));
   },
+});
+
+Deno.test("an actor that sends from an async handler gets a stream too when it is often idle", async () => {
+  await using system = new ActorSystem({ clock: new ManualClock() });
+  const { addr: ended } = spawnTaker(system);
+  await system.stop(ended);
+  class Forwarder extends Actor<Message & { type: "forward" }> {
+    async forward(): Promise<void> {
+      await ended.doSend(take(0));
+    }
+  }
+  const addr = system.spawn(() => new Forwarder());
+  const streams = await countStreams(async () => {
+    for (let i = 0; i < 32; i++) await addr.send({ type: "forward" }).then(settled);
+  });
+  assertEquals(streams, 1);
 });
 
 Deno.test({
