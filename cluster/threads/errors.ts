@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../../mod.ts";
+import { brand, CinemaError } from "../../src/spi.ts";
 
 /**
  * What became of a thread:
@@ -31,6 +31,10 @@ export type ThreadErrorCode = "error" | "out-of-memory" | "exited" | "terminated
  * ```
  */
 export class ThreadError extends CinemaError {
+  static {
+    brand(this, "ThreadError");
+  }
+
   /** The name of the class. */
   override name = "ThreadError";
   /** The id of the thread, which is also that of its node. */

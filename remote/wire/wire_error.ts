@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CinemaError } from "../../src/spi.ts";
+import { brand, CinemaError } from "../../src/spi.ts";
 
 /** Why a frame was rejected: it exceeds the size limit, or its content is invalid. */
 export type WireErrorCode = "frame-too-large" | "malformed";
@@ -22,6 +22,10 @@ export type WireErrorCode = "frame-too-large" | "malformed";
  * ```
  */
 export class WireError extends CinemaError {
+  static {
+    brand(this, "WireError");
+  }
+
   /** The name of the class. */
   override name = "WireError";
   /** What was wrong. */

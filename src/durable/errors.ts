@@ -4,6 +4,7 @@
  */
 
 import { CinemaError } from "../errors.ts";
+import { brand } from "../internal/brand.ts";
 import { MessageError } from "../message_errors.ts";
 
 /**
@@ -38,6 +39,10 @@ import { MessageError } from "../message_errors.ts";
  * ```
  */
 export class NotStoredError extends MessageError {
+  static {
+    brand(this, "NotStoredError");
+  }
+
   /** The name of the class. */
   override name = "NotStoredError";
   /** What became of the message. */
@@ -58,6 +63,10 @@ export class NotStoredError extends MessageError {
  * ```
  */
 export class StoreLostError extends MessageError {
+  static {
+    brand(this, "StoreLostError");
+  }
+
   /** The name of the class. */
   override name = "StoreLostError";
   /** What became of the message. */
@@ -78,6 +87,10 @@ export class StoreLostError extends MessageError {
  * ```
  */
 export class OwnerLostError extends MessageError {
+  static {
+    brand(this, "OwnerLostError");
+  }
+
   /** The name of the class. */
   override name = "OwnerLostError";
   /** What became of the message. */
@@ -99,6 +112,10 @@ export class OwnerLostError extends MessageError {
  * ```
  */
 export class ActorHeldError extends MessageError {
+  static {
+    brand(this, "ActorHeldError");
+  }
+
   /** The name of the class. */
   override name = "ActorHeldError";
   /** What became of the message. */
@@ -148,6 +165,10 @@ export type StoreErrorReason =
  * ```
  */
 export class StoreError extends CinemaError {
+  static {
+    brand(this, "StoreError");
+  }
+
   /** The name of the class. */
   override name = "StoreError";
   /** Why. */

@@ -2,7 +2,14 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as first from "../../mod.ts";
 import { Consumer } from "../support/pack.ts";
 
-const ENTRIES = ["mod.ts", "remote/mod.ts", "cluster/mod.ts", "cluster/testing/mod.ts"];
+const ENTRIES = [
+  "mod.ts",
+  "remote/mod.ts",
+  "cluster/mod.ts",
+  "cluster/testing/mod.ts",
+  "cluster/threads/mod.ts",
+  "src/durable/mod.ts",
+];
 
 /** A second copy of the library, as a package brings it that needs another version: the same files by other names. */
 async function secondCopy(): Promise<typeof first & Record<string, unknown>> {
@@ -101,7 +108,7 @@ Deno.test("an actor class and a strategy of another copy of the library work", a
 Deno.test("`instanceof` gives the same answers for the error classes of both copies", async () => {
   const own = await exportsOf(new URL("../../", import.meta.url).href);
   const errors = (Object.entries(own) as [string, ErrorConstructor][])
-    .filter(([name, type]) => type.prototype instanceof Error && name !== "WireError");
+    .filter(([, type]) => type.prototype instanceof Error);
   const classesOf = ({ prototype }: ErrorConstructor) =>
     errors.filter(([, type]) => Object.create(prototype) instanceof type).map(([name]) => name).join();
   const differing = errors.filter(([name, type]) => classesOf(second[name] as ErrorConstructor) !== classesOf(type));

@@ -4,6 +4,7 @@
  */
 
 import { Rejection } from "../../errors.ts";
+import { brand } from "../../internal/brand.ts";
 import { decode, encode } from "../state.ts";
 
 /** A `Rejection` as it is stored; `detail` is JSON. `isGivenUp` says that nobody knows what became of the step. */
@@ -26,6 +27,10 @@ export interface Refusal {
  * ```
  */
 export class StepGivenUpError extends Rejection {
+  static {
+    brand(this, "StepGivenUpError");
+  }
+
   /** The name of the class. */
   override name = "StepGivenUpError";
 }
