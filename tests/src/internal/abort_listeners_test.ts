@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { systemClock } from "../../../mod.ts";
 import { onAbort } from "../../../src/internal/abort_listeners.ts";
 
 /** A signal that counts the listeners it has. */
@@ -25,7 +26,7 @@ Deno.test("onAbort() puts one listener on a signal, however many wait, and takes
   assertEquals(counted.listeners, 1);
   for (const takeBack of waits) takeBack();
   onAbort(counted.signal, () => {})();
-  await new Promise((resolve) => setTimeout(resolve, 0));
+  await systemClock.yield();
   assertEquals(counted.listeners, 0);
   onAbort(counted.signal, () => {});
   assertEquals(counted.listeners, 1);

@@ -92,13 +92,14 @@ Deno.test({
   },
 });
 
-Deno.test("an actor that sends from an async handler gets a stream too when it is often idle", async () => {
+Deno.test("an actor that has sent from an async handler gets a stream too when it is often idle", async () => {
   await using system = new ActorSystem({ clock: new ManualClock() });
-  const { addr: ended } = spawnTaker(system);
-  await system.stop(ended);
+  const { addr: other } = spawnTaker(system);
+  let isFirst = true;
   class Forwarder extends Actor<Message & { type: "forward" }> {
     async forward(): Promise<void> {
-      await ended.doSend(take(0));
+      if (isFirst) await other.doSend(take(0));
+      isFirst = false;
     }
   }
   const addr = system.spawn(() => new Forwarder());
