@@ -37,3 +37,8 @@ export const systemRandom: Random = {
   next: (): number => Math.random(),
   bytes: (length: number): Uint8Array<ArrayBuffer> => crypto.getRandomValues(new Uint8Array(length)),
 };
+
+/** A random UUID. */
+export function randomUuid(): string {
+  return crypto.randomUUID();
+}

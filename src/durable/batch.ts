@@ -75,7 +75,10 @@ export class Batch {
     if (state !== undefined) writes.state = state;
     if (snapshot !== undefined) writes.snapshot = snapshot;
     if (events !== undefined) {
-      for (const [n, event] of events.entries()) writes.events.push({ ...event, id: position * EVENT_ID_STEP + n });
+      let id = position * EVENT_ID_STEP;
+      for (const { seq, version, name, text, at } of events) {
+        writes.events.push({ id: id++, seq, version, name, text, at });
+      }
     }
     if (timers !== undefined) {
       if (writes.timers === NO_TIMERS) writes.timers = new Map();

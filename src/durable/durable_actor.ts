@@ -229,22 +229,21 @@ export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
 }
 
 /**
- * Lets an actor handle a message that it has a method for. What it persists is added to `events`; its reply is returned
- * as text, since a later turn may change what it is made of.
+ * Lets an actor handle a message that it has a method for. Adds what it persists to `events`, and returns its reply.
  *
- * @throws What the handler throws, and {@linkcode TypeError} for a reply that cannot be kept.
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns a promise.
  */
 export function handleMessage(
   actor: AnyDurable,
   message: AnyMessage,
   context: DurableContext<never>,
   events: PersistedEvent[],
-): string | undefined {
+): unknown {
   beginTurn(actor, events);
   try {
     const result = durableHandlersOf(actor).get(message.type)!.call(actor, message, context);
     if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") throw waits(message, result);
-    return encode(result, `the reply to "${message.type}"`);
+    return result;
   } finally {
     beginTurn(actor, undefined);
   }

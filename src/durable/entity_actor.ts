@@ -26,7 +26,7 @@ import { ActorHeldError, NotStoredError, StoreLostError } from "./errors.ts";
 import { type Gate, type Passed, ShardLostError } from "./gate.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { EVENTS_PER_SNAPSHOT_MIN, VALUE_LENGTH_MAX } from "./limits.ts";
-import { checkCarried, checkLength, decode, stateLike, stateRow } from "./state.ts";
+import { checkCarried, checkLength, decode, encode, stateLike, stateRow } from "./state.ts";
 import { isLastPage, type Loaded, type ShardStore } from "./store.ts";
 import { type AnsweredRow, AT_START, DELETED, idOf, type TimerRow, type Turn } from "./turn.ts";
 import { TurnContext } from "./turn_context.ts";
@@ -52,9 +52,9 @@ export interface Home {
   unreadable(stream: string, what: string, error: unknown): void;
 }
 
-/** What a handler gave, as it will be told when the turn is stored: a later turn may change what it is made of. */
+/** The outcome of a handler, kept until its turn is stored. */
 type Answer =
-  | { readonly kind: "reply"; readonly text: string | undefined }
+  | { readonly kind: "reply"; readonly value: unknown }
   | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
 /** The ordinary actor that runs the durable one of a stream. With its first message it reads the store. */
@@ -193,7 +193,7 @@ class EntityActor extends Actor<AnyMessage> {
     restoreState(this.#actor, restored);
     this.#hasState = true;
     this.#snapshotLength = state.text.length;
-    this.#text = JSON.stringify(restored);
+    this.#text = events.length === 0 ? JSON.stringify(restored) : undefined;
     return events;
   }
 
@@ -294,7 +294,10 @@ class EntityActor extends Actor<AnyMessage> {
     const context = this.#newContext(origin);
     let answer: Answer;
     try {
-      answer = { kind: "reply", text: handleMessage(actor, message, context, events) };
+      const reply = handleMessage(actor, message, context, events);
+      // A reply may refer to the state, which a later turn can change before this one is stored.
+      const value = this.#kind.hasImmutableReplies ? reply : decode(encode(reply, `the reply to "${message.type}"`));
+      answer = { kind: "reply", value };
       if (this.#home.store.forgets && context.turn?.isDeleted !== true) this.#checkEvents(events);
       this.#gather(context, events);
     } catch (failure) {
@@ -430,7 +433,7 @@ class EntityActor extends Actor<AnyMessage> {
   #settle(turn: Turn | undefined, answer: Answer, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#home;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
-    if (isFree && answer.kind === "reply") return decode(answer.text);
+    if (isFree && answer.kind === "reply") return answer.value;
     const late = new LateReply<unknown>();
     this.#ahead++;
     const handling = turn?.handled && idOf(turn.handled);
@@ -563,10 +566,10 @@ function textOf(error: unknown): string {
 }
 
 /** What nobody waits for. */
-const NOTHING: Answer = { kind: "reply", text: undefined };
+const NOTHING: Answer = { kind: "reply", value: undefined };
 
 function give(late: LateReply<unknown>, answer: Answer): void {
-  if (answer.kind === "reply") late.resolve(decode(answer.text));
+  if (answer.kind === "reply") late.resolve(answer.value);
   else late.reject(answer.error);
 }
 
@@ -579,13 +582,13 @@ function answerAgain({ content }: { readonly content: string }, known: AnsweredR
 
 /** An answer as it is kept beside its idempotency key. */
 function textFrom(answer: Answer): string {
-  if (answer.kind === "reply") return JSON.stringify({ reply: answer.text });
+  if (answer.kind === "reply") return JSON.stringify({ reply: JSON.stringify(answer.value) });
   const { message, detail } = answer.error;
   return JSON.stringify({ rejection: message, detail });
 }
 
 function answerFrom(text: string): Answer {
   const { reply, rejection, detail } = JSON.parse(text);
-  if (rejection === undefined) return { kind: "reply", text: reply };
+  if (rejection === undefined) return { kind: "reply", value: decode(reply) };
   return { kind: "rejection", error: new Rejection<unknown>(rejection, detail) };
 }

@@ -78,6 +78,8 @@ export class HostedKind {
    * timers are begun at a time.
    */
   timerPassed: ((stream: string) => Promise<void> | undefined) | undefined;
+  /** Whether its handlers return only plain data that nobody changes, so that replies need no check and no copy. */
+  hasImmutableReplies = false;
   readonly #migrations: readonly Migration[];
 
   /** Makes one actor, to see that the factory works. */

@@ -3,10 +3,12 @@
  * @module
  */
 
+import { Queue } from "../internal/queue.ts";
+
 /** See the module. */
 export class Limit {
   readonly #most: number;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: Queue<() => void> = new Queue();
   #running = 0;
 
   /** Lets so many run at a time. */

@@ -187,9 +187,8 @@ export class Shard implements Home, Routes {
   /** See {@linkcode Home.stored}. */
   stored({ tells, timers }: Turn, position: number): void {
     if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ ...tell, position, n })));
-    for (const { dueAt } of timers?.values().filter((timer) => timer !== undefined) ?? []) {
-      if (dueAt !== AT_START) this.#wakeAt(dueAt);
-    }
+    if (timers === undefined) return;
+    for (const timer of timers.values()) if (timer !== undefined && timer.dueAt !== AT_START) this.#wakeAt(timer.dueAt);
   }
 
   /** See {@linkcode Home.unreadable}. */

@@ -51,13 +51,9 @@ export function stateLike(like: object, fields: object): object {
   const prototype: unknown = Object.getPrototypeOf(like);
   if (prototype === Object.prototype) return { ...fields };
   const state = Object.create(prototype as object) as Fields;
-  for (const [name, value] of Object.entries(fields)) {
-    // To assign this one would change the class of the state.
-    if (name === "__proto__") {
-      Object.defineProperty(state, name, { value, enumerable: true, configurable: true, writable: true });
-    } else state[name] = value;
-  }
-  return state;
+  if (!Object.hasOwn(fields, "__proto__")) return Object.assign(state, fields);
+  // Assigning a field of that name would change the class of the state.
+  return Object.defineProperties(state, Object.getOwnPropertyDescriptors(fields));
 }
 
 /** A state as a row of the store; `initial` is the one that a new actor has. */

@@ -87,7 +87,7 @@ export function tryLock(path: string, Database: typeof DatabaseSync): (() => voi
 /** What the store does with files beside SQLite. An error of the system has a `code`, such as `"ENOENT"`. */
 export interface Files {
   realPath(path: string): string;
-  lstat(path: string): unknown;
+  lstat(path: string): { readonly mtime: Date | null };
   makeFolders(path: string): void;
   /** Makes an empty file where there is none. */
   touch(path: string): void;

@@ -122,6 +122,10 @@ function serve(
   const ROWS_AT_A_TIME = 100;
   /** How long after a look a write begins without another one, see `look`. */
   const LOOK_MS = 50;
+  /** The coarsest resolution of timestamps in file systems. */
+  const TIMESTAMP_STEP_MS = 2_000;
+  // deno-lint-ignore cinema/pure-core -- No clock can be passed to this thread.
+  const nowMs = (): number => performance.now();
 
   let file: string;
   let database: DatabaseSync;
@@ -134,6 +138,8 @@ function serve(
    */
   let watched: readonly [file: WatchedFile, log: WatchedFile] | undefined;
   let lookedAt = -Infinity;
+  let folderPath: string;
+  let folder = { changedAt: NaN, seenAt: 0, isSettled: false };
   let exported: ExportedLines | undefined;
   let imported: Import | undefined;
   /** Why nothing can be read or written any more. */
@@ -176,8 +182,7 @@ function serve(
   /** Before a write. Not each time: a look takes longer than a statement. */
   function lookNowAndThen(): void {
     if (gone !== undefined) throw gone;
-    // deno-lint-ignore cinema/pure-core -- No clock reaches into this thread, and nobody sees when it looks.
-    const now = performance.now();
+    const now = nowMs();
     if (now - lookedAt < LOOK_MS) return;
     lookedAt = now;
     look(SQLITE_BUSY);
@@ -211,9 +216,26 @@ function serve(
     look(code);
   }
 
-  /** After a write, and before anybody hears that it is stored. */
+  /**
+   * Makes sure after a commit, and before it is confirmed, that the log still exists. On Linux a `stat` of the log makes
+   * the next commit a quarter slower, so that is skipped while its folder shows no change.
+   */
   function checkLog(): void {
+    const [changedAt, now] = [folderChangedAt(), nowMs()];
+    if (changedAt !== folder.changedAt) folder = { changedAt, seenAt: now, isSettled: false };
+    if (folder.isSettled) return;
     if (watched![1].isDeleted()) look(SQLITE_IOERR);
+    // Until then a further change could get the same timestamp.
+    folder.isSettled = now - folder.seenAt > TIMESTAMP_STEP_MS;
+  }
+
+  /** `NaN`, which equals nothing, when the folder is gone or may not be read. */
+  function folderChangedAt(): number {
+    try {
+      return files.lstat(folderPath).mtime?.getTime() ?? NaN;
+    } catch {
+      return NaN;
+    }
   }
 
   function textOf(rows: readonly Row[]): string {
@@ -246,6 +268,7 @@ function serve(
       if (isReader) file = path;
       else {
         file = fullNameOf(path);
+        folderPath = file.replace(/[^/\\]+$/, "");
         unlock = lockFile(`${file}-lock`);
         if (unlock === undefined) throw Object.assign(new Error("The file is locked"), { errcode: SQLITE_BUSY });
       }

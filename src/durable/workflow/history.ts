@@ -177,10 +177,10 @@ export interface Beginning {
 }
 
 /** What has happened after so many entries: a page of it. */
-export interface Progress extends Summary {
+export interface Progress {
+  readonly summary: Summary;
   readonly round: number;
-  /** As JSON, since there may be thousands. */
-  readonly entries: string;
+  readonly entries: readonly Entry[];
   readonly isLast: boolean;
   /** Where all entries were asked for. */
   readonly beginning?: Beginning | undefined;
@@ -435,12 +435,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
       length += ENTRY_LENGTH + ("settled" in entry ? entry.settled.value?.length ?? 0 : 0);
     }
     return {
-      ...this.look(),
+      summary: this.look(),
       round,
       isTaken,
       expired: this.#expired(ctx),
       isLast: to === entries.length,
-      entries: to === after ? "[]" : JSON.stringify(entries.slice(after, to)),
+      entries: entries.slice(after, to),
       beginning: after === 0 ? { version, heard, givenUp: [...givenUp], undone: [...undone], input, trace } : undefined,
     };
   }

@@ -3,10 +3,9 @@
  * @module
  */
 
-import { toHex } from "../../internal/hex.ts";
 import { isRejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
-import { systemRandom } from "../../random.ts";
+import { randomUuid } from "../../random.ts";
 import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS } from "../limits.ts";
 import { encode } from "../state.ts";
 import type { Answer, Entry, Settlement, Wish } from "./history.ts";
@@ -133,7 +132,12 @@ export class Replay {
         if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
         const unique = this.#unique(`${name}`);
         const functions = { run, undo: undo as Step["undo"], tries, timeout };
-        return this.#ask("step", unique, () => ({ kind: "step", name: unique, id: newUuid() }), functions) as Promise<
+        return this.#ask(
+          "step",
+          unique,
+          () => ({ kind: "step", name: unique, id: randomUuid() }),
+          functions,
+        ) as Promise<
           never
         >;
       },
@@ -212,15 +216,6 @@ export class Replay {
     this.#held ??= new HeldError(why);
     return never();
   }
-}
-
-/** A random UUID, RFC 9562. */
-function newUuid(): string {
-  const bytes = systemRandom.bytes(16);
-  bytes[6] = (bytes[6]! & 0x0f) | 0x40;
-  bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-  const hex = toHex(bytes);
-  return [[0, 8], [8, 12], [12, 16], [16, 20], [20, 32]].map(([from, to]) => hex.slice(from, to)).join("-");
 }
 
 /** A step may be awaited only after another one; that nobody looks at its rejection until then is no mistake. */

@@ -175,13 +175,12 @@ export class Run implements TaskHome {
         entries.length = 0;
       }
       if (progress.beginning !== undefined) beginning = progress.beginning;
-      const page: Entry[] = JSON.parse(progress.entries);
-      for (const entry of page) entries.push(entry);
-      this.#position += page.length;
+      for (const entry of progress.entries) entries.push(entry);
+      this.#position += progress.entries.length;
     } while (!progress.isLast);
-    this.summary = progress;
+    this.summary = progress.summary;
     this.#expired = progress.expired;
-    if (!progress.isStarted || progress.isOver) return;
+    if (!this.summary.isStarted || this.summary.isOver) return;
     if (this.#replay !== undefined) return this.#learn(entries, entries);
     const { version, input, trace, heard, givenUp, undone } = beginning!;
     this.#trace = trace;
@@ -273,9 +272,9 @@ export class Run implements TaskHome {
       this.#ended.unshift(...heard.filter(({ outcome: { name } }) => this.#tasks.has(name)));
       return this.#forget();
     }
-    this.summary = progress;
+    this.summary = progress.summary;
     this.#expired = progress.expired;
-    const others: Entry[] = JSON.parse(progress.entries);
+    const others = progress.entries;
     this.#position += entries.length + others.length;
     this.#hasNews ||= !progress.isLast;
     this.#learn(entries, []);

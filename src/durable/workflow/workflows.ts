@@ -78,6 +78,7 @@ export class Workflows implements RunHome {
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
     this.kind = new HostedKind(name, () => new Journal(home), { idleTimeout });
+    this.kind.hasImmutableReplies = true;
     this.kind.timerPassed = (stream) => this.#runs.get(keyOf(stream))?.caughtUp();
   }
 
@@ -189,7 +190,7 @@ export class Workflows implements RunHome {
     this.#resting.delete(key);
     const known = look?.();
     // What is taken back must not be taken back before that is stored.
-    this.#runs.set(key, new Run(this, key, known?.end === undefined ? known : undefined));
+    this.#runs.set(key, new Run(this, key, known?.summary.end === undefined ? known : undefined));
   }
 
   /** Remembers what one waits for that has nothing else to do. */
