@@ -1,5 +1,5 @@
 /**
- * Workflows on SQLite beside SQLite itself, which writes or reads as many rows on the thread that asks: steps one after
+ * Workflows on SQLite beside SQLite itself, which runs the same statements on the thread that asks: steps one after
  * the other, a workflow of 1,000 steps that goes on after a restart, and thousands that wake at the same moment.
  *
  * @module
@@ -8,6 +8,8 @@
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/cinema";
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
+import { NUMBERS, SETTINGS, type Statement, STATEMENTS, TABLES } from "../src/durable/sqlite/statements.ts";
+import type { Prepared } from "../src/durable/sqlite/transfer.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 
 const STEPS = times(1_000, 10);
@@ -22,24 +24,57 @@ const folder = await Deno.makeTempDir();
 // ---------------------------------------------------------------------------------------------------------- the floor
 
 const database = new DatabaseSync(`${folder}/raw.db`);
-database.exec("pragma journal_mode = wal; pragma synchronous = full; pragma wal_autocheckpoint = 4000");
-database.exec("create table event(id integer primary key, stream text, seq integer, text text)");
-database.exec("create unique index event_of on event(stream, seq)");
-database.exec("create table timer(stream text, name text, due_at integer, primary key (stream, name)) without rowid");
-database.exec("create index timer_due on timer(due_at)");
-database.exec("create table shard(position integer); insert into shard values(0)");
-const fence = database.prepare("update shard set position = position + 1");
-const append = database.prepare("insert into event values(?, ?, ?, ?)");
-const read = database.prepare("select text from event where stream = ? order by seq");
-const putTimer = database.prepare("insert or replace into timer values(?, ?, ?)");
-const deleteTimer = database.prepare("delete from timer where stream = ? and name = ?");
-let rows = 0;
+for (const sql of [...TABLES, "pragma synchronous = full", ...SETTINGS]) database.exec(sql);
+const statements = STATEMENTS.map((sql) => database.prepare(sql) as unknown as Prepared);
+for (const prepared of statements) prepared.setReturnArrays(true);
+let [rows, commits, runs] = [0, 0, 0];
+
+function statement(name: Statement): Prepared {
+  return statements[NUMBERS[name]]!;
+}
+
+function commit(write: () => void): void {
+  database.exec("begin immediate");
+  statement("fence").run(1, 0, "", commits++);
+  write();
+  database.exec("commit");
+}
 
 /** Stores that a step has ended, and the next one begins. */
 function writeStep(stream: string, seq: number): void {
   const asked = { kind: "step", name: `step ${seq}`, id: "00000000-0000-4000-8000-000000000000" };
   const entries = [{ settled: { name: `step ${seq - 1}`, value: "1" } }, { asked }];
-  append.run(++rows, stream, seq, JSON.stringify({ entries, now: 1.5e12 }));
+  statement("putEvent").run(++rows, stream, seq, 0, "advanced", JSON.stringify({ entries, now: 1.5e12 }), 1.5e12);
+}
+
+/** Reads what is stored of a workflow, and returns its events. */
+function load(stream: string): unknown[] {
+  for (const name of ["state", "snapshot", "timers"] as const) statement(name).all(stream);
+  return statement("firstEvents").all(stream, 0, STEPS).map((row) => JSON.parse(row[5] as string));
+}
+
+function writeSleepers(): void {
+  for (let n = 0; n < SLEEPERS; n++) {
+    const stream = `job/${runs} ${n}`;
+    statement("putState").run(stream, 0, 0, "{}", "");
+    for (const seq of [1, 2]) writeStep(stream, seq);
+    statement("putTimer").run(stream, "wake", 1 + n, "{}");
+  }
+}
+
+/** Two turns for each sleeper: it wakes and begins a step; the step ends, and with it the workflow. */
+function wakeSleepers(): void {
+  const turn = (stream: string, seq: number, timer: string, next: string, dueAt: number) => {
+    writeStep(stream, seq);
+    statement("deleteTimer").run(stream, timer);
+    statement("putTimer").run(stream, next, dueAt, "{}");
+  };
+  for (let done = 0; done < SLEEPERS; done += TURNS_PER_COMMIT) {
+    const due = statement("dueTimers").all(SLEEPERS, 0, "", "", TURNS_PER_COMMIT).map((row) => row[1] as string);
+    commit(() => due.forEach((stream) => turn(stream, load(stream).length + 1, "wake", "resume", 0)));
+    commit(() => due.forEach((stream) => turn(stream, 4, "resume", "forget", 1.5e12)));
+    expectHandled(due.length, Math.min(SLEEPERS, TURNS_PER_COMMIT));
+  }
 }
 
 // ------------------------------------------------------------------------------------------------------------- Cinema
@@ -105,18 +140,12 @@ const inOrder: WorkflowCode<number, number> = async (count, ctx) => {
   return sum;
 };
 
-let runs = 0;
 compare({
   name: "workflows: steps one after the other (floor: SQLite, the fence and a row a commit)",
   operations: STEPS,
   floor: () => {
     const stream = `job/${++runs}`;
-    for (let n = 1; n <= STEPS; n++) {
-      database.exec("begin immediate");
-      fence.run();
-      writeStep(stream, n);
-      database.exec("commit");
-    }
+    for (let n = 1; n <= STEPS; n++) commit(() => writeStep(stream, n));
     return Promise.resolve();
   },
   // One open file for all runs, as the floor has: a commit takes longer while the log of a new file grows.
@@ -136,7 +165,7 @@ compare({
   operations: 1,
   floor: () => {
     if (!isPrepared) { for (let seq = 1; seq <= STEPS; seq++) writeStep("long", seq); }
-    expectHandled(read.all("long").filter(({ text }) => JSON.parse(text as string).entries.length === 2).length, STEPS);
+    expectHandled(load("long").length, STEPS);
     return Promise.resolve();
   },
   prepare: async () => {
@@ -158,33 +187,29 @@ compare({
 });
 
 let woken = 0;
+let lastWoken = Promise.withResolvers<string>();
 const clock = new Leaping();
-const sleeper: WorkflowCode<number, number> = async (ms, { sleep, step }) => {
+const sleeper: WorkflowCode<number, number> = async (ms, { key, sleep, step }) => {
   await sleep(ms);
-  return await step("wake", () => ++woken);
+  return await step("wake", () => {
+    if (++woken === SLEEPERS) lastWoken.resolve(key);
+    return woken;
+  });
 };
 /** The longest time between two turns of the event loop, in each run. */
 const pauses: number[] = [];
 compare({
-  name: `workflows: ${SLEEPERS} wake at once, and do a step each (floor: SQLite writes as many rows)`,
+  name: `workflows: ${SLEEPERS} wake at once, and do a step each (floor: SQLite reads and writes their rows)`,
   operations: SLEEPERS,
   floor: () => {
-    runs++;
-    // It has slept and begins a step; that is done, and with it the workflow.
-    for (let turn = 0; turn < 2; turn++) {
-      for (let n = 0; n < SLEEPERS; n++) {
-        if (n % TURNS_PER_COMMIT === 0) database.exec("begin immediate");
-        const stream = `sleeper/${runs} ${n}`;
-        writeStep(stream, turn);
-        deleteTimer.run(stream, turn === 0 ? "wake" : "resume");
-        if (turn === 0) putTimer.run(stream, "resume", 0);
-        else putTimer.run(stream, "forget", 1.5e12);
-        if ((n + 1) % TURNS_PER_COMMIT === 0 || n === SLEEPERS - 1) database.exec("commit");
-      }
-    }
+    // The first run only warms up. For the others `prepare` has written the rows.
+    if (pauses.length === 0) commit(writeSleepers);
+    wakeSleepers();
     return Promise.resolve();
   },
   prepare: async () => {
+    runs++;
+    commit(writeSleepers);
     const { system, entities } = await begin("sleepers.db", clock);
     entities.host(Jobs, sleeper);
     const all = Array.from({ length: SLEEPERS }, (_, n) => entities.at(Jobs, `${runs} ${n}`).start(DAY_MS));
@@ -195,6 +220,7 @@ compare({
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
     woken = 0;
+    lastWoken = Promise.withResolvers();
   },
   cinema: async () => {
     const { entities } = current!;
@@ -206,7 +232,8 @@ compare({
       last = now;
     }, 1);
     clock.leap(DAY_MS);
-    for (let n = 0; n < SLEEPERS; n++) await entities.at(Jobs, `${runs} ${n}`).result();
+    // Commits keep their order, so all have ended when the last one has.
+    await entities.at(Jobs, await lastWoken.promise).result();
     clearInterval(timer);
     pauses.push(longest);
     expectHandled(woken, SLEEPERS);

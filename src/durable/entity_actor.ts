@@ -26,7 +26,7 @@ import { ActorHeldError, NotStoredError, StoreLostError } from "./errors.ts";
 import { type Gate, type Passed, ShardLostError } from "./gate.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { EVENTS_PER_SNAPSHOT_MIN, VALUE_LENGTH_MAX } from "./limits.ts";
-import { checkCarried, checkLength, decode, encode, stateLike, stateRow } from "./state.ts";
+import { checkCarried, checkLength, copyOfReply, decode, stateLike, stateRow } from "./state.ts";
 import { isLastPage, type Loaded, type ShardStore } from "./store.ts";
 import { type AnsweredRow, AT_START, DELETED, idOf, type TimerRow, type Turn } from "./turn.ts";
 import { TurnContext } from "./turn_context.ts";
@@ -295,9 +295,7 @@ class EntityActor extends Actor<AnyMessage> {
     let answer: Answer;
     try {
       const reply = handleMessage(actor, message, context, events);
-      // A reply may refer to the state, which a later turn can change before this one is stored.
-      const value = this.#kind.hasImmutableReplies ? reply : decode(encode(reply, `the reply to "${message.type}"`));
-      answer = { kind: "reply", value };
+      answer = { kind: "reply", value: this.#kind.hasImmutableReplies ? reply : copyOfReply(reply, message.type) };
       if (this.#home.store.forgets && context.turn?.isDeleted !== true) this.#checkEvents(events);
       this.#gather(context, events);
     } catch (failure) {

@@ -41,6 +41,11 @@ export function decode(text: string | undefined): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
+/** A checked copy of the reply to a message. The reply may refer to the state, which later turns change. */
+export function copyOfReply(reply: unknown, messageType: string): unknown {
+  return decode(encode(reply, `the reply to "${messageType}"`));
+}
+
 /** A copy of a value that JSON can carry. */
 export function copyOf<T>(value: T): T {
   return JSON.parse(JSON.stringify(value)) as T;

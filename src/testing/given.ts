@@ -16,7 +16,7 @@ import {
   restoreState,
   stateOf,
 } from "../durable/durable_actor.ts";
-import { copyOf, decode, stateLike } from "../durable/state.ts";
+import { copyOf, copyOfReply, stateLike } from "../durable/state.ts";
 import { keyOf, kindOf } from "../durable/turn.ts";
 import { TurnContext } from "../durable/turn_context.ts";
 
@@ -148,7 +148,7 @@ function handle(
   const state = stateOf(actor);
   const before = copyOf(state);
   try {
-    const reply = decode(handleMessage(actor, copyOf(message), context, events));
+    const reply = copyOfReply(handleMessage(actor, copyOf(message), context, events), message.type);
     const { tells = [], timers = new Map(), isDeleted = false } = context.turn ?? {};
     return {
       reply,

@@ -54,7 +54,10 @@ export const SETTINGS: readonly string[] = [
   "pragma fullfsync = on",
 ];
 
-/** By name; the store refers to them by their number. */
+/**
+ * By name; the store refers to them by their number. Limits are written as `? + 0`, because with a bare `limit ?`
+ * SQLite compiles the statement again each time it runs.
+ */
 const SQL = {
   // ------------------------------------------------------------------------------------------------- writing
   // The fence: it changes no row where another owner has the shard.
@@ -90,33 +93,33 @@ const SQL = {
   snapshot: `select seq, version, text, missing from snapshot where stream = ?`,
   // Where a query gives pages, the columns that say where a row is come first, and the one that may be large last.
   firstEvents: `select seq, id, version, name, at, text from event where stream = ?1 and seq > max(?2, coalesce(
-    (select seq from snapshot where stream = ?1), (select seq from state where stream = ?1), 0)) order by seq limit ?3`,
-  events: "select seq, id, version, name, at, text from event where stream = ? and seq > ? order by seq limit ?",
+    (select seq from snapshot where stream = ?1), (select seq from state where stream = ?1), 0)) order by seq limit ?3 + 0`,
+  events: "select seq, id, version, name, at, text from event where stream = ? and seq > ? order by seq limit ? + 0",
   timers: "select name, due_at, text from timer where stream = ?",
   answer: "select id, content, answer, at, until from answered where stream = ? and id = ?",
   dueTimers: `select due_at, stream, name, text from timer where due_at <= ? and (due_at, stream, name) > (?, ?, ?)
-    order by due_at, stream, name limit ?`,
+    order by due_at, stream, name limit ? + 0`,
   nextTimer: "select due_at from timer where due_at > ? order by due_at limit 1",
-  tells: "select position, n, target, text from tell where (position, n) > (?, ?) order by position, n limit ?",
+  tells: "select position, n, target, text from tell where (position, n) > (?, ?) order by position, n limit ? + 0",
   keys:
-    `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ?`,
+    `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ? + 0`,
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
-    iif(stream >= ? and stream < ?, text, '') from event where id > ? order by id limit ?`,
+    iif(stream >= ? and stream < ?, text, '') from event where id > ? order by id limit ? + 0`,
   cursor: "select id from cursor where projection = ?",
   // -------------------------------------------------------------------------------------------- housekeeping
   deleteOldAnswers: `delete from answered where (stream, id) in
-    (select stream, id from answered where until <= ? order by until limit ?)`,
-  obsolete: "select stream from obsolete where stream > ? order by stream limit ?",
+    (select stream, id from answered where until <= ? order by until limit ? + 0)`,
+  obsolete: "select stream from obsolete where stream > ? order by stream limit ? + 0",
   deleteObsoleteEvents: `delete from event where id in (select event.id from obsolete join event using (stream)
     where obsolete.stream > ? and obsolete.stream <= ? and event.seq <= obsolete.seq
-    and event.id <= coalesce((select min(id) from cursor), event.id) limit ?)`,
+    and event.id <= coalesce((select min(id) from cursor), event.id) limit ? + 0)`,
   // What says only where the events of a deleted actor ended is of no use without them.
   deleteEmptyStates: `delete from state where text = '' and stream > ? and stream <= ? and exists
     (select 1 from obsolete where obsolete.stream = state.stream and not exists
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq))`,
   deleteObsolete: `delete from obsolete where stream > ? and stream <= ? and not exists
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq)`,
-  snapshots: "select stream from snapshot where stream > ? order by stream limit ?",
+  snapshots: "select stream from snapshot where stream > ? order by stream limit ? + 0",
   // A snapshot takes the place of the state that the first events were applied to, so that these are not needed.
   compact: `insert into state select stream, seq, version, text, missing from snapshot where stream > ? and stream <= ?
     on conflict(stream) do update set seq = excluded.seq, version = excluded.version, text = excluded.text,

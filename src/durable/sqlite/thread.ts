@@ -6,6 +6,7 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { newLineReader } from "../exported_lines.ts";
 import { PAGE_LENGTH } from "../limits.ts";
+import { CommitSlot, serveSlot, type SlotMemory } from "./commit_slot.ts";
 import {
   checkPlatform,
   type Files,
@@ -22,6 +23,7 @@ export interface OpenRequest {
   readonly path: string;
   /** Whether the file is only read, beside the thread that has it locked. */
   readonly isReader: boolean;
+  readonly slot?: SlotMemory | undefined;
 }
 
 /** Where a copy goes. It ends when `stop` is no longer 0: while it is made, the thread hears no other request. */
@@ -101,6 +103,7 @@ interface Given {
   readonly startImport: (database: DatabaseSync) => Import;
   readonly start: typeof startThread;
   readonly lock: typeof tryLock;
+  readonly commitFromSlot: typeof serveSlot;
   readonly files: Files;
   readonly pageLength: number;
 }
@@ -112,7 +115,7 @@ interface Given {
 function serve(
   thread: MessagePort,
   { DatabaseSync, backup }: typeof import("node:sqlite"),
-  { lines, startImport, start, lock, files, pageLength }: Given,
+  { lines, startImport, start, lock, commitFromSlot, files, pageLength }: Given,
 ): void {
   /** Codes of SQLite: nothing was written, because somebody else uses the file; and nobody knows what was written. */
   const [SQLITE_BUSY, SQLITE_IOERR] = [5, 10] as const;
@@ -140,6 +143,7 @@ function serve(
   let lookedAt = -Infinity;
   let folderPath: string;
   let folder = { changedAt: NaN, seenAt: 0, isSettled: false };
+  let slot: SlotMemory | undefined;
   let exported: ExportedLines | undefined;
   let imported: Import | undefined;
   /** Why nothing can be read or written any more. */
@@ -217,8 +221,8 @@ function serve(
   }
 
   /**
-   * Makes sure after a commit, and before it is confirmed, that the log still exists. On Linux a `stat` of the log makes
-   * the next commit a quarter slower, so that is skipped while its folder shows no change.
+   * Makes sure after a commit, and before it is confirmed, that the log still exists. On Linux a `stat` of the log
+   * makes the next commit a quarter slower, so that is skipped while its folder shows no change.
    */
   function checkLog(): void {
     const [changedAt, now] = [folderChangedAt(), nowMs()];
@@ -264,7 +268,8 @@ function serve(
   }
 
   const requests: Requests = {
-    open({ path, isReader }) {
+    open({ path, isReader, slot: memory }) {
+      slot = memory;
       if (isReader) file = path;
       else {
         file = fullNameOf(path);
@@ -421,13 +426,29 @@ function serve(
       const result = answer instanceof Promise ? await answer : answer;
       asker.postMessage([id, result], result instanceof Uint8Array ? [result.buffer as ArrayBuffer] : []);
     } catch (error) {
-      const { message, errcode = -1, name, code } = error as Error & {
-        readonly errcode?: number;
-        readonly code?: string;
-      };
-      asker.postMessage([id, undefined, { message, code: errcode, name: name === "Error" ? code ?? name : name }]);
+      replyWithError(id, error);
     }
+    if (name === "write" && slot !== undefined) commitFromSlot(slot, id, writeFromSlot);
     if (name === "close" && asker !== thread) thread.postMessage([id]);
+  }
+
+  function writeFromSlot(id: number, steps: string): boolean {
+    try {
+      const stopped = requests.write(steps);
+      if (stopped === undefined) return true;
+      asker.postMessage([id, stopped]);
+    } catch (error) {
+      replyWithError(id, error);
+    }
+    return false;
+  }
+
+  function replyWithError(id: number, error: unknown): void {
+    const { message, errcode = -1, name, code } = error as Error & {
+      readonly errcode?: number;
+      readonly code?: string;
+    };
+    asker.postMessage([id, undefined, { message, code: errcode, name: name === "Error" ? code ?? name : name }]);
   }
 
   thread.onmessage = hear;
@@ -457,6 +478,7 @@ function program(): string {
     startImport: (database) => (${newImport})(database, ${newLineReader}),
     start: ${startThread},
     lock: ${tryLock},
+    commitFromSlot: ${serveSlot},
     files: (${platformFiles})(),
     pageLength: ${PAGE_LENGTH},
   })`;
@@ -466,16 +488,15 @@ function program(): string {
 export class SqliteThread {
   readonly #line: Line;
   readonly #asked: Map<number, PromiseWithResolvers<unknown>> = new Map();
+  #slot: CommitSlot | undefined;
   #lastId = 0;
   #failure: { readonly cause: unknown } | undefined;
 
   private constructor(connect: (heard: (reply: Reply) => void) => Line, copied?: (pages: number) => void) {
-    this.#line = connect(([id, result, error]) => {
-      const asked = this.#asked.get(id);
-      if (asked === undefined && id === 0) copied?.(result as number);
-      this.#asked.delete(id);
-      if (error === undefined) asked?.resolve(result);
-      else asked?.reject(new SqliteError(error));
+    this.#line = connect((reply) => {
+      this.#slot?.poll();
+      if (reply[0] === 0 && !this.#asked.has(0)) copied?.(reply[1] as number);
+      else this.#settle(reply);
     });
   }
 
@@ -511,7 +532,8 @@ export class SqliteThread {
   /** Opens a file, and returns its full name. */
   async open(request: OpenRequest): Promise<string> {
     await this.#answerTo(0);
-    return await this.ask("open", request);
+    if (!request.isReader) this.#slot = new CommitSlot((id) => this.#settle([id, undefined]));
+    return await this.ask("open", { ...request, slot: this.#slot?.memory });
   }
 
   /** Makes a request. It rejects with a {@linkcode SqliteError} where the thread could not do it. */
@@ -542,15 +564,28 @@ export class SqliteThread {
   end(cause: unknown): void {
     this.#failure ??= { cause };
     this.#line.close();
+    this.#slot?.close();
     for (const { reject } of this.#asked.values()) reject(this.#failure.cause);
     this.#asked.clear();
   }
 
   #ask(name: keyof Requests, argument: unknown, transfer: Transferable[] = []): Promise<unknown> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure.cause);
-    const id = ++this.#lastId;
-    this.#line.postMessage([id, name, argument], transfer);
+    const id = this.#lastId + 1;
+    if (name !== "write" || this.#asked.size > 0 || !this.#slot?.offer(id, argument as string)) {
+      this.#slot?.interrupt(id);
+      this.#line.postMessage([id, name, argument], transfer);
+    }
+    // Only now, because `postMessage` may throw and the slot relies on ids without gaps.
+    this.#lastId = id;
     return this.#answerTo(id);
+  }
+
+  #settle([id, result, error]: Reply): void {
+    const asked = this.#asked.get(id);
+    this.#asked.delete(id);
+    if (error === undefined) asked?.resolve(result);
+    else asked?.reject(new SqliteError(error));
   }
 
   #answerTo(id: number): Promise<unknown> {

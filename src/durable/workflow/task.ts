@@ -164,9 +164,30 @@ export class Task {
   }
 }
 
+/** The argument of a step. All its members are own properties, so that it can be destructured and spread. */
+class UserContext implements StepContext {
+  // Shared by all instances. A getter in an object literal would keep the whole run alive until a major collection.
+  static readonly #lazySignal: PropertyDescriptor = {
+    enumerable: true,
+    get(this: UserContext): AbortSignal {
+      return this.#source.signal;
+    },
+  };
+  declare readonly signal: AbortSignal;
+  readonly idempotencyKey: string;
+  readonly at: StepContext["at"];
+  readonly #source: TryContext;
+
+  constructor(source: TryContext, idempotencyKey: string, at: StepContext["at"]) {
+    this.#source = source;
+    this.idempotencyKey = idempotencyKey;
+    this.at = at;
+    Object.defineProperty(this, "signal", UserContext.#lazySignal);
+  }
+}
+
 /** What a try can use, until it is over. */
 class TryContext {
-  /** Its parts can be taken out. */
   readonly forUser: StepContext;
   readonly #options: TaskOptions;
   readonly #task: Task;
@@ -179,18 +200,14 @@ class TryContext {
   constructor(routes: Routes, options: TaskOptions, task: Task) {
     this.#options = options;
     this.#task = task;
-    const signal = () => this.#signal();
-    this.forUser = {
-      idempotencyKey: options.idempotencyKey,
-      // Most steps do not look at it, and to make one takes longer than many of them.
-      get signal() {
-        return signal();
-      },
-      at: <M extends AnyMessage>(kind: Entity<M>, key: string) => {
+    this.forUser = new UserContext(
+      this,
+      options.idempotencyKey,
+      <M extends AnyMessage>(kind: Entity<M>, key: string) => {
         const stream = streamOf(kind.name, checkKey(key));
         return KeyedRef.of<M>(routes, stream, (type) => this.#idOf(type, stream));
       },
-    };
+    );
   }
 
   /** Nobody waits for the try any more. */
@@ -204,7 +221,8 @@ class TryContext {
     this.#isOver = true;
   }
 
-  #signal(): AbortSignal {
+  /** Created on first use: most steps do not need it, and it costs more than many of them. */
+  get signal(): AbortSignal {
     if (this.#stop === undefined) {
       this.#stop = new AbortController();
       if (this.#abortedBy !== undefined) this.#stop.abort(this.#abortedBy.reason);

@@ -127,6 +127,10 @@ Deno.test("SqliteStore loses nothing when another program has deleted its log", 
       assertEquals(await writer.write(turn("k/a", { state: state(`${text}`) })), "stored");
       assertEquals(await engineOf(store).load("k/a").then((loaded) => loaded.state?.text), `${text}`);
     }
+    // After two seconds without a change in the folder, the store checks the folder in place of the log.
+    for (const until = performance.now() + 2_200; performance.now() < until;) {
+      await writer.write(turn("k/a", { state: state("4") }));
+    }
     await Deno.remove(`${path}-wal`);
     await writer.write(turn("k/a", { state: state("5") }));
     // What a crash would leave at this moment.
