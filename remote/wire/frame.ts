@@ -578,7 +578,7 @@ const PIECE_BYTES_MAX = 1_024;
 /** Up to here a loop is faster than set() with one more view. */
 const LOOP_BYTES_MAX = 128;
 
-let slab = new Uint8Array(SLAB_BYTES);
+let slab = new ArrayBuffer(SLAB_BYTES);
 let used = 0;
 
 /** Copies a range of bytes. Small copies share a slab, because an allocation costs about 300 ns and a view 60 ns. */
@@ -586,10 +586,10 @@ function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const length = end - start;
   if (length > PIECE_BYTES_MAX) return bytes.slice(start, end);
   if (used + length > SLAB_BYTES) {
-    slab = new Uint8Array(SLAB_BYTES);
+    slab = new ArrayBuffer(SLAB_BYTES);
     used = 0;
   }
-  const copy = slab.subarray(used, used + length);
+  const copy = new Uint8Array(slab, used, length);
   used += length;
   if (length > LOOP_BYTES_MAX) copy.set(bytes.subarray(start, end));
   else for (let at = 0; at < length; at++) copy[at] = bytes[start + at]!;

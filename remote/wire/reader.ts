@@ -38,6 +38,11 @@ export class Reader {
 
   /** Reads a tag: the field number times 8, plus the wire type. */
   tag(): number {
+    const first = this.bytes[this.at]!;
+    if (first >= 8 && first < 0x80 && this.at < this.end) {
+      this.at++;
+      return first;
+    }
     const tag = this.uint();
     if (tag > 0xFFFF_FFFF || tag < 8) throw malformed(`${tag} is no tag`);
     return Number(tag);
@@ -81,10 +86,11 @@ export class Reader {
 
   /** Skips a length-delimited value, and returns the offset at which its content starts. */
   delimited(): number {
-    const length = this.uint();
+    const isShort = this.at < this.end && this.bytes[this.at]! < 0x80;
+    const length = isShort ? this.bytes[this.at++]! : Number(this.uint());
     if (length > this.end - this.at) throw malformed("a field is cut off");
     const start = this.at;
-    this.at += Number(length);
+    this.at += length;
     return start;
   }
 

@@ -20,6 +20,8 @@ interface Entry {
 /** Decodes UTF-8, and caches short strings in a table of fixed size. */
 export class StringCache {
   readonly #slots: (Entry | undefined)[] = new Array(SLOTS).fill(undefined);
+  /** The latest entry of each length. Messages come in runs with the same names, which then need no hash. */
+  readonly #recent: (Entry | undefined)[] = new Array(CACHED_BYTES_MAX + 1).fill(undefined);
 
   /**
    * Decodes the bytes from `start` to `end`.
@@ -30,13 +32,17 @@ export class StringCache {
     const length = end - start;
     if (length === 0) return "";
     if (length > CACHED_BYTES_MAX) return decodeUtf8(bytes.subarray(start, end));
+    const recent = this.#recent[length];
+    if (recent !== undefined && isSame(recent.bytes, bytes, start, length)) return recent.text;
+    return (this.#recent[length] = this.#entryOf(bytes, start, end)).text;
+  }
+
+  #entryOf(bytes: Uint8Array, start: number, end: number): Entry {
     const slot = slotOf(bytes, start, end);
     const entry = this.#slots[slot];
-    if (entry !== undefined && isSame(entry.bytes, bytes, start, length)) return entry.text;
+    if (entry !== undefined && isSame(entry.bytes, bytes, start, end - start)) return entry;
     const own = bytes.slice(start, end);
-    const text = decodeUtf8(own);
-    this.#slots[slot] = { bytes: own, text };
-    return text;
+    return this.#slots[slot] = { bytes: own, text: decodeUtf8(own) };
   }
 }
 
