@@ -5,10 +5,11 @@
 
 import { type JsonLook, jsonLoss, jsonWithoutAddress, keepEnd } from "../src/spi.ts";
 import type { Codec } from "./protocol.ts";
+import { utf8Of } from "./wire/slab.ts";
 
 const encoder = new TextEncoder();
-// Invalid UTF-8 must fail the message instead of turning into replacement characters.
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const lenientDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
+const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** The maximum length of the field path in an error. The end is kept, because the innermost names help most. */
 const LOSS_CHARS_MAX = 300;
@@ -75,12 +76,32 @@ export function json<T>(): JsonCodec<T>;
 export function json<T>(check: (value: unknown) => T): Codec<T>;
 export function json<T>(check?: (value: unknown) => T): Codec<T> {
   return {
-    encode: (value) => encoder.encode(textOf(value, check !== undefined)),
+    encode: check === undefined ? encodePlain : encodeRevivable,
     decode: (bytes) => {
-      const value: unknown = bytes.length === 0 ? undefined : JSON.parse(decoder.decode(bytes));
+      const value: unknown = bytes.length === 0 ? undefined : JSON.parse(decodeText(bytes));
       return check === undefined ? value as T : check(value);
     },
   };
+}
+
+function encodePlain(value: unknown): Uint8Array {
+  return encoder.encode(textOf(value, false));
+}
+
+function encodeRevivable(value: unknown): Uint8Array {
+  return encoder.encode(textOf(value, true));
+}
+
+/** Calls `codec.encode`. For a JSON codec it takes a faster way, whose bytes share a buffer with other payloads. */
+export function encodeWith(codec: { encode(value: unknown): unknown }, value: unknown): unknown {
+  const isJson = codec.encode === encodePlain || codec.encode === encodeRevivable;
+  return isJson ? utf8Of(textOf(value, codec.encode === encodeRevivable)) : codec.encode(value);
+}
+
+/** Throws on invalid UTF-8. The strict decoder is slower, so it only checks texts with a replacement character. */
+function decodeText(bytes: Uint8Array): string {
+  const text = lenientDecoder.decode(bytes);
+  return text.includes("\uFFFD") ? strictDecoder.decode(bytes) : text;
 }
 
 function textOf(value: unknown, allowsToJson: boolean): string {

@@ -5,6 +5,7 @@
 
 import type { AnyMessage, Reply } from "../mod.ts";
 import type { JsonCarries } from "../src/spi.ts";
+import { encodeWith } from "./json.ts";
 import { type EncodedRoute, encodeRoute, NAME_BYTES_MAX, NOTHING } from "./wire/frame.ts";
 
 /** The result of `encode`: bytes, or a protobufjs-style writer whose `finish()` returns them. */
@@ -193,7 +194,7 @@ export class MessageCodecs {
 
   /** Encodes a message; throws what the codec throws. */
   encode(message: AnyMessage): Uint8Array {
-    return finish(this.#request.encode(message));
+    return finish(encodeWith(this.#request, message));
   }
 
   /** Decodes a message; throws what the codec throws. */
@@ -211,7 +212,7 @@ export class MessageCodecs {
 
   /** Encodes a reply; throws what the codec throws. */
   encodeReply(value: unknown): Uint8Array {
-    return this.#reply === undefined ? NOTHING : finish(this.#reply.encode(value));
+    return this.#reply === undefined ? NOTHING : finish(encodeWith(this.#reply, value));
   }
 
   /** Decodes a reply; throws what the codec throws. */

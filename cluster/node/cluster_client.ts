@@ -333,6 +333,7 @@ export class FollowingAddr implements Loaded {
   /** The actor as it can be reached now. */
   #refFor(message: AnyMessage): ActorRef<AnyMessage> | Unsent {
     const found = this.#locate();
+    if (found !== undefined && !("route" in found)) return this.#addrThere(found);
     const about = { target: this.id, messageType: typeOf(message) };
     if (found === undefined) {
       const why = this.#home.hasLeft
@@ -340,19 +341,16 @@ export class FollowingAddr implements Loaded {
         : `no node of the cluster has an actor "${this.name}"`;
       return new NoActorError(`Cannot send "${about.messageType}": ${why}`, about);
     }
-    if ("route" in found) {
-      const codecs = this.#table.get(about.messageType);
-      if (codecs === undefined) {
-        const cause = new TypeError("The protocol has no message of this type");
-        const text = `Cannot send "${about.messageType}" to ${this.id}: ${cause.message}`;
-        return new MessageRefusedError(text, { ...about, cause });
-      }
-      const route = found.route(codecs.name);
-      if (typeof route !== "string") return route.ref;
-      const text = `"${this.name}" is registered on this node, but the router has no route for the message`;
-      return new NoRouteError(`Cannot send "${about.messageType}": ${text}`, about);
+    const codecs = this.#table.get(about.messageType);
+    if (codecs === undefined) {
+      const cause = new TypeError("The protocol has no message of this type");
+      const text = `Cannot send "${about.messageType}" to ${this.id}: ${cause.message}`;
+      return new MessageRefusedError(text, { ...about, cause });
     }
-    return this.#addrThere(found);
+    const route = found.route(codecs.name);
+    if (typeof route !== "string") return route.ref;
+    const text = `"${this.name}" is registered on this node, but the router has no route for the message`;
+    return new NoRouteError(`Cannot send "${about.messageType}": ${text}`, about);
   }
 
   #addrThere(found: Extract<ResolvedName, { client: unknown }>): ActorRef<AnyMessage> {

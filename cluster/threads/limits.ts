@@ -13,6 +13,12 @@ export const BUFFER_BYTES = 65_536;
 export const READS_PER_TURN = 16;
 
 /**
+ * The same in bytes: fewer small messages than a default mailbox holds. An actor that the scheduler has paused
+ * continues before its mailbox is full, so its senders keep their credit.
+ */
+export const BYTES_PER_TURN = 8_192;
+
+/**
  * Microtasks that a write takes after its bytes are on their way. Messages of a busy sender gather meanwhile, so that
  * the other thread is woken once for many of them.
  */

@@ -6,7 +6,14 @@
 
 import type { Address, Connection } from "../../remote/mod.ts";
 import { CinemaError, systemClock } from "../../src/spi.ts";
-import { BUFFER_BYTES, GATHER_MICROTASKS, POLL_MS, READS_PER_TURN, SLEEPS_AFTER_POLL } from "./limits.ts";
+import {
+  BUFFER_BYTES,
+  BYTES_PER_TURN,
+  GATHER_MICROTASKS,
+  POLL_MS,
+  READS_PER_TURN,
+  SLEEPS_AFTER_POLL,
+} from "./limits.ts";
 
 // The 32-bit words before the bytes of a ring. READ and WRITTEN count bytes and wrap around. They are a cache line
 // apart, because different cores write them.
@@ -31,7 +38,7 @@ export class RingConnection implements Connection {
   readonly #onClose: () => void;
   /** Bytes that the last read has returned. They are a view of the ring, so the next read frees them. */
   #lent = 0;
-  #readsInTurn = 0;
+  #bytesInTurn = 0;
   #sleepsBeforePoll = SLEEPS_AFTER_POLL;
   #isClosed = false;
 
@@ -49,16 +56,17 @@ export class RingConnection implements Connection {
   async read(): Promise<Uint8Array | undefined> {
     const ring = this.#incoming;
     ring.free(this.#lent);
+    this.#bytesInTurn += Math.max(this.#lent, BYTES_PER_TURN / READS_PER_TURN);
     this.#lent = 0;
-    if (++this.#readsInTurn > READS_PER_TURN) {
-      this.#readsInTurn = 0;
+    if (this.#bytesInTurn >= BYTES_PER_TURN) {
+      this.#bytesInTurn = 0;
       await systemClock.yield();
     }
     while (!this.#isClosed) {
       // Before the bytes are looked at: the other side may write its last ones and close in between.
       const { isClosed } = ring;
       if (ring.used > 0) {
-        const bytes = ring.peek();
+        const bytes = ring.peek(BYTES_PER_TURN - this.#bytesInTurn);
         this.#lent = bytes.length;
         return bytes;
       }
@@ -94,7 +102,7 @@ export class RingConnection implements Connection {
     if (this.#sleepsBeforePoll > 0) this.#sleepsBeforePoll--;
     else {
       const until = systemClock.now() + POLL_MS;
-      this.#readsInTurn = 0;
+      this.#bytesInTurn = 0;
       do await systemClock.yield(); while (ring.used === 0 && !ring.isClosed && systemClock.now() < until);
       if (ring.used > 0) return;
       this.#sleepsBeforePoll = SLEEPS_AFTER_POLL;
@@ -131,10 +139,10 @@ class Ring {
     return length;
   }
 
-  /** The next bytes, as far as they are in one piece. They stay until they are freed. */
-  peek(): Uint8Array {
+  /** The next bytes, up to `lengthMax` in one piece. They stay until they are freed. */
+  peek(lengthMax: number): Uint8Array {
     const start = Atomics.load(this.#words, READ) & (BUFFER_BYTES - 1);
-    return this.#bytes.subarray(start, start + this.used);
+    return this.#bytes.subarray(start, start + Math.min(this.used, lengthMax));
   }
 
   free(length: number): void {

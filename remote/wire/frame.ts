@@ -7,6 +7,7 @@
  */
 
 import { DELIMITED, malformed, Reader, VARINT } from "./reader.ts";
+import { copyOf, utf8Of } from "./slab.ts";
 import { decodeUtf8, type StringCache } from "./string_cache.ts";
 import { WireError } from "./wire_error.ts";
 
@@ -360,8 +361,6 @@ function decodeCredit(reader: Reader, before: Credit = NO_CREDIT): Credit {
   return credit;
 }
 
-const UTF8 = new TextEncoder();
-
 /** The initial buffer size, kept small so that idle connections use little memory. */
 const BUFFER_BYTES_MIN = 4_096;
 /** A larger buffer is not used again, so that one large frame does not hold memory for the life of the connection. */
@@ -472,7 +471,7 @@ export class FrameWriter {
 
   /** Writes a text field, unless the text is empty. */
   text(field: number, text: string | undefined): void {
-    if (text !== undefined && text !== "") this.blob(field, UTF8.encode(text));
+    if (text !== undefined && text !== "") this.blob(field, utf8Of(text));
   }
 
   /** Writes a field of bytes. */
@@ -567,31 +566,4 @@ export class FrameWriter {
     larger.set(this.#bytes.subarray(0, this.length));
     this.#bytes = larger;
   }
-}
-
-/** The size of a slab, a buffer shared by small payloads. A slab stays in memory as long as any of its payloads. */
-const SLAB_BYTES = 8_192;
-
-/** Larger payloads get a buffer of their own, so that a few of them do not waste most of a shared one. */
-const PIECE_BYTES_MAX = 1_024;
-
-/** Up to here a loop is faster than set() with one more view. */
-const LOOP_BYTES_MAX = 128;
-
-let slab = new ArrayBuffer(SLAB_BYTES);
-let used = 0;
-
-/** Copies a range of bytes. Small copies share a slab, because an allocation costs about 300 ns and a view 60 ns. */
-function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  const length = end - start;
-  if (length > PIECE_BYTES_MAX) return bytes.slice(start, end);
-  if (used + length > SLAB_BYTES) {
-    slab = new ArrayBuffer(SLAB_BYTES);
-    used = 0;
-  }
-  const copy = new Uint8Array(slab, used, length);
-  used += length;
-  if (length > LOOP_BYTES_MAX) copy.set(bytes.subarray(start, end));
-  else for (let at = 0; at < length; at++) copy[at] = bytes[start + at]!;
-  return copy;
 }

@@ -1,0 +1,57 @@
+/**
+ * Allocates small payloads as views of a shared buffer, the slab: an allocation costs about 300 ns and a view 60 ns.
+ * @module
+ */
+
+/** A slab stays in memory as long as any of its payloads. */
+const SLAB_BYTES = 8_192;
+
+/** Larger payloads get a buffer of their own, so that a few of them do not waste most of a shared one. */
+const PIECE_BYTES_MAX = 1_024;
+
+/** Up to here a loop is faster than a call of the platform. */
+const LOOP_BYTES_MAX = 128;
+
+const UTF8 = new TextEncoder();
+
+class Slab {
+  #buffer = new ArrayBuffer(0);
+  #used = 0;
+
+  allocate(length: number): Uint8Array {
+    // `byteLength` is also 0 after a handler has transferred the buffer of its payload.
+    if (this.#used + length >= this.#buffer.byteLength) {
+      this.#buffer = new ArrayBuffer(SLAB_BYTES);
+      this.#used = 0;
+    }
+    this.#used += length;
+    return new Uint8Array(this.#buffer, this.#used - length, length);
+  }
+}
+
+// Handlers can reach the buffer of a received payload, so outgoing payloads have another one.
+const [incoming, outgoing] = [new Slab(), new Slab()];
+
+/** Copies a range of received bytes. */
+export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const length = end - start;
+  if (length > PIECE_BYTES_MAX) return bytes.slice(start, end);
+  const copy = incoming.allocate(length);
+  if (length > LOOP_BYTES_MAX) copy.set(bytes.subarray(start, end));
+  else for (let at = 0; at < length; at++) copy[at] = bytes[start + at]!;
+  return copy;
+}
+
+/** Encodes an outgoing text as UTF-8. Only short ASCII texts go into the slab, since their size is known in advance. */
+export function utf8Of(text: string): Uint8Array {
+  const { length } = text;
+  if (length > PIECE_BYTES_MAX) return UTF8.encode(text);
+  const bytes = outgoing.allocate(length);
+  if (length > LOOP_BYTES_MAX) return UTF8.encodeInto(text, bytes).read === length ? bytes : UTF8.encode(text);
+  for (let at = 0; at < length; at++) {
+    const code = text.charCodeAt(at);
+    if (code > 0x7F) return UTF8.encode(text);
+    bytes[at] = code;
+  }
+  return bytes;
+}
