@@ -9,12 +9,11 @@ import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { Threads } from "@cinema/cinema/threads";
 import { solutionsIn, Solvers } from "../../examples/queens/solver.ts";
 import { expectHandled } from "../compare.ts";
-import { CounterProtocol } from "../remote_counter.ts";
 import type { BareRing } from "./bare_worker.ts";
-import { Counters } from "./counters.ts";
+import { Counters, PROTOCOLS } from "./counters.ts";
 
-const ROUNDS = 7;
-const WARMUP = 2;
+const ROUNDS = 11;
+const WARMUP = 4;
 const ASKS = 2_000;
 const TELLS = 100_000;
 const body = new Uint8Array(16);
@@ -48,14 +47,14 @@ async function bareWorker(ring?: BareRing): Promise<Worker> {
   return worker;
 }
 
-function actorWire(client: ClusterClient, name: string): Wire {
-  const counter = client.remoteAddr(name, CounterProtocol);
+function actorWire(client: ClusterClient, name: keyof typeof PROTOCOLS): Wire {
+  const counter = client.remoteAddr(name, PROTOCOLS[name]);
   return {
-    ask: () => counter.send({ type: "ping", body }),
+    ask: () => counter.send({ type: "sum" }),
     async tells() {
-      const before = await counter.send({ type: "count" });
-      for (let n = 0; n < TELLS; n++) await counter.doSend({ type: "tick", body });
-      expectHandled((await counter.send({ type: "count" })).handled - before.handled, TELLS);
+      const before = await counter.send({ type: "sum" });
+      for (let n = 0; n < TELLS; n++) await counter.doSend({ type: "add", n: 1 });
+      expectHandled((await counter.send({ type: "sum" })).n - before.n, TELLS);
     },
   };
 }
@@ -119,7 +118,7 @@ async function messages(): Promise<void> {
   await node.join([]);
   const args = ["run", "--allow-net", import.meta.resolve("./counters.ts"), "--seed", node.addr];
   await using _process = new Deno.Command(Deno.execPath(), { args, stdin: "piped" }).spawn();
-  await node.waitForActor("counter");
+  await node.waitForActor("protobuf");
   const memory = new SharedArrayBuffer(128 + 4_096 * body.length);
   const ring = {
     written: new Int32Array(memory, 0, 1),
@@ -128,10 +127,10 @@ async function messages(): Promise<void> {
   };
   const bare = await bareWorker(ring);
   const wires = {
-    "threads": actorWire(shared.client, "counter"),
-    "threads, a mailbox of 4,096": actorWire(shared.client, "roomy"),
-    "threads without shared memory": actorWire(ports.client, "counter"),
-    "two processes": actorWire(new ClusterClient(node), "counter"),
+    "threads": actorWire(shared.client, "protobuf"),
+    "threads, JSON": actorWire(shared.client, "json"),
+    "threads without shared memory": actorWire(ports.client, "protobuf"),
+    "two processes": actorWire(new ClusterClient(node), "protobuf"),
     "a bare ring": ringWire(ring),
     "bare postMessage": portWire(bare),
   };

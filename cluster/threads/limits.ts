@@ -6,6 +6,12 @@
 /** Threads of one start. Each learns the names of every other, so the cost of a start grows with the square of this. */
 export const THREADS_MAX = 64;
 
+/**
+ * Threads that start before the first one has loaded its module. Under `deno test` each of them type-checks the module,
+ * until one has cached the result.
+ */
+export const FIRST_STARTS_MAX = 4;
+
 /** Bytes that may be on their way in one direction of a connection: a thousand small messages. A power of two. */
 export const BUFFER_BYTES = 65_536;
 

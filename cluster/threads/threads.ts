@@ -9,12 +9,12 @@ import { ClusterClient } from "../node/cluster_client.ts";
 import type { ClusterNode } from "../node/cluster_node.ts";
 import { MAIN, type Relayed } from "./control.ts";
 import type { ThreadError } from "./errors.ts";
-import { LOGGED_CHARS_MAX, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
+import { FIRST_STARTS_MAX, LOGGED_CHARS_MAX, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
 import { type Config, configOf, type ThreadsOptions } from "./options.ts";
 import { Thread } from "./thread.ts";
 import type { ThreadModule } from "./thread_module.ts";
 import { ThreadNode } from "./thread_node.ts";
-import { parentThread } from "./worker.ts";
+import { coreCount, parentThread } from "./worker.ts";
 
 /**
  * Something that happened to a thread; `kind` says what:
@@ -158,8 +158,7 @@ export class Threads implements AsyncDisposable {
     const threads: Thread[] = [];
     for (let index = 0; index < this.count && this.#shutdown === undefined; index++) {
       threads.push(this.#spawn(index, []));
-      // The first one alone: under `deno test`, each would check the types of the module until one has cached that.
-      if (index === 0) await threads[0]!.loaded;
+      if (threads.length === Math.min(coreCount(), FIRST_STARTS_MAX)) await threads[0]!.loaded;
     }
     const members = await Promise.all(threads.map(({ ready }) => ready));
     await Promise.all([this.#main, ...threads].map((each) => each.learn(members)));

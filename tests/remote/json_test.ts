@@ -107,3 +107,9 @@ Deno.test("A message in JSON that does not pass its check is refused, and no han
   const lost = await assertRejects(() => shelf.send({ type: "store", key: "bad", value: 1 }), ReplyLostError);
   assertEquals(lost.outcome, "handled");
 });
+
+Deno.test("json() carries a replacement character, and refuses bytes that would turn into one", () => {
+  const codec = json<string>();
+  assertEquals(codec.decode(new TextEncoder().encode('"\uFFFD"')), "\uFFFD");
+  assertThrows(() => codec.decode(Uint8Array.of(0x22, 0xFF, 0x22)), TypeError);
+});

@@ -111,7 +111,11 @@ export const LAYERS: readonly Layer[] = [
   // It needs the processes and the proxy of the tests.
   { path: "bench/soak/", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "protobufjs"] },
   // It measures the example, and bare workers.
-  { path: "bench/threads/", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`, "node:worker_threads"] },
+  {
+    path: "bench/threads/",
+    files: ANYTHING,
+    packages: [OWN_NAME, `${OWN_NAME}/`, "node:worker_threads", "protobufjs"],
+  },
   // It needs certificates, as the tests do.
   { path: "bench/remote_bench.ts", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`] },
   // It needs nodes in processes of their own, as the tests do.
