@@ -6,19 +6,19 @@
 import { ANSWERS_REMEMBERED_MAX } from "./limits.ts";
 import type { AnsweredRow } from "./turn.ts";
 
-/** New messages after which it is believed again that those come that are new. */
+/** How many lookups must find no answer before keys are assumed to be new again. */
 const DOUBTS = 100;
 
-/** Remembers those that are not stored yet, and the latest others. The store has all, and takes none twice. */
+/** Caches uncommitted answers and the latest stored ones. The store has all of them, and rejects duplicates. */
 export class AnsweredKeys {
   readonly #pending: Map<string, AnsweredRow> = new Map();
   readonly #stored: Map<string, AnsweredRow> = new Map();
   /** For how many more messages the store is asked first. */
   #doubts = 0;
-  /** The last message for which it was. */
+  /** The last key that was looked up. */
   #lookedUpId: string | undefined;
 
-  /** The answer, where it is remembered. */
+  /** The cached answer, if any. */
   get(id: string): AnsweredRow | undefined {
     return this.#pending.get(id) ?? this.#stored.get(id);
   }
@@ -28,7 +28,7 @@ export class AnsweredKeys {
     this.#pending.set(row.id, row);
   }
 
-  /** It has arrived there. */
+  /** Marks an answer as stored. */
   stored(row: AnsweredRow): void {
     if (this.#pending.get(row.id) === row) this.#pending.delete(row.id);
     this.#stored.delete(row.id);
@@ -37,14 +37,14 @@ export class AnsweredKeys {
     const [oldest] = this.#stored.keys();
     this.#stored.delete(oldest!);
   }
-  /** The actor goes on with what is stored. */
+  /** Drops uncommitted answers when the actor is reloaded. */
   forgetPending(): void {
     this.#pending.clear();
   }
 
   /**
-   * A message came again that was answered before the actor was in memory. Others will, too: where each were handled
-   * first and refused by the store, all that came with it would be handled again.
+   * Called when the store rejects a duplicate key that was not cached. More duplicates are likely, and each rejection
+   * makes the actor's later turns run again, so the next keys are looked up first.
    */
   doubt(): void {
     this.#doubts = DOUBTS;
@@ -55,7 +55,7 @@ export class AnsweredKeys {
     return this.#doubts > 0 && this.#lookedUpId !== id;
   }
 
-  /** The store has this answer, or none. */
+  /** Records the result of a lookup. */
   lookedUp(id: string, row: AnsweredRow | undefined): void {
     this.#lookedUpId = id;
     if (row === undefined) this.#doubts--;

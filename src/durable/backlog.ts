@@ -1,5 +1,5 @@
 /**
- * Works off rows that the store keeps until they are handled: messages between actors, and timers that are due.
+ * Delivers rows that the store keeps until they are handled: messages between actors, and due timers.
  * @module
  */
 
@@ -12,31 +12,31 @@ export interface BacklogOptions<Row extends { readonly text: string }> {
   readonly clock: Clock;
   /** The next page of the rows, in the order in which they are to be handled. */
   readonly read: (after: Row | undefined) => Promise<readonly Row[]>;
-  /** A text that no other row has. */
+  /** A unique id for the row. */
   readonly idOf: (row: Row) => string;
   /** Whether this process runs the actor that a row is for. */
   readonly isOurs: (row: Row) => boolean;
-  /** Resolves when the row was handled, and has gone from the store. What it rejects with, others are told. */
+  /** Resolves when the row is handled and deleted. The backlog retries on rejection, and does not report the error. */
   readonly deliver: (row: Row) => Promise<unknown>;
 }
 
 /**
- * See the module. It has a bounded number of rows in hand; the others stay in the store, where it looks for them when
- * it has room. Rows are begun in their order. One that fails is tried again, later and later, and holds up no other.
+ * Keeps a bounded number of rows in flight, and reads more from the store when there is room. Deliveries start in
+ * order. A failed one is retried with backoff, and does not block the others.
  */
 export class Backlog<Row extends { readonly text: string }> {
   readonly #options: BacklogOptions<Row>;
-  /** The rows in hand: those that are being handled, and those that wait for another try. */
+  /** Rows that are being delivered, or wait for a retry. */
   readonly #inHand: Map<string, ClockTimer | undefined> = new Map();
   #paused = 0;
-  /** Whether the store may have rows that are not in hand. */
+  /** Whether the store may have rows that are not in flight. */
   #isBehind = false;
   #isReading = false;
-  /** Where it is in the store. */
+  /** The cursor of the current scan. */
   #after: Row | undefined;
-  /** Whether rows were stored since the last page was asked for, behind all others. */
+  /** Whether rows were appended since the last page was requested. */
   #hasMore = false;
-  /** Whether there may be new rows anywhere, so that it goes through the store once more. */
+  /** Whether another scan must follow, because there may be new rows before the cursor. */
   #isOnceMore = false;
   #restart: ClockTimer | undefined;
   #isClosed = false;
@@ -46,7 +46,7 @@ export class Backlog<Row extends { readonly text: string }> {
     this.#options = options;
   }
 
-  /** How many rows are in hand. */
+  /** The number of rows in flight. */
   get size(): number {
     return this.#inHand.size;
   }
@@ -55,7 +55,7 @@ export class Backlog<Row extends { readonly text: string }> {
   add(rows: readonly Row[]): void {
     for (const row of rows) {
       if (this.#isBehind || this.#inHand.size >= DELIVERIES_MAX) {
-        // Behind others that are still in the store it has to wait for its turn.
+        // The row must not overtake earlier ones that are still in the store.
         this.#isBehind = this.#hasMore = true;
         return this.#read();
       }
@@ -63,9 +63,9 @@ export class Backlog<Row extends { readonly text: string }> {
     }
   }
 
-  /** Looks at all that the store has: a kind was hosted, or a timer is due. */
+  /** Scans the store from the start, after a kind was hosted or a timer became due. */
   restart(): void {
-    // Not at once where it is under way: it would never come to an end while more is stored.
+    // A running scan finishes first. Restarting it each time could keep it from ever reaching the end.
     if (this.#isBehind) this.#isOnceMore = true;
     else {
       this.#isBehind = true;
@@ -74,7 +74,7 @@ export class Backlog<Row extends { readonly text: string }> {
     this.#read();
   }
 
-  /** Begins nothing any more. */
+  /** Starts no further deliveries. */
   close(): void {
     this.#isClosed = true;
     this.#restart?.cancel();
@@ -88,7 +88,7 @@ export class Backlog<Row extends { readonly text: string }> {
       this.#isReading = false;
       this.#read();
     }, () => {
-      // The store says why to those who store something. Here it is asked again.
+      // Store errors are reported through commits, so this read is only retried.
       this.#isReading = false;
       this.#restartIn(RETRY_MIN_MS);
     });
@@ -122,7 +122,7 @@ export class Backlog<Row extends { readonly text: string }> {
   #tryLater(row: Row, id: string, pauseMs: number): void {
     if (this.#isClosed) return;
     if (this.#paused >= DELIVERIES_MAX / 2) {
-      // So many fail that others would find no room: this one stays in the store until it is looked for again.
+      // Failing rows would crowd out the others, so this one is left in the store for a later scan.
       this.#restartIn(RETRY_MAX_MS);
       return this.#drop(id);
     }

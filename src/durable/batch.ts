@@ -11,10 +11,10 @@ export interface PlacedEvent extends EventRow {
   readonly id: number;
 }
 
-/** What a commit does to one actor: of each row only the last word is left. What is deleted goes first. */
+/** The writes of a commit for one actor. The last write to each row wins, and deletion is applied first. */
 export interface Writes {
   isDeleted: boolean;
-  /** The state is that after all events so far. */
+  /** Whether `state` replaces all events so far. */
   isCompacted: boolean;
   state: StateRow | undefined;
   snapshot: StateRow | undefined;
@@ -29,11 +29,11 @@ const NO_TIMERS: Map<string, TimerRow | undefined> = new Map();
 
 /** See the module. */
 export class Batch {
-  /** The position that the shard has before it. */
+  /** The position of the shard before this commit. */
   readonly before: number;
   /** How many turns there are: each takes one position. */
   turns = 0;
-  /** Characters that it has to store. */
+  /** The number of characters to store. */
   length = 0;
   /** By stream. */
   readonly actors: Map<string, Writes> = new Map();

@@ -1,16 +1,16 @@
 /**
- * A message that is more than itself to a durable actor: it comes with a key, from a timer, or from another actor.
+ * A message with the data needed to deduplicate it: an idempotency key, a timer, or the id of a tell.
  * @module
  */
 
 import type { AnyMessage } from "../message.ts";
 import type { TellId, TimerRow } from "./turn.ts";
 
-/** Why a message must be handled once, however often it comes. */
+/** The source of a message that must be handled only once. */
 export type Origin =
   /**
-   * It has an idempotency key, and its answer is kept for so many ms. `content` tells whether it comes again with the
-   * same message.
+   * An idempotency key, whose answer is kept for `keptMs`. `content` is a hash that detects reuse of the key for
+   * another message.
    */
   | { readonly kind: "key"; readonly id: string; readonly content: string; readonly keptMs: number }
   /** A timer of the actor itself is due. */
@@ -20,7 +20,7 @@ export type Origin =
 
 /** See the module. */
 export class Delivery {
-  /** That of the message. */
+  /** The type of the message. */
   readonly type: string;
   readonly message: AnyMessage;
   readonly origin: Origin;

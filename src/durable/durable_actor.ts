@@ -23,48 +23,46 @@ export type EventOf<S> = {
 }[keyof S & string];
 
 /**
- * What belongs to the turn of a durable actor besides the changes of its state: all of it is stored with them, or
- * nothing is.
+ * The context of a durable actor's handler. Its effects are stored atomically with the turn's state changes.
  *
  * @typeParam M The messages of the actor.
  */
 export interface DurableContext<in M extends AnyMessage> {
   /** The key by which the actor is reached. */
   readonly key: string;
-  /** The time of the turn in ms since 1970; it is virtual where the clock of the system is. */
+  /** The time of the turn, in ms since 1970. It is virtual if the system's clock is. */
   readonly now: number;
   /**
-   * Sends `msg` to the actor itself after `ms` ms, also if everything is off meanwhile. There is one for each `type` of
-   * message: the last one counts.
+   * Sends `msg` to this actor after `ms` ms. The timer survives restarts. There is one timer per message `type`, so a
+   * later call replaces an earlier one.
    *
-   * @throws {RangeError} When `ms` is no finite number >= 0.
+   * @throws {RangeError} If `ms` is not a finite number >= 0.
    */
   runLater(ms: number, msg: M): void;
-  /** Takes back what {@linkcode DurableContext.runLater} was told for this type of message. */
+  /** Cancels the {@linkcode DurableContext.runLater} timer for this message type. */
   cancelLater(type: M["type"]): void;
   /**
-   * Sends a message to another durable actor, or to this one, when the turn is stored. It is handled exactly once, also
-   * if everything is off meanwhile. Where its handler fails it is tried again, later and later; a `Rejection` is an
-   * answer, and ends that.
+   * Sends a message to a durable actor, possibly this one, once the turn is stored. It is handled exactly once, even
+   * across restarts. If its handler fails, it is retried with backoff. A `Rejection` counts as handled.
    */
   tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>): void;
   /**
-   * Begins a workflow when the turn is stored. Of several starts with one key the first counts. Take the key from the
-   * message or the state, so that it is the same where the turn runs again.
+   * Starts a workflow once the turn is stored. Only the first start of a key has an effect. Derive the key from the
+   * message or the state, so that it stays the same if the turn runs again.
    */
   start<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, input: NoInfer<I>): void;
-  /** Forgets the actor when the turn is over: its state and its timers. The next message finds a new one. */
+  /** Deletes the actor's state and timers at the end of the turn. The next message starts from the initial state. */
   delete(): void;
 }
 
 /**
- * The methods that a durable actor must have: one for each message, named by its `type`. They return the reply, never a
- * promise: a turn is a transaction, and may run again. What waits belongs to whoever calls the actor.
+ * The methods that a durable actor must have: one per message, named after its `type`. They return the reply, never a
+ * promise, because a turn is a transaction and may run again. Do asynchronous work in the caller.
  *
  * @typeParam M The messages.
  */
 export type DurableHandlers<M extends AnyMessage> = {
-  // The text is what the compiler shows for a promise; with `void` alone it would take one.
+  // The string appears in the compiler's error for an async handler. `void` alone would accept a promise.
   [K in M as K["type"]]: (
     msg: K,
     ctx: DurableContext<M>,
@@ -77,29 +75,29 @@ export interface PersistedEvent {
   readonly text: string;
 }
 
-/** Gives an actor where to put the events of its turn; `undefined` outside of turns. */
+/** Sets the array that collects the events of a turn; `undefined` between turns. */
 let beginTurn: (actor: AnyDurable, events: PersistedEvent[] | undefined) => void;
 
-/** The state of an actor, also where its class says that it is read-only. */
+/** The state of an actor, bypassing its read-only type. */
 export let stateOf: (actor: AnyDurable) => object;
 
-/** Gives an actor the state that the store has. */
+/** Replaces the state of an actor with a stored one. */
 export let restoreState: (actor: AnyDurable, state: object) => void;
 
 /** A durable actor as the engine sees it. */
 export type AnyDurable = DurableActor<never, object>;
 
 /**
- * An actor whose `state` survives. A turn is a transaction: what a handler changes is stored as a whole before anybody
- * hears of it, and when the handler throws, nothing has changed.
+ * An actor whose `state` survives restarts. Each turn is a transaction: a handler's changes are stored atomically
+ * before its reply or messages go out, and are discarded if it throws.
  *
  * - **A state of plain data** is changed in place, and stored as a whole after each turn that has changed it.
  * - **A state with methods** keeps its history: each method that returns nothing is an event. `this.persist` stores one
  *   and calls its method, now and whenever the actor is started again. Nothing else may change such a state. Methods
  *   that return something only read it.
  *
- * Everything else that the object holds is gone when the actor rests. Handlers are synchronous, see
- * {@linkcode DurableHandlers}. Methods that are no handlers are `#private`.
+ * All other fields are lost when the idle actor is unloaded. Handlers are synchronous, see {@linkcode DurableHandlers}.
+ * Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
  * @typeParam S The state: fields that JSON can carry.
@@ -147,26 +145,26 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
       actor.#state = state;
     };
   }
-  /** Phantom: what `Entities.host` asks for. */
+  /** Phantom: required by `Entities.host`. */
   declare readonly "~durable": (m: M) => S;
-  /** Phantom: what the compiler says where `spawn`, which keeps nothing, is given a durable actor. */
+  /** Phantom: the compiler's message if a durable actor is passed to `spawn`, which stores nothing. */
   declare readonly "~messages": "a durable actor is run by entities.host(), which keeps its state";
   #state: S;
   #events: PersistedEvent[] | undefined;
 
-  /** Takes the state of an actor that nobody has sent anything yet: a copy, so that many may be given the same. */
+  /** Takes the initial state. It is copied, so many actors can be given the same object. */
   constructor(initial: unknown extends StateCheck<S> ? S : StateCheck<S>) {
     this.#state = stateLike(initial as S, copyOf(initial as S)) as S;
   }
 
-  /** What is kept. Where it has events, it is read-only here. */
+  /** The stored state. If it has events, it is read-only and changes through `persist`. */
   protected get state(): [EventOf<S>] extends [never] ? S : Frozen<S> {
     return this.#state as [EventOf<S>] extends [never] ? S : Frozen<S>;
   }
 
   /**
-   * This has happened: stores the event and changes the state by its method. `state` knows it at once, everybody else
-   * when the turn is stored.
+   * Records an event, and applies it by calling the state's method of that name. `state` changes at once; the change is
+   * visible outside the actor once the turn is stored.
    *
    * @throws {TypeError} When the state has no method of this name, the event has something that JSON cannot carry, or
    * no message is being handled.
@@ -249,7 +247,7 @@ export function handleMessage(
   }
 }
 
-/** The error for a handler that waits; what its promise comes to is of no interest any more. */
+/** The error for a handler that returned a promise. The promise's outcome is ignored. */
 function waits({ type }: AnyMessage, result: unknown): TypeError {
   Promise.resolve(result).catch(isRefusedAlready);
   return new TypeError(
@@ -269,7 +267,7 @@ export type EventArgs<F> = F extends (...args: infer A extends readonly unknown[
   : never;
 
 /**
- * A state that has events, as handlers see it: read-only to the last field, and its events cannot be called.
+ * A state with events, as handlers see it: deeply read-only, with event methods that cannot be called.
  *
  * @typeParam T The state, or a part of it.
  */
@@ -289,7 +287,7 @@ export type Frozen<T> = T extends (...args: never) => unknown ? T
 export type FieldsOf<S> = { [K in keyof S as S[K] extends (...args: never) => unknown ? never : K]: S[K] };
 
 /**
- * What the compiler says of a state that cannot be kept; `unknown` where it can.
+ * A compile-time error message for a state that cannot be stored; otherwise `unknown`.
  *
  * @typeParam S The state.
  */
@@ -298,7 +296,7 @@ export type StateCheck<S> = S extends readonly unknown[] ? "a state has fields: 
   : "a private field is not kept";
 
 /**
- * What the compiler says of a method that returns nothing and cannot be an event; `unknown` where there is none.
+ * A compile-time error message for a void method that is not a valid event; otherwise `unknown`.
  *
  * @typeParam S The state.
  */

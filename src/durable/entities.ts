@@ -1,5 +1,5 @@
 /**
- * Durable actors as users find them: by kind and key.
+ * The public entry point for hosting durable actors, and addressing them by kind and key.
  * @module
  */
 
@@ -36,14 +36,14 @@ import { planOf } from "./workflow/workflows.ts";
 /** Options of {@linkcode Entities.open}. */
 export interface EntitiesOptions {
   /**
-   * Where durable actors are kept. It is not closed with the entities. Without a store there are ordinary actors by
-   * key, and what they know is gone when they rest.
+   * The store for durable actors. Closing the entities does not close it. Without a store, only in-memory actors can be
+   * hosted, which lose their state when they are unloaded.
    */
   readonly store?: Store | undefined;
   /**
-   * The node of the cluster that this process is. All nodes that are given the same store run its actors together, and
-   * reach each of them. Without a node all actors live in this process. A node can have one `Entities` with a store,
-   * and one without.
+   * This process's cluster node. Nodes that share a store divide its actors among themselves, and each can reach all of
+   * them. Without a node, all actors live in this process. A node can have one `Entities` with a store, and one
+   * without.
    */
   readonly node?: EntityNode | undefined;
 }
@@ -51,15 +51,15 @@ export interface EntitiesOptions {
 /** Options of {@linkcode Entities.keys}. */
 export interface KeysOptions {
   /**
-   * Only keys that begin with it.
+   * Only keys with this prefix.
    *
    * @default {""}
    */
   readonly prefix?: string;
-  /** Only keys after this one, in the order of their characters: the last one of the page before. */
+  /** Only keys after this one in code point order. Pass the last key of the previous page. */
   readonly after?: string | undefined;
   /**
-   * So many at most.
+   * The maximum number of keys.
    *
    * @default {Infinity}
    */
@@ -67,7 +67,7 @@ export interface KeysOptions {
 }
 
 /**
- * What `host` asks of a durable actor besides its handlers: every subclass of {@linkcode DurableActor} is one.
+ * Marks the actors that `host` accepts: subclasses of {@linkcode DurableActor}.
  *
  * @typeParam M The messages.
  */
@@ -77,8 +77,8 @@ export interface Hostable<in out M extends AnyMessage> {
 }
 
 /**
- * Starts durable actors when something is sent to them, and lets them leave the memory when they are idle. They live in
- * this process, or with a `node` on all nodes that share the store.
+ * Loads durable actors when they are sent a message, and unloads them when they are idle. They live in this process or,
+ * with a `node`, across all nodes that share the store.
  *
  * @example
  * ```ts
@@ -115,13 +115,13 @@ export class Entities implements AsyncDisposable {
   readonly #events: Events<DurableEvent> = new Events();
   readonly #emit = (event: DurableEvent): void => {
     if (event.kind === "committed") this.#view.committed(event.turns);
-    // An orderly end is nothing that an operator should look after.
+    // An orderly shutdown needs no attention from an operator.
     if (event.kind === "closed" && this.#closing !== undefined) return;
     this.#stores.emit(event);
     if (this.#events.isObserved) this.#events.emit(event);
   };
   #home!: EntitiesHome;
-  /** For those who look at the system, as the observer does. */
+  /** For inspection, for example by the observer. */
   readonly #stores: DurableStores;
   readonly #view: EntitiesView;
   readonly #probe: DurableProbe | undefined;
@@ -142,10 +142,10 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Opens the actors of a store, or without a store ordinary actors by key.
+   * Opens the actors of a store. Without a store, only in-memory actors can be hosted.
    *
-   * Without a `node` this process has the store for itself: whoever had it before can store and answer nothing any
-   * more. With one, all nodes that use the store run its actors together.
+   * Without a `node`, this process takes the store over: its previous owner can no longer store or answer. With a
+   * `node`, all nodes that use the store run its actors together.
    *
    * @throws {StoreError} When the store cannot be used.
    * @throws {TypeError} When a store for one process is given with a node.
@@ -165,14 +165,14 @@ export class Entities implements AsyncDisposable {
     return entities;
   }
 
-  /** What happens from now on, for operators. It ends when the entities are closed. */
+  /** A stream of operational events from now on. It ends when the entities are closed. */
   get events(): ReadableStream<DurableEvent | { readonly kind: "missed"; readonly count: number }> {
     return this.#events.subscribe();
   }
 
   /**
-   * Lets this process run actors of a kind. `make` gives a new one, also where the store has its state. What was to be
-   * done while nobody ran them begins now.
+   * Runs actors of a kind in this process. `make` returns an actor with the initial state, which a stored state then
+   * replaces. Pending messages and overdue timers of the kind are delivered now.
    *
    * @throws {TypeError} When the kind is hosted already.
    * @throws {RangeError} When an option is wrong.
@@ -183,7 +183,7 @@ export class Entities implements AsyncDisposable {
     options?: HostOptions,
   ): void;
   /**
-   * Lets this process run workflows of a kind. Those that are under way go on.
+   * Runs workflows of a kind in this process, and resumes unfinished ones.
    *
    * @throws {TypeError} When the kind is hosted already.
    * @throws {RangeError} When an option is wrong.
@@ -201,7 +201,7 @@ export class Entities implements AsyncDisposable {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
     }
-    // What is given was checked by the compiler.
+    // The overloads have checked the types.
     const hosting = isWorkflow(kind)
       ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>)
       : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
@@ -210,8 +210,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Lets this process run ordinary actors by key: caches, rate limiters, rooms. Nothing of them is stored: what one
-   * knows is gone when it rests, or its process ends. `make` gets the key.
+   * Runs ordinary actors by key in this process, such as caches, rate limiters or rooms. Nothing is stored: an actor
+   * loses its state when it is unloaded or its process ends. `make` receives the key.
    *
    * @throws {TypeError} When the kind is hosted already.
    * @throws {RangeError} When an option is wrong.
@@ -254,15 +254,15 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * The actor with this key. It is there as soon as something is sent to it, and as long as it has a state.
+   * The address of the actor with this key. The actor exists from its first message for as long as it has a state.
    *
-   * @throws {TypeError | RangeError} When the key is none: a text of at most 1,000 whole characters, without `\0`.
+   * @throws {TypeError | RangeError} Unless the key is a well-formed string of at most 1,000 characters without `\0`.
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M>;
   /**
    * The workflow with this key.
    *
-   * @throws {TypeError | RangeError} When the key is none, or this process does not host such workflows.
+   * @throws {TypeError | RangeError} If the key is invalid, or there is no `node` and the kind is not hosted here.
    */
   at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string): WorkflowRef<I, R, M>;
   at(kind: Kind, key: string, options?: AtOptions): unknown {
@@ -280,10 +280,10 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * The keys of the actors of a kind that have a state, in the order of their characters. They are read in pages, so
-   * one that comes or goes meanwhile may be there or not.
+   * Lists the keys of a kind's actors that have a state, in code point order. Keys are read in pages, so an actor that
+   * is created or deleted meanwhile may or may not appear.
    *
-   * @throws {RangeError} When the limit is no number >= 0.
+   * @throws {RangeError} If the limit is not a number >= 0.
    */
   async *keys(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
     const { prefix = "", limit = Infinity } = options;
@@ -299,17 +299,17 @@ export class Entities implements AsyncDisposable {
     }
   }
 
-  /** The workflows of a kind that this process cannot go on with, and why. */
+  /** The workflows of a kind that are held in this process, with the reasons. */
   *held(kind: Kind): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const { workflows } of this.#home.shards) yield* workflows.get(kind.name)?.heldOnes() ?? [];
   }
 
   /**
-   * Tells the events of a kind: those of each actor in order, each at least once, from where the projection of this
-   * name was when it ended. `into` gets some at a time; the next ones come when it has settled. Where it fails, it is
-   * told of the same events again, later and later, and an event of {@linkcode Entities.events} says so.
+   * Delivers the events of a kind to `into`, at least once and in order for each actor, resuming where the projection
+   * of this name left off. `into` receives one batch at a time, and is awaited. If it fails, the events are retried
+   * with backoff, and {@linkcode Entities.events} reports the failure.
    *
-   * @param name What the store calls it: another name begins with the first event.
+   * @param name The name under which progress is stored. A new name starts from the first event.
    * @param state The class of the state, whose methods are the events.
    * @throws {TypeError} When the kind is not hosted, or there is a projection of this name.
    */
@@ -338,8 +338,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Lets every actor handle the messages that it has, stores what they did, and ends. What comes later is refused. The
-   * store is not closed. Calling it again returns the same promise.
+   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. The store stays open.
+   * Calling it again returns the same promise.
    */
   close(): Promise<void> {
     return this.#closing ??= this.#close();
@@ -378,7 +378,7 @@ async function homeOf(context: HomeContext, { store, node }: EntitiesOptions): P
         "or leave the node out",
     );
   }
-  // A store that nodes can share has no other way in.
+  // A shared store only has the sharded interface, so a single process acts as a cluster of one.
   if (engine !== undefined && "shard" in engine) return await ShardedHome.open(context, aloneNode, shared);
   return await LocalHome.open(context, engine);
 }

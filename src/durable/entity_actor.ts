@@ -35,16 +35,13 @@ import { TurnContext } from "./turn_context.ts";
 export interface Home {
   readonly store: ShardStore;
   readonly gate: Gate;
-  /** Hears of what waits for the store; undefined where nobody does. */
+  /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** The time of the store, in ms since 1970. */
   now(): number;
-  /** Reads an actor from the store when it is its turn: not thousands at a time. */
+  /** Runs `read` within the limit on actors that are loaded concurrently. */
   recover(stream: string, read: () => Promise<void>): Promise<void>;
-  /**
-   * Handles a message again, of which nothing was stored: another turn was undone before it, or another node has the
-   * shard now.
-   */
+  /** Redelivers a message whose turn was not stored, because an earlier turn was rolled back or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
   /** A turn was stored: its messages and timers can go out. */
   stored(turn: Turn, position: number): void;
@@ -66,9 +63,9 @@ class EntityActor extends Actor<AnyMessage> {
   readonly #home: Home;
   readonly #kind: HostedKind;
   readonly #stream: string;
-  /** Whether the store has to be read: it knows something that is not stored, or nothing yet. */
+  /** Whether the actor must be loaded: it is new, or has changes in memory that were not stored. */
   #isStale = true;
-  /** The number of imports when it was read: after another one it is read again. */
+  /** The import count when the actor was loaded. Another import forces a reload. */
   #imports = 0;
   /** Made when the store is read. */
   #actor!: AnyDurable;
@@ -87,15 +84,15 @@ class EntityActor extends Actor<AnyMessage> {
   #timers: Map<string, TimerRow> | undefined;
   #answered: AnsweredKeys | undefined;
   /**
-   * Timers whose message was handled and that are still there, because it has failed, or has left them to a later turn:
-   * it does not come again before each message.
+   * Due timers that remain after their handler ran, because it failed or called `leaveTimer`. Tracked so that they do
+   * not fire again before every message.
    */
   #passedTimers: Map<string, number> | undefined;
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
   /** Messages that are being handled by the next owner of the shard. */
   #handedOn: Set<Promise<unknown>> | undefined;
-  /** Only where the store forgets: the state that a crash would leave. */
+  /** Only with the test store: the state that a crash would leave. */
   #recovered = "";
 
   constructor(home: Home, kind: HostedKind, stream: string) {
@@ -105,13 +102,13 @@ class EntityActor extends Actor<AnyMessage> {
     this.#stream = stream;
   }
 
-  /** Late replies end with their actor: so it ends after them. */
+  /** Waits for pending late replies, which would fail if the actor stopped first. */
   override async stopped(): Promise<void> {
     if (this.#ahead > 0) await this.#home.gate.idle();
     if (this.#handedOn !== undefined) await Promise.allSettled(this.#handedOn);
   }
 
-  /** Handles whatever comes, in the order in which it came. */
+  /** Handles every message, in order of arrival. */
   [ANY_MESSAGE](received: AnyMessage | Delivery): unknown {
     const { room, closed } = this.#home.gate;
     if (closed?.cause instanceof ShardLostError) return this.#handOn(new LateReply(), received);
@@ -119,7 +116,7 @@ class EntityActor extends Actor<AnyMessage> {
     if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
     if (this.#isStale || this.#imports !== this.#home.gate.imports) return this.#recoverFor(received);
     if (this.#timers !== undefined && !(received instanceof Delivery && received.origin.kind === "timer")) {
-      // A timer that is due comes before a message that comes later, also when everything was off meanwhile.
+      // Due timers run before later messages, even if they became due while no process was running.
       for (const timer of this.#dueTimers()) {
         this.#handleDue(timer);
         if (this.#isStale) return this.#recoverFor(received);
@@ -130,10 +127,10 @@ class EntityActor extends Actor<AnyMessage> {
 
   // ------------------------------------------------------------------------------------------- from the store
 
-  /** Reads the actor, and then handles what has come. */
+  /** Loads the actor, and then handles the message. */
   async #recoverFor(received: AnyMessage | Delivery): Promise<unknown> {
     try {
-      // What is under way is read, too.
+      // Pending commits of this actor must finish first, so that the read includes them.
       await this.#home.gate.settled(this.#stream);
       await this.#home.recover(this.#stream, () => this.#recover());
     } catch (cause) {
@@ -169,7 +166,7 @@ class EntityActor extends Actor<AnyMessage> {
     this.#isStale = false;
   }
 
-  /** Takes the state, or a snapshot that is a shortcut to a later one; returns the events that come after it. */
+  /** Restores the snapshot or the base state, and returns the first page of later events. */
   async #restore({ state, snapshot, events }: Loaded): Promise<Loaded["events"]> {
     if (state === undefined) return events;
     this.#seq = state.seq;
@@ -182,12 +179,12 @@ class EntityActor extends Actor<AnyMessage> {
         this.#snapshotLength = snapshot.text.length;
         return events;
       } catch (error) {
-        // All of its events are there: it is only slower.
+        // The events are still stored, so they are replayed instead.
         this.#home.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
         events = await this.#home.store.eventsAfter(this.#stream, state.seq);
       }
     }
-    // What is left of an actor that was deleted only says where the events of the next one begin.
+    // The tombstone of a deleted actor only provides the sequence number.
     if (state.text === "") return events;
     const restored = this.#hold("its state", () => this.#kind.readState(state));
     restoreState(this.#actor, restored);
@@ -197,7 +194,7 @@ class EntityActor extends Actor<AnyMessage> {
     return events;
   }
 
-  /** An actor that nobody has sent anything; `#seq` goes on. */
+  /** Resets the actor to its initial state, but keeps `#seq`. */
   #begin(): void {
     this.#actor = this.#kind.make();
     this.#text = JSON.stringify(stateOf(this.#actor));
@@ -205,7 +202,7 @@ class EntityActor extends Actor<AnyMessage> {
     this.#eventsSince = this.#lengthSince = this.#snapshotLength = 0;
   }
 
-  /** Reads a part of what is stored; what cannot be read is told with its place. */
+  /** Decodes stored data, and labels an error with the part that is unreadable. */
   #hold<T>(what: string, read: () => T): T {
     try {
       return read();
@@ -221,15 +218,15 @@ class EntityActor extends Actor<AnyMessage> {
     const { message, origin } = delivery;
     switch (origin.kind) {
       case "timer":
-        // A timer that was started anew meanwhile, or taken back, is not this one.
+        // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
         if (this.#timers?.get(origin.timer.name)?.dueAt === origin.timer.dueAt) break;
         return this.#settle(undefined, NOTHING, delivery);
       case "tell":
-        // It comes once more before the first turn is stored. Later the gate finds out, because its row has gone.
+        // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
         if (!this.#handling?.has(idOf(origin.id))) break;
         return this.#settle(undefined, NOTHING, delivery);
       case "key": {
-        // Where it was handled and is not remembered, the store refuses the turn.
+        // If the key was answered but is not cached, the store rejects the turn.
         const known = this.#answered?.get(origin.id);
         if (known === undefined && this.#answered?.isInDoubt(origin.id)) return this.#lookUp(delivery, origin.id);
         if (known === undefined || known.until <= this.#home.now()) break;
@@ -257,12 +254,10 @@ class EntityActor extends Actor<AnyMessage> {
     return due.length < 2 ? due : due.sort((a, b) => a.dueAt - b.dueAt);
   }
 
-  /**
-   * Handles the message of a timer before that of somebody else. Where it fails, it comes again by itself, and is told.
-   */
+  /** Runs a due timer ahead of another message. If it fails, its regular delivery retries it and reports the error. */
   #handleDue(timer: TimerRow): void {
     const message: AnyMessage = JSON.parse(timer.text);
-    // Before its handler runs: that may fail, and then the actor is read from the store again.
+    // Marked first, because the handler may fail and cause a reload, after which the timer is still due.
     this.#pass(timer);
     if (!isHandled(this.#actor, message)) return;
     const { turn, answer, isTimerLeft } = this.#run(message, { kind: "timer", timer });
@@ -282,7 +277,7 @@ class EntityActor extends Actor<AnyMessage> {
     return "failure" in answer ? this.#fail(answer.failure, received) : this.#settle(turn, answer, received);
   }
 
-  /** Calls the handler, and gathers what the turn writes. What the handler throws takes everything back. */
+  /** Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. */
   #run(message: AnyMessage, origin: Origin | undefined): {
     readonly turn: Turn | undefined;
     readonly answer: Answer | { readonly failure: unknown };
@@ -301,7 +296,7 @@ class EntityActor extends Actor<AnyMessage> {
     } catch (failure) {
       context.close();
       if (!(failure instanceof Rejection)) {
-        // Whatever else the object holds may be half-way: the next message finds a new one, as it was stored.
+        // Any field of the actor may be inconsistent now, so the next message reloads it.
         this.#isStale = true;
         return { turn: undefined, answer: { failure } };
       }
@@ -315,7 +310,7 @@ class EntityActor extends Actor<AnyMessage> {
     return { turn, answer, isTimerLeft: context.isTimerLeft };
   }
 
-  /** The row of a timer or of a message between actors goes with the turn that handles it. */
+  /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
   #newContext(origin: Origin | undefined): TurnContext {
     const context = new TurnContext(this.#stream, this.#home);
     if (origin?.kind === "timer" && origin.timer.dueAt !== AT_START) context.cancelLater(origin.timer.name);
@@ -323,7 +318,7 @@ class EntityActor extends Actor<AnyMessage> {
     return context;
   }
 
-  /** Adds the answer where a client may ask for it again, and remembers what later turns must know. */
+  /** Adds the answer to the turn if the message has an idempotency key, and updates the cached timers. */
   #answeredTurn(context: TurnContext, origin: Origin | undefined, answer: Answer): Turn | undefined {
     if (origin?.kind === "key") {
       const { id, content, keptMs } = origin;
@@ -341,7 +336,7 @@ class EntityActor extends Actor<AnyMessage> {
     return turn;
   }
 
-  /** What the turn has made of the state. */
+  /** Adds the changed state, the events and, if due, a snapshot to the turn. */
   #gather(context: TurnContext, events: readonly PersistedEvent[]): void {
     if (context.turn?.isDeleted) return this.#delete(context);
     const { version, initial } = this.#kind;
@@ -358,7 +353,7 @@ class EntityActor extends Actor<AnyMessage> {
       return;
     }
     const turn = context.open("store an event");
-    // The first event needs the state that it was applied to, whatever later code says of new actors.
+    // The base state is stored with the first event, because later code may have a different initial state.
     if (!this.#hasState) {
       turn.state = stateRow(this.#seq, version, this.#text!, JSON.parse(this.#text!), initial);
     }
@@ -373,14 +368,14 @@ class EntityActor extends Actor<AnyMessage> {
     this.#text = undefined;
     this.#eventsSince += events.length;
     for (const { text } of events) this.#lengthSince += text.length;
-    // A snapshot costs what the events since the last one did, so all of them together at most double the work.
+    // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.
     const isDue = this.#eventsSince >= EVENTS_PER_SNAPSHOT_MIN && this.#lengthSince >= this.#snapshotLength;
     if (!isDue && !turn.isCompacted) return;
     const text = JSON.stringify(state);
     this.#eventsSince = this.#lengthSince = 0;
     this.#snapshotLength = text.length;
     if (text.length > VALUE_LENGTH_MAX) {
-      // All events are there: without the shortcut it is only read more slowly.
+      // The state is too large for a snapshot. The events are kept, so loading is only slower.
       turn.isCompacted = false;
       return;
     }
@@ -389,7 +384,7 @@ class EntityActor extends Actor<AnyMessage> {
     else turn.snapshot = row;
   }
 
-  /** Forgets the state. Projections are told where there were events. */
+  /** Deletes the state. If the actor had events, adds a deletion event for projections. */
   #delete(context: TurnContext): void {
     const turn = context.open("delete the actor");
     const { version } = this.#kind;
@@ -400,7 +395,7 @@ class EntityActor extends Actor<AnyMessage> {
     this.#begin();
   }
 
-  /** A rejection changes nothing: the state is again what it was before the turn. */
+  /** Restores the state from before the turn, after a rejection. */
   #takeBack(hadEvents: boolean): void {
     if (hadEvents) this.#isStale = true;
     else if (this.#text !== undefined && JSON.stringify(stateOf(this.#actor)) !== this.#text) {
@@ -408,7 +403,7 @@ class EntityActor extends Actor<AnyMessage> {
     }
   }
 
-  /** For tests: finds a state that its events do not lead to, because something else has changed it. */
+  /** For tests: throws if the state was changed other than by its events. */
   #checkEvents(events: readonly PersistedEvent[]): void {
     if (events.length === 0 && this.#text !== undefined) return;
     const state = stateLike(this.#kind.initial, JSON.parse(this.#recovered));
@@ -418,7 +413,7 @@ class EntityActor extends Actor<AnyMessage> {
     throw new TypeError(`The events lead to the state ${expected}, and it is ${found}: only an event may change it`);
   }
 
-  /** For tests: goes on with what a crash would leave. Whatever else the actor held has gone. */
+  /** For tests: replaces the actor with one that has only the stored state, as after a crash. */
   #forget(): void {
     this.#recovered = JSON.stringify(stateOf(this.#actor));
     this.#actor = this.#kind.make();
@@ -427,7 +422,7 @@ class EntityActor extends Actor<AnyMessage> {
 
   // ---------------------------------------------------------------------------------------------- the answer
 
-  /** Answers when the store has everything that the answer may be about: at once where nothing is under way. */
+  /** Replies once all changes that the reply may reveal are stored; immediately if none are pending. */
   #settle(turn: Turn | undefined, answer: Answer, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#home;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
@@ -455,8 +450,8 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   /**
-   * The handler has failed, and nothing has changed. The error may tell of earlier turns, so it waits for them, too.
-   * The actor fails with it and goes on: so it is told where failures are told.
+   * Handles a failed handler. The error may reveal earlier turns, so it waits until they are stored. It is then thrown,
+   * so that supervision reports it and resumes the actor.
    */
   #fail(failure: unknown, received: AnyMessage | Delivery): unknown {
     return new Promise((resolve, reject) => {
@@ -469,19 +464,19 @@ class EntityActor extends Actor<AnyMessage> {
     });
   }
 
-  /** Tells what became of a message whose turn was not stored. */
+  /** Rejects or redelivers a message whose turn was not stored. */
   #notStored(
     late: LateReply<unknown>,
     passed: Exclude<Passed, { position: number }>,
     turn: Turn | undefined,
     received: AnyMessage | Delivery | undefined,
   ): void {
-    // A timer that this actor has handled by itself: it comes again.
+    // A timer that `#handleDue` ran is still in the store, and will be delivered again.
     if (received === undefined) return;
     if ("cause" in passed && passed.cause instanceof ShardLostError) return void this.#handOn(late, received);
     if ("cause" in passed) return late.reject(this.#notStoredError(passed, received));
     if (passed.kind === "handled") {
-      // Of a message between actors nobody waits for the answer.
+      // A duplicate tell needs no answer.
       if (turn?.answered === undefined) return late.resolve(undefined);
       this.#answered!.doubt();
     }
@@ -495,7 +490,7 @@ class EntityActor extends Actor<AnyMessage> {
     );
   }
 
-  /** Another node has the shard, and nothing of this message was stored: it is handled there. */
+  /** Forwards a message whose turn was not stored to the shard's new owner. */
   #handOn(late: LateReply<unknown>, received: AnyMessage | Delivery): LateReply<unknown> {
     // The row of a timer is still in the store, where the next owner finds it.
     if (received instanceof Delivery && received.origin.kind === "timer") late.resolve(undefined);
@@ -538,9 +533,7 @@ class EntityActor extends Actor<AnyMessage> {
     return this.#answerError(new UnhandledMessageError(text, { target, messageType }), received);
   }
 
-  /**
-   * Answers with an error. A timer or another actor would not hear of it: then the actor fails, so that somebody does.
-   */
+  /** Replies with an error. Timers and tells have no caller to see it, so for them it is thrown to supervision. */
   #answerError(error: MessageError, received: AnyMessage | Delivery): LateReply<unknown> {
     if (received instanceof Delivery && received.origin.kind !== "key") throw error;
     const late = new LateReply<unknown>();
@@ -563,7 +556,7 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** What nobody waits for. */
+/** The reply to a stale timer or a duplicate tell. */
 const NOTHING: Answer = { kind: "reply", value: undefined };
 
 function give(late: LateReply<unknown>, answer: Answer): void {

@@ -18,10 +18,10 @@ import { keyOf } from "./turn.ts";
  * The address of a durable actor. It is the same for as long as the store is kept, and costs nothing until something is
  * sent to it.
  *
- * - `send` resolves when the change is stored, with what the handler returned. It rejects with a
- *   {@linkcode NotStoredError} where nothing has happened.
- * - `doSend` and `trySend` only say that the actor has the message: what is in memory goes with the process. Where it
- *   must not, ask, or let a durable actor `tell`.
+ * - `send` resolves with the handler's reply once the change is stored. A {@linkcode NotStoredError} means that the
+ *   message had no effect.
+ * - `doSend` and `trySend` only confirm that the message is in the mailbox, which a crash loses. For reliable delivery
+ *   use `send`, or `tell` from a durable actor.
  *
  * @typeParam M The messages of the actor.
  */
@@ -33,13 +33,13 @@ export interface EntityRef<in M extends AnyMessage> extends ActorRef<M> {
 /** Options of {@linkcode Entities.at}. */
 export interface AtOptions {
   /**
-   * For a client that tries again: of the messages of one `type` that are sent to the actor with the same key within a
-   * day, one is handled, and each sender gets its answer. The same key with another message is rejected.
+   * Makes retries safe. Of the messages of one `type` sent to the actor with this key within a day, only one is
+   * handled, and all get its answer. Reusing the key with different content is rejected.
    */
   readonly idempotencyKey?: string | undefined;
 }
 
-/** Names the next message of a type, for a step of a workflow, which may send it again for as long as it is tried. */
+/** Returns the idempotency key for the next message of a type that a workflow step sends. */
 export type KeyOf = (type: string) => string;
 
 /** See {@linkcode EntityRef}. */
@@ -87,7 +87,7 @@ export class KeyedRef {
     return this.id;
   }
 
-  /** The message as it would be stored: its sender may change the object later. */
+  /** Copies the message through JSON, because the sender may mutate it later. */
   #copy(msg: AnyMessage): AnyMessage | Delivery {
     let text: string;
     try {
@@ -109,9 +109,9 @@ export class KeyedRef {
   }
 }
 
-/** A short text that two different messages share by a chance of 1 in 2^64: it finds mistakes, and keeps nobody out. */
+/** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. */
 function hashOf(text: string): string {
-  // Two FNV-1a hashes with other starts.
+  // Two FNV-1a hashes with different seeds.
   let a = 0x811c9dc5;
   let b = 0x9747b28c;
   for (let at = 0; at < text.length; at++) {

@@ -8,7 +8,7 @@ import { brand } from "../internal/brand.ts";
 import { MessageError } from "../message_errors.ts";
 
 /**
- * The change was not stored: nothing of it has happened, and it is safe to send the message again. `cause` says why.
+ * The change was not stored. The message had no effect, and is safe to send again. `cause` says why.
  *
  * @example
  * ```ts
@@ -50,8 +50,8 @@ export class NotStoredError extends MessageError {
 }
 
 /**
- * The store failed before it said whether the change was stored, and cannot be asked any more. Only with an
- * idempotency key is it safe to send the message again.
+ * The store became unavailable during a commit, so the change may or may not be stored. Sending the message again is
+ * only safe with an idempotency key.
  *
  * @example
  * ```ts
@@ -74,8 +74,8 @@ export class StoreLostError extends MessageError {
 }
 
 /**
- * The node that had the actor was lost before it answered. Nobody knows whether the message was handled. A message with
- * an idempotency key is sent again by itself, and gets its answer.
+ * The actor's node was lost before it replied, so the message may or may not have been handled. A message with an
+ * idempotency key is resent automatically instead.
  *
  * @example
  * ```ts
@@ -98,9 +98,9 @@ export class OwnerLostError extends MessageError {
 }
 
 /**
- * What the store has of an actor cannot be read by the code that hosts it: the actor is held, and takes no message.
- * Nothing is lost, nobody else is affected, and it goes on when code that fits is deployed. `cause` says what was
- * wrong, and the message where.
+ * The current code cannot read an actor's stored data, so the actor is held and accepts no messages. No data is lost,
+ * other actors are unaffected, and the actor resumes once compatible code is deployed. The message names the unreadable
+ * part, and `cause` has the original error.
  *
  * @example
  * ```ts
@@ -132,10 +132,10 @@ export class ActorHeldError extends MessageError {
  * - `"read-only"`: it cannot be written;
  * - `"full"`: the disk is full;
  * - `"unreachable"`: its server cannot be reached, or gives no answer;
- * - `"shards"`: it divides its actors in another way than it is asked to;
+ * - `"shards"`: it has a different number of shards than requested;
  * - `"unreadable"`: it cannot be opened, for another reason, which `cause` tells;
- * - `"exists"`: what is to be written exists already;
- * - `"invalid"`: what is to be imported makes no sense;
+ * - `"exists"`: the target of a backup or an imported actor already exists;
+ * - `"invalid"`: the data to import is malformed;
  * - `"closed"`: it was closed.
  */
 export type StoreErrorReason =
@@ -171,10 +171,10 @@ export class StoreError extends CinemaError {
 
   /** The name of the class. */
   override name = "StoreError";
-  /** Why. */
+  /** Why the operation failed. */
   readonly reason: StoreErrorReason;
 
-  /** Creates the error; the store does. */
+  /** Creates the error. */
   constructor(reason: StoreErrorReason, message: string, options?: ErrorOptions) {
     super(message, options);
     this.reason = reason;

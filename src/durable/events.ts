@@ -4,24 +4,23 @@
  */
 
 /**
- * Something that happened; `kind` says what:
+ * An operational event of durable actors, by `kind`:
  *
- * - `"committed"`: the store has confirmed the changes of so many turns;
- * - `"not-stored"`: a commit has failed, for `error`; where `isRetried` is `false`, its senders got a
+ * - `"committed"`: the store has confirmed a commit of `turns` turns;
+ * - `"not-stored"`: a commit failed with `error`. If `isRetried` is `false`, its senders got a
  *   {@linkcode NotStoredError};
- * - `"unreadable"`: a part of what is stored of an actor cannot be read: `what` says which. A snapshot is passed over;
- *   for anything else the actor is held until code that fits is deployed;
- * - `"projection-failed"`: the projection `name` has failed with `error` for the event `id`, and will be told of it
- *   again;
- * - `"held"`: a workflow cannot go on, and why; it does when code that fits is deployed, or a person helps;
+ * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped; otherwise the actor is
+ *   held until compatible code is deployed;
+ * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried;
+ * - `"held"`: a workflow cannot continue without a code fix or manual intervention;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
- * - `"shard-given-up"`: it has given the shard up for the node `to`, which is undefined where nobody can have it now;
- * - `"shard-lost"`: another node has taken the shard, or the store was not reached, because of `error`. What was not
- *   stored is handled where the shard is now;
- * - `"strangers"`: `nodes` use the store and are no members of this cluster, so that their actors cannot be reached.
- *   Two clusters need a schema each;
- * - `"store-silent"`: a store that nodes share does not answer, for `error`. What waits for it waits on;
- * - `"store-answers"`: it does again;
+ * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
+ * - `"shard-lost"`: another node took the shard, or the store was unreachable; see `error`. Messages whose turns were
+ *   not stored go to the new owner;
+ * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each
+ *   cluster needs its own schema;
+ * - `"store-silent"`: a shared store does not respond; see `error`. Pending work keeps waiting;
+ * - `"store-answers"`: the store responds again;
  * - `"closed"`: nothing can be stored any more, because of `error`.
  */
 export type DurableEvent =

@@ -1,11 +1,11 @@
 /**
- * Reads the lines of a store that was exported; `sqlite/transfer.ts` says what they are.
+ * Parses and validates the lines of an export. `sqlite/transfer.ts` describes the format.
  * @module
  */
 
 /**
- * A line, which is put into its place when all are there: what it is a part of (`state`, `snapshot`, `answered`,
- * `timer`, `event`, `tell` or `projection`), and what it says. `n` counts the events, or the messages between actors.
+ * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell` or
+ * `projection`. `n` numbers the events, or the tells.
  */
 export type IncomingRow = readonly [
   line: number,
@@ -27,26 +27,26 @@ export interface LineReader {
   readonly lines: number;
   /** How many events there were so far. */
   readonly events: number;
-  /** Takes the next bytes. Throws where a line makes no sense. */
+  /** Parses the next bytes. Throws on an invalid line. */
   take(bytes: Uint8Array): void;
-  /** Throws unless everything is there. */
+  /** Throws if the export is incomplete. */
   end(): void;
-  /** The error for something that is wrong with a line, the last one unless told otherwise. */
+  /** Creates the error for a line, by default the latest. */
   wrong(why: string, line?: number, name?: string): Error;
 }
 
 /**
- * Creates a reader that gives each line to `put`. It also runs in the thread of a `SqliteStore`, where its text goes:
- * it must use nothing from outside but types.
+ * Creates a reader that passes each line to `put`. This function is sent to the thread of a `SqliteStore` as source
+ * text, so it must use nothing from outside but types.
  */
 export function newLineReader(put: (row: IncomingRow) => void): LineReader {
-  /** Bytes of a line: a state of the greatest length that is stored, whatever its characters are. */
+  /** Enough for the largest state, whatever its characters take in UTF-8. */
   const LINE_BYTES_MAX = 67_108_864;
-  /** These three are in `limits.ts`. */
+  /** Copies of three constants in `limits.ts`. */
   const KIND_LENGTH_MAX = 100;
   const KEY_LENGTH_MAX = 1_000;
   const VALUE_LENGTH_MAX = 16_777_216;
-  /** Whatever is made of a message type or a key. */
+  /** For names derived from a message type or a key. */
   const NAME_LENGTH_MAX = 10_000;
 
   type Fields = Record<string, unknown>;
@@ -148,7 +148,7 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
     let fields: unknown;
     try {
       const text = decoder.decode(bytes);
-      // Whoever saves such a file may leave empty lines.
+      // Editors may add empty lines.
       if (text.trim() === "") return void lines--;
       fields = JSON.parse(text);
     } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * The gate of a shard: whatever leaves an actor (answers, refusals, messages) waits here until the store has confirmed
- * everything that it may be about. One commit is under way at a time; what comes meanwhile is the next one.
+ * The output gate of a shard. Replies, rejections and messages wait here until the store has confirmed every change
+ * that they may reveal. One commit is in flight at a time; turns that arrive meanwhile form the next one.
  * @module
  */
 
@@ -20,16 +20,16 @@ import type { Claim, Commit, ShardStore } from "./store.ts";
 import type { Turn } from "./turn.ts";
 
 /**
- * How the wait of a turn ended: `stored` with everything before it; `handled`, because its message was handled before;
- * `undone`, because it came after such a one of its actor, so that it has to be handled again; `refused`, so that
- * nothing of it has happened; or `unknown`, because the store was lost.
+ * The outcome of a turn. `stored`: committed, like all turns before it. `handled`: its message was a duplicate.
+ * `undone`: it followed a duplicate of its actor or overlapped an import, and must run again. `refused`: it had no
+ * effect. `unknown`: the store was lost.
  */
 export type Passed =
   | { readonly kind: "stored"; readonly position: number }
   | { readonly kind: "handled" | "undone" }
   | { readonly kind: "refused" | "unknown"; readonly cause: unknown };
 
-/** A turn that waits, or somebody who only waits for what is before him. */
+/** A queued turn or, without `turn`, a caller that waits for the turns ahead of it. */
 interface Waiting {
   readonly stream: string;
   readonly turn: Turn | undefined;
@@ -37,26 +37,26 @@ interface Waiting {
   readonly passed: (passed: Passed) => void;
 }
 
-/** Who hears what becomes of the commits. */
+/** Receives the outcomes of commits. */
 export interface GateListener {
-  /** The store is given a batch; what this returns is told its answer. */
+  /** Called before a batch is written. The returned function receives the outcome. */
   readonly writing?: ((batch: Batch) => (commit: Commit) => void) | undefined;
   /** A commit was stored. */
   readonly committed: (batch: Batch) => void;
-  /** A commit was not: its turns are tried again, or refused. */
+  /** A commit failed. Its turns are retried or refused. */
   readonly failed: (commit: Extract<Commit, { error: unknown }>) => void;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
 
-/** Why a gate is closed whose shard another node has: what was not stored can be sent there. */
+/** This node has lost the shard. Messages whose turns were not stored can go to the next owner. */
 export class ShardLostError extends Error {
   /** The name of the class. */
   override name = "ShardLostError";
   /** Whether another owner has taken it; otherwise the store does not answer, or has lost changes. */
   readonly isTaken: boolean;
 
-  /** Creates the error; the gate does. */
+  /** Creates the error. */
   constructor(message: string, isTaken: boolean, options?: ErrorOptions) {
     super(message, options);
     this.isTaken = isTaken;
@@ -77,10 +77,10 @@ export class Gate {
   #closed: { readonly cause: unknown } | undefined;
   #turnsMax = TURNS_PER_COMMIT_MAX;
   #tries = 0;
-  /** For how many turns a commit waits where they come soon. */
+  /** How many turns the next commit briefly waits for. */
   #expected = 0;
   #turns = 0;
-  /** How many turns wait of each actor that has any. */
+  /** The number of pending turns, by actor. */
   readonly #turnsOf: Map<string, number> = new Map();
   #length = 0;
   #room: PromiseWithResolvers<void> | undefined;
@@ -103,7 +103,7 @@ export class Gate {
     return this.#claim;
   }
 
-  /** Whether an answer that changes nothing has to pass, too, also when nothing is under way. */
+  /** Whether read-only turns must also pass the gate, to confirm that this node still owns the shard. */
   get confirmsReads(): boolean {
     return this.#isShared;
   }
@@ -129,7 +129,7 @@ export class Gate {
     return isFull ? (this.#room ??= Promise.withResolvers()).promise : undefined;
   }
 
-  /** Calls `passed` when the turn was stored, and everything before it. Without a turn it only waits for that. */
+  /** Calls `onOutcome` with the outcome of the turn, after all earlier turns. Without a turn, only waits for those. */
   push(stream: string, turn: Turn | undefined, passed: (passed: Passed) => void): void {
     if (this.#closed !== undefined) return passed({ kind: "refused", cause: this.#closed.cause });
     const length = turn?.length ?? 0;
@@ -141,9 +141,9 @@ export class Gate {
     this.#queue.push({ stream, turn, length, passed });
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // What waits here comes from many senders: what is done then is done in the context of none of them.
+    // A commit serves many senders, so it must not run in the async context of one of them.
     queueInRootContext(() => {
-      // The store has failed while it was asked, and said nothing: whose commit was under way, nobody can tell.
+      // The store threw instead of returning an outcome, so the fate of the commit is unknown.
       this.#run().catch((error) => this.#lose(LOST, error));
     });
   }
@@ -158,14 +158,14 @@ export class Gate {
     if (this.#turnsOf.has(stream)) await this.idle();
   }
 
-  /** An import has changed the store: what was not stored before is handled again, by actors that know of it. */
+  /** Adopts the claim after an import. Queued turns run again, once their actors have reloaded. */
   imported(claim: Claim): void {
     this.#claim = claim;
     this.#imports++;
     this.#undo(this.#queue.splice(0));
   }
 
-  /** Refuses what waits, and everything from now on. */
+  /** Refuses all queued and future turns. */
   close(cause: unknown): void {
     if (this.#closed !== undefined) return;
     this.#closed = { cause };
@@ -179,7 +179,7 @@ export class Gate {
       const waiting = this.#next();
       const batch = new Batch(this.#claim.position);
       const positions = waiting.map(({ turn }) => turn === undefined ? batch.before : batch.add(turn));
-      // A commit of nothing finds out whether the shard is still ours.
+      // An empty commit checks that this node still owns the shard.
       const isSettled = batch.turns === 0 && (!this.confirmsReads || waiting.every(({ stream }) => stream === ""));
       if (isSettled) await this.#pass(waiting, positions);
       else await this.#write(batch, waiting, positions);
@@ -187,7 +187,7 @@ export class Gate {
     this.#isBusy = false;
   }
 
-  /** Stores a batch and tells those who wait for it. */
+  /** Commits a batch, and reports the outcome to its turns. */
   async #write(batch: Batch, waiting: Waiting[], positions: readonly number[]): Promise<void> {
     let commit: Commit;
     const imports = this.#imports;
@@ -196,7 +196,7 @@ export class Gate {
       commit = await this.#commit(batch);
     } catch (cause) {
       for (const { turn, passed } of waiting) {
-        // What has changed nothing can be asked again where another node goes on with the shard.
+        // A read-only turn can safely be repeated by the shard's next owner.
         const isRead = turn === undefined && this.#isShared;
         passed(
           isRead ? { kind: "refused", cause: new ShardLostError(LOST, false, { cause }) } : { kind: "unknown", cause },
@@ -209,7 +209,7 @@ export class Gate {
       this.#turnsMax = TURNS_PER_COMMIT_MAX;
       this.#tries = 0;
       const isQuick = this.#clock.now() - startedAt < batch.turns * QUICK_TURN_MS;
-      // Where the disk is quick, half of them are stored while the others are handled.
+      // On a fast disk, half of the turns are stored while the other half are being handled.
       this.#expected = isQuick ? this.#turns >> 1 : this.#turns;
       if (batch.turns > 0) this.#listener.committed(batch);
       return await this.#pass(waiting, positions);
@@ -226,22 +226,22 @@ export class Gate {
       return this.#lose(`Another ${other} over`, undefined, true);
     }
     if (commit.kind === "went-back") return this.#lose("The store has lost changes that it had confirmed");
-    // It is certain now that it was not stored: once more.
+    // `#commit` has established that the batch was not stored, so it is retried.
     if (commit.kind === "unknown") return;
-    // The culprit is found by halving: the others must not suffer.
+    // Bisects the batch to find the offending turn, so that the others still succeed.
     if (batch.turns > 1) this.#turnsMax = Math.ceil(batch.turns / 2);
     else this.#refuseFirst(commit);
   }
 
   /**
-   * Those who were answered together mostly come again together: to wait for them saves every second commit. They come
-   * within this macrotask, or in the next one where actors let others have their turn.
+   * Senders that were answered together tend to send again together, and waiting for them halves the number of commits.
+   * They arrive in this macrotask, or in the next if the scheduler yields.
    */
   async #gather(): Promise<void> {
     for (let macrotasks = 0; macrotasks < 2 && this.#turns < this.#expected; macrotasks++) await this.#clock.yield();
   }
 
-  /** What is next: as much as one commit takes, or those who only wait for what is stored already. */
+  /** Dequeues the turns of the next commit, or the leading entries that need no commit. */
   #next(): Waiting[] {
     const firstTurn = this.#queue.findIndex(({ turn }) => turn !== undefined);
     if (firstTurn > 0 && !this.confirmsReads) return this.#queue.splice(0, firstTurn);
@@ -264,7 +264,7 @@ export class Gate {
     const commit = await this.#store.commit(claim, batch);
     answered?.(commit);
     if (commit.kind !== "unknown") return commit;
-    // Until it answers, nothing else tells that a shared store is away.
+    // Reported now, because `settle` waits for as long as a shared store is unreachable.
     if (this.#isShared) this.#listener.failed(commit);
     // Only the owner writes, and each turn takes one position: where the epoch ended says whether it was stored.
     const { endedAt, next } = await this.#store.settle(claim);
@@ -275,12 +275,12 @@ export class Gate {
     return ++this.#tries < COMMIT_TRIES_MAX ? commit : { kind: "refused", error: commit.error };
   }
 
-  /** Nothing more can be stored under this claim. Where the store is shared, it goes on under the next one. */
+  /** Closes the gate, because its claim is no longer usable. A shared shard continues under a new claim. */
   #lose(why: string, cause?: unknown, isTaken = false): void {
     this.close(this.#isShared ? new ShardLostError(why, isTaken, { cause }) : cause ?? new Error(why));
   }
 
-  /** Whoever is answered goes on at once: a thousand together would hold the event loop up. */
+  /** Reports success in chunks. Senders continue at once, and a thousand together would block the event loop. */
   async #pass(waiting: readonly Waiting[], positions: readonly number[]): Promise<void> {
     this.#leave(waiting);
     for (const [at, { passed }] of waiting.entries()) {
@@ -313,12 +313,12 @@ export class Gate {
     for (const { passed } of undone) passed({ kind: "undone" });
   }
 
-  /** Refuses what waits of some actors: what they did later builds on what is refused. */
+  /** Refuses all queued turns of these actors, because their later turns build on the refused ones. */
   #refuseStreams(streams: ReadonlySet<string>, from: number, cause: unknown): void {
     this.#refuse(this.#take(streams, from), cause);
   }
 
-  /** Takes what waits of some actors out of the queue, from a place in it on. */
+  /** Removes the entries of these actors from the queue, starting at index `from`. */
   #take(streams: ReadonlySet<string>, from: number): Waiting[] {
     const taken: Waiting[] = [];
     const left: Waiting[] = [];

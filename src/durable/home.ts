@@ -21,15 +21,15 @@ export interface HomeContext {
   readonly system: ActorSystem;
   readonly clock: Clock;
   readonly emit: (event: DurableEvent) => void;
-  /** Hears of everything for traces and metrics; undefined where nobody does. */
+  /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
-  /** Lets so many actors be read from the store at a time. */
+  /** Limits how many actors are loaded concurrently. */
   readonly recoveries: Limit;
 }
 
 /** See the module. */
 export interface EntitiesHome extends Routes {
-  /** What the store is, for people. */
+  /** The display name of the store. */
   readonly name: string;
   /** Whether durable actors can be hosted. */
   readonly isStored: boolean;
@@ -41,12 +41,12 @@ export interface EntitiesHome extends Routes {
   host(hosting: Hosting): void;
   /** Runs a kind of ordinary actors from now on. */
   hostInMemory(kind: KeyedKind): void;
-  /** Tells the events of a kind that it hosts. */
+  /** Starts a projection of a hosted kind. */
   project(plan: ProjectionPlan): Projection;
-  /** Does something with a workflow, where it is. */
+  /** Performs an operation on the node that runs the workflow. */
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
-  /** Lets everything come to its end, and stores it. */
+  /** Drains the actors, and stores their changes. */
   close(): Promise<void>;
 }

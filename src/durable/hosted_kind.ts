@@ -1,5 +1,5 @@
 /**
- * How this process runs a kind of durable actor, and how what older code has stored becomes what today's code knows.
+ * The configuration of a hosted kind of durable actor, and the migration of data that older code stored.
  * @module
  */
 
@@ -14,10 +14,10 @@ import type { EventRow, StateRow } from "./turn.ts";
 export type StoredFields = Record<string, any>;
 
 /**
- * One change of what is stored: how a state or events of before become those of after. Each is applied once to what was
- * stored before it was there, and to nothing that is stored later.
+ * Converts stored states and events to a new shape. A migration applies once to data stored before it was added, and
+ * never to later data.
  *
- * @example A renamed field, and an event that is called otherwise
+ * @example A renamed field and a renamed event
  * ```ts
  * import type { Migration } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
@@ -30,15 +30,15 @@ export type StoredFields = Record<string, any>;
  * ```
  */
 export interface Migration {
-  /** Gives the state of after for one of before. */
+  /** Converts an old state to the new shape. */
   readonly state?: (state: StoredFields) => StoredFields;
-  /** By the `type` that an event had: gives the event of after, or several, or none. */
+  /** Converters by old event `type`. Each returns one new event, several, or none. */
   readonly events?: {
     readonly [type: string]: (fields: StoredFields) => MigratedEvent | readonly MigratedEvent[] | undefined;
   };
 }
 
-/** An event as a {@linkcode Migration} gives it. */
+/** An event returned by a {@linkcode Migration}. */
 export interface MigratedEvent extends StoredFields {
   /** The name of the method of the state. */
   readonly type: string;
@@ -47,15 +47,14 @@ export interface MigratedEvent extends StoredFields {
 /** How a kind of durable actor is run. */
 export interface HostOptions {
   /**
-   * Ms without a message after which an actor rests: it is in the store then, and no longer in memory. `Infinity` keeps
-   * it. It must be > 0.
+   * Ms without a message after which an actor is unloaded from memory. Must be > 0; `Infinity` keeps it loaded.
    *
    * @default {120_000}
    */
   readonly idleTimeout?: number;
   /**
-   * What became of the state and of its events in the course of time, the oldest change first. Append to it; what
-   * stands in it stays, since somebody may still have what it changes.
+   * The migrations of the state and its events, oldest first. Only append to this list: the store may still have data
+   * that needs the earlier entries.
    *
    * @default {[]}
    */
@@ -66,16 +65,16 @@ export interface HostOptions {
 export class HostedKind {
   readonly name: string;
   readonly make: () => AnyDurable;
-  /** The name of the class of its actors, for those who look at them. */
+  /** The class name of its actors, for inspection. */
   readonly className: string;
   readonly idleTimeout: number;
-  /** The state of a new actor: what its class is, and which fields it has. Never to be changed. */
+  /** The initial state, which provides the class and the default fields. Must not be mutated. */
   readonly initial: object;
   /** How many of its actors are in memory. */
   loaded = 0;
   /**
-   * Resolves when what the timer of an actor has led to is stored, where that is not done with its message. So many
-   * timers are begun at a time.
+   * For kinds whose timers cause work after the handler has returned: resolves when that work is stored. Until then the
+   * timer counts towards `TIMERS_MAX`.
    */
   timerPassed: ((stream: string) => Promise<void> | undefined) | undefined;
   /** Whether its handlers return only plain data that nobody changes, so that replies need no check and no copy. */
@@ -94,19 +93,19 @@ export class HostedKind {
     this.initial = stateOf(made);
   }
 
-  /** The number of its migrations: what is stored now has seen them all. */
+  /** The version of newly stored data: the number of migrations. */
   get version(): number {
     return this.#migrations.length;
   }
 
-  /** Reads a state. What it throws is the reason why the state cannot be read. */
+  /** Decodes and migrates a state. Throws if it is unreadable. */
   readState({ text, version, missing }: StateRow): object {
     let fields = JSON.parse(text) as StoredFields;
     for (const { state } of this.#since(version)) if (state !== undefined) fields = state(fields);
     return stateFrom(fields, missing, this.initial);
   }
 
-  /** Reads an event: usually it is one. */
+  /** Decodes and migrates an event, which may yield any number of events. */
   readEvent({ name, text, version }: Pick<EventRow, "name" | "text" | "version">): MigratedEvent[] {
     let events: MigratedEvent[] = [{ ...JSON.parse(text), type: name }];
     for (const { events: changes = {} } of this.#since(version)) {
@@ -118,13 +117,13 @@ export class HostedKind {
     return events;
   }
 
-  /** Changes a state by an event. */
+  /** Applies a stored event to a state. */
   replay(state: object, row: Pick<EventRow, "name" | "text" | "version">): void {
     if (row.version === this.version) return applyEvent(state, row.name, JSON.parse(row.text));
     for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, fields);
   }
 
-  /** The migrations that something has not seen. */
+  /** The migrations that data of this version needs. */
   #since(version: number): readonly Migration[] {
     if (version === this.version) return [];
     if (version < this.version) return this.#migrations.slice(version);
@@ -132,7 +131,7 @@ export class HostedKind {
   }
 }
 
-/** Gives a time without messages back, and throws where it is none. */
+/** Returns the idle timeout, or throws if it is invalid. */
 export function checkIdleTimeout(kind: string, idleTimeout: number): number {
   if (typeof idleTimeout === "number" && idleTimeout > 0) return idleTimeout;
   throw new RangeError(`Cannot let "${kind}" rest after ${idleTimeout} ms: idleTimeout must be a number > 0`);

@@ -1,6 +1,5 @@
 /**
- * Looking into the durable actors of a system, for those who show them: without touching them, and without a cost where
- * nobody looks.
+ * Read-only views of a system's durable actors, for the observer and telemetry. They cost nothing while unused.
  * @module
  */
 
@@ -20,16 +19,16 @@ export interface KindView {
   readonly className: string;
   /** How many of its actors are in memory. */
   readonly loaded: number;
-  /** How many workflows cannot go on; undefined for actors. */
+  /** The number of held workflows; undefined for actors. */
   readonly held: number | undefined;
 }
 
 /** A projection. */
 export interface ProjectionView extends ProjectionStatus {
   readonly name: string;
-  /** The kind whose events it tells. */
+  /** The kind whose events it receives. */
   readonly kind: string;
-  /** How long ago in ms the oldest event happened that it has not dealt with; 0 where it has dealt with all. */
+  /** The age in ms of the oldest unprocessed event; 0 if there is none. */
   readonly behindMs: number;
 }
 
@@ -41,16 +40,16 @@ export interface WorkflowView extends Omit<WorkflowStatus, "kind"> {
   readonly status: "running" | "waiting" | "undoing" | "held";
 }
 
-/** Who has the shards of a kind. */
+/** The owners of a kind's shards. */
 export interface ShardOwners {
   readonly kind: string;
-  /** The node of each shard, whether it lives or not; undefined where nobody has the shard. */
+  /** The owner of each shard, alive or not; undefined for a free shard. */
   readonly owners: readonly (string | undefined)[];
 }
 
-/** The durable actors of one store. What it gives is as it was at that moment. */
+/** The durable actors of one store. Each property returns a snapshot. */
 export interface DurableView {
-  /** What the store is, for people. */
+  /** The display name of the store. */
   readonly store: string;
   /** Commits so far. */
   readonly commits: number;
@@ -70,41 +69,41 @@ export interface DurableView {
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number };
 }
 
-/** The stores of a system, and who wants to hear what happens to them. */
+/** The open stores of a system, and the listeners for their events. */
 export class DurableStores {
   readonly #views: Set<DurableView> = new Set();
   readonly #sharded: Set<() => Promise<readonly ShardOwners[]>> = new Set();
   readonly #listeners: Set<(event: DurableEvent) => void> = new Set();
 
-  /** Those that are open, in the order in which they were opened. */
+  /** The open stores, oldest first. */
   get views(): readonly DurableView[] {
     return [...this.#views];
   }
 
-  /** Calls `heard` with all that happens from now on, also to stores that are opened later. It must not throw. */
+  /** Calls `listener` with all future events, including those of stores opened later. It must not throw. */
   listen(heard: (event: DurableEvent) => void): Disposable {
     this.#listeners.add(heard);
     return { [Symbol.dispose]: () => void this.#listeners.delete(heard) };
   }
 
-  /** A store was opened; returns how to take it away. */
+  /** Registers an open store until the result is disposed. */
   add(view: DurableView): Disposable {
     this.#views.add(view);
     return { [Symbol.dispose]: () => void this.#views.delete(view) };
   }
 
-  /** Entities were opened on a cluster, with a store or without; returns how to take them away. */
+  /** Registers clustered entities, with or without a store, until the result is disposed. */
   addSharded(readOwners: () => Promise<readonly ShardOwners[]>): Disposable {
     this.#sharded.add(readOwners);
     return { [Symbol.dispose]: () => void this.#sharded.delete(readOwners) };
   }
 
-  /** Who has the shards of all of them. It rejects where a store does not answer. */
+  /** The owners of all shards. Rejects if a store does not respond. */
   async shardOwners(): Promise<readonly ShardOwners[]> {
     return (await Promise.all([...this.#sharded].map((readOwners) => readOwners()))).flat();
   }
 
-  /** Something has happened to one of them. */
+  /** Passes an event to all listeners. */
   emit(event: DurableEvent): void {
     for (const heard of this.#listeners) heard(event);
   }
@@ -119,9 +118,9 @@ export function durableStoresOf(system: ActorSystem): DurableStores {
   return stores;
 }
 
-/** What a view looks at. */
+/** The data sources of a view. */
 export interface EntitiesParts {
-  /** It is made after the view. */
+  /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
   /** How many actors are being read from the store, or wait for that. */
   readonly recoveries: () => number;
@@ -135,12 +134,12 @@ export class EntitiesView implements DurableView {
   #commits = 0;
   #turns = 0;
 
-  /** Looks at nothing until it is asked. */
+  /** Reads the parts only on demand. */
   constructor(parts: EntitiesParts) {
     this.#parts = parts;
   }
 
-  /** So many turns were stored together. */
+  /** Counts a commit and its turns. */
   committed(turns: number): void {
     this.#commits++;
     this.#turns += turns;

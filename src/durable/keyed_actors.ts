@@ -1,5 +1,5 @@
 /**
- * Ordinary actors by key: what they know is gone when they rest.
+ * In-memory actors addressed by key. They lose their state when they are unloaded.
  * @module
  */
 
@@ -22,7 +22,7 @@ import { keyOf } from "./turn.ts";
  */
 export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOptions<M>, "name"> {
   /**
-   * Ms without a message after which an actor ends, and what it knows with it. `Infinity` keeps it. It must be > 0.
+   * Ms without a message after which an actor stops and loses its state. Must be > 0; `Infinity` keeps it running.
    *
    * @default {120_000}
    */
@@ -62,7 +62,7 @@ export class KeyedKind {
     this.#options = { ...options, idleTimeout: checkIdleTimeout(name, idleTimeout) };
   }
 
-  /** The name of the class of its actors, as far as one was made. */
+  /** The class name of its actors, known once the first one is created. */
   get className(): string {
     return this.#className;
   }
@@ -81,7 +81,7 @@ export class KeyedKind {
       this.#className = classNameOf(actor.constructor);
       return actor;
     };
-    // Which handlers it has was checked where it was hosted.
+    // The signature of `hostInMemory` has checked the handlers.
     const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(make as never, options);
     this.loaded++;
     addr.closed.then(() => this.loaded--);

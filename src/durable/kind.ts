@@ -8,9 +8,9 @@ import type { AnyMessage, Reply } from "../message.ts";
 import type { JsonCarries } from "../json_types.ts";
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX } from "./limits.ts";
 
-/** What is kept in a store under a name of its own. */
+/** A kind of durable actor or workflow. */
 export interface Kind {
-  /** What it is called in the store. */
+  /** The name under which the kind is stored. */
   readonly name: string;
 }
 
@@ -24,11 +24,11 @@ export interface Entity<in out M extends AnyMessage> extends Kind {
   readonly "~messages"?: ((m: M) => M) | undefined;
 }
 
-/** `unknown` for what JSON can carry, and otherwise a text in which the compiler says what it cannot. */
+/** A compile-time error message for a type that JSON cannot represent; otherwise `unknown`. */
 export type JsonSafe<T> = JsonCarries<T> extends "JSON" ? unknown : JsonCarries<T>;
 
 /**
- * What the compiler says of messages that cannot be kept; `unknown` where they can.
+ * A compile-time error message for messages that cannot be stored; otherwise `unknown`.
  *
  * @typeParam M The messages.
  */
@@ -38,7 +38,7 @@ export type MessagesCheck<M extends AnyMessage> = [M] extends [never]
   : ReservedCheck<M["type"]> | MessageLoss<M>;
 
 /**
- * What the compiler says of a message whose type is the name of a method that is there already.
+ * A compile-time error message for a message type that is a reserved name.
  *
  * @typeParam T The type of the message.
  */
@@ -47,7 +47,7 @@ export type ReservedCheck<T> = T extends ReservedType | "state" | "persist"
   : never;
 
 /**
- * What JSON cannot carry of messages and their replies, as a text; `never` where it can carry all.
+ * Describes the parts of messages and replies that JSON cannot represent; `never` if there are none.
  *
  * @typeParam M The messages.
  */
@@ -58,7 +58,7 @@ export type MessageLoss<M extends AnyMessage> = M extends AnyMessage
 /**
  * Declares a kind of durable actor. Its messages and replies are kept as JSON, which the compiler checks.
  *
- * @throws {TypeError} When the name is none: it must not be empty, have a `/`, or be longer than 100 characters.
+ * @throws {TypeError} If the name is empty, contains a `/`, or is longer than 100 characters.
  *
  * @example
  * ```ts
@@ -78,7 +78,7 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
   return Object.freeze({ name: checkKindName(name) });
 }
 
-/** Gives the name of a kind back, and throws where it is none. */
+/** Returns the name of a kind, or throws if it is invalid. */
 export function checkKindName(name: unknown): string {
   const isFine = typeof name === "string" && name !== "" && name.length <= KIND_LENGTH_MAX && !/[/\0]/.test(name);
   if (isFine && name.isWellFormed()) return name;
@@ -89,7 +89,7 @@ export function checkKindName(name: unknown): string {
 /**
  * The type of a message, which becomes the name of a row.
  *
- * @throws {TypeError} When it is no message.
+ * @throws {TypeError} If the value is not a message.
  */
 export function typeIn(msg: AnyMessage): string {
   const type: unknown = msg?.type;
@@ -99,7 +99,7 @@ export function typeIn(msg: AnyMessage): string {
   );
 }
 
-/** Gives a key back that can be one, and throws where it cannot: a store would write two such keys as one row. */
+/** Returns the key, or throws if it is invalid. A store could map two malformed keys to the same row. */
 export function checkKey(key: string): string {
   if (typeof key !== "string" || key.includes("\0") || !key.isWellFormed()) {
     throw new TypeError("Cannot use the key: it must be a text of whole characters, without \\0");

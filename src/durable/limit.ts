@@ -1,5 +1,5 @@
 /**
- * Lets some things run at a time, and others wait for their turn.
+ * A semaphore that limits how many async functions run at once. The others wait in order.
  * @module
  */
 
@@ -11,17 +11,17 @@ export class Limit {
   readonly #waiting: Queue<() => void> = new Queue();
   #running = 0;
 
-  /** Lets so many run at a time. */
+  /** Allows up to `most` concurrent calls. */
   constructor(most: number) {
     this.#most = most;
   }
 
-  /** How many run or wait. */
+  /** The number of running and waiting calls. */
   get size(): number {
     return this.#running + this.#waiting.length;
   }
 
-  /** Runs something when it is its turn. */
+  /** Runs `act` once a permit is free. */
   async run<T>(act: () => Promise<T>): Promise<T> {
     if (this.#running === this.#most) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     else this.#running++;

@@ -1,5 +1,5 @@
 /**
- * The actors of a shard that are in memory: each is started when something is sent to it, and rests when it is idle.
+ * The loaded actors of a shard. Each is started by its first message, and stops when it is idle.
  * @module
  */
 
@@ -23,7 +23,7 @@ const STOPS_AT_A_TIME = 100;
 
 /** How a message to an actor by key is sent. */
 export interface KeyedSendOptions extends SendOptions {
-  /** Called when the mailbox has taken an ask: it came from elsewhere, and there is room for the next one then. */
+  /** Called when the mailbox accepts a remote ask, so that its sender can be granted more credit. */
   readonly admitted?: (() => void) | undefined;
 }
 
@@ -32,13 +32,12 @@ export class LivingActors {
   readonly #living: Map<string, Addr<AnyMessage>> = new Map();
   readonly #start: (stream: string) => Addr<AnyMessage>;
   readonly #ended: (stream: string) => void;
-  /** Before those are started again that always run. */
+  /** The restart timers of actors that always run. */
   readonly #pauses: Map<string, ClockTimer> = new Map();
   #isClosed = false;
 
   /**
-   * Has none yet; `start` gives the next one of a stream, or throws where this process runs none of its kind. `ended`
-   * is told of each that has ended.
+   * `start` spawns the actor of a stream, or throws if its kind is not hosted. `ended` is called when an actor stops.
    */
   constructor(start: (stream: string) => Addr<AnyMessage>, ended: (stream: string) => void = isNotTold) {
     this.#start = start;
@@ -62,9 +61,9 @@ export class LivingActors {
       try {
         return await (options?.admitted === undefined ? addr.send(message, options) : ask(addr, message, options));
       } catch (error) {
-        // It went to rest just now and has taken nothing: the next one does.
+        // The actor stopped for idleness before it accepted the message, so a new one is started.
         if (error instanceof MailboxClosedError && !this.#isClosed && this.#living.get(stream) !== addr) continue;
-        // What this layer says of the message is said as it is.
+        // Errors of the durable layer reach the sender unwrapped.
         throw error instanceof ActorFailedError && error.cause instanceof MessageError ? error.cause : error;
       }
     }
@@ -84,7 +83,7 @@ export class LivingActors {
     return this.find(stream).trySend(message);
   }
 
-  /** The address of an actor that runs; it is started where none does. */
+  /** Returns the address of an actor, starting it if necessary. */
   find(stream: string): Addr<AnyMessage> {
     const known = this.#living.get(stream);
     if (known?.isAlive) return known;
@@ -95,19 +94,19 @@ export class LivingActors {
     return addr;
   }
 
-  /** One function for all, since each would keep one of its own. The id of such an actor is made of its stream. */
+  /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */
   readonly #forget = ({ addr }: Terminated): void => {
     const stream = addr.id.slice(1);
     if (this.#living.get(stream) === addr) this.#living.delete(stream);
     this.#ended(stream);
   };
 
-  /** The keys of those that run now. */
+  /** The keys of the running actors. */
   keys(range: KeyRange): readonly string[] {
     return keysIn([...this.#living.keys()].map(keyOf), range);
   }
 
-  /** Starts an actor now, and again whenever it has ended: later and later, unless it has lived for long. */
+  /** Starts an actor, and restarts it whenever it stops. The backoff resets after a long run. */
   keep(stream: string, clock: Clock): void {
     const start = (pauseMs: number): void => {
       const addr = this.#isClosed ? undefined : this.#findOrNone(stream);
@@ -131,7 +130,7 @@ export class LivingActors {
     }
   }
 
-  /** Starts no more, lets all handle what they have taken, and resolves when they have ended. */
+  /** Refuses new actors, drains the running ones, and resolves when they have stopped. */
   async close(system: ActorSystem): Promise<void> {
     this.#isClosed = true;
     for (const pause of this.#pauses.values()) pause.cancel();

@@ -1,5 +1,5 @@
 /**
- * Runs all actors of some entities in this process, which has their store for itself.
+ * Runs all actors in this process, which has exclusive use of the store.
  * @module
  */
 
@@ -21,7 +21,7 @@ export class LocalHome implements EntitiesHome {
   readonly now: () => number;
   readonly #context: HomeContext;
   readonly #store: EngineStore | undefined;
-  /** The whole store is one. */
+  /** The whole store is a single shard. */
   readonly #open: OpenShard | undefined;
   /** Ordinary actors, by their kind. */
   readonly #keyed: Map<string, LivingActors> = new Map();
@@ -29,7 +29,7 @@ export class LocalHome implements EntitiesHome {
   private constructor(context: HomeContext, store?: { readonly engine: EngineStore; readonly claim: Claim }) {
     const { system, clock, emit, probe, recoveries } = context;
     this.#context = context;
-    // In virtual time there is no other. Elsewhere the time of day is looked at once: it may be set back later.
+    // A virtual clock is used as is. Otherwise the wall clock is read only once, because it may be set back.
     const ahead = clock.tickMs === 0 ? 0 : unixMs() - clock.now();
     this.now = () => ahead + clock.now();
     if (store === undefined) return;

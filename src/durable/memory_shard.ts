@@ -58,7 +58,7 @@ export class MemoryShard implements EngineStore {
   readonly #endedAt: number[] = [];
   #owner: Claim = { epoch: 0, id: "", position: 0 };
 
-  /** Creates an empty one; `id` is undefined where there is no other. */
+  /** Creates an empty shard. `id` is omitted if it is the only one. */
   constructor(commons: MemoryCommons, id = "") {
     this.#commons = commons;
     commons.shards.set(id, this);
@@ -68,7 +68,7 @@ export class MemoryShard implements EngineStore {
     return this.#commons.forgets;
   }
 
-  /** The claim that holds. */
+  /** The current claim. */
   get owner(): Claim {
     return this.#owner;
   }
@@ -81,11 +81,11 @@ export class MemoryShard implements EngineStore {
   }
 
   onImport(): void {
-    // There is none.
+    // A memory store has no imports.
   }
 
   async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
-    // As any store it answers later: what comes meanwhile is the next commit.
+    // Asynchronous like a real store, so that turns arriving meanwhile form the next commit.
     await undefined;
     if (this.#commons.failures > 0) {
       this.#commons.failures--;
@@ -256,7 +256,7 @@ function pageOf<T extends { readonly text: string }>(rows: readonly T[], isWante
   return page;
 }
 
-/** A text that two messages of one shard never share. */
+/** The id of a tell within its shard. */
 function placeOf({ position, n }: TellId): string {
   return idOf({ position, n });
 }

@@ -13,14 +13,14 @@ import type { Store } from "./store.ts";
 /** Options of a {@linkcode MemoryStore}. */
 export interface MemoryStoreOptions {
   /**
-   * Whether an actor loses, after each message, everything that was not stored, as a crash would take it: fields beside
-   * its `state`, and changes of a state that only its events may change.
+   * Whether to simulate a crash after each message. The actor then loses all fields other than `state`, and a state
+   * with events is checked for changes that bypassed them.
    *
    * @default {true}
    */
   readonly forgets?: boolean;
   /**
-   * Into how many shards each kind is divided where several nodes use the store.
+   * The number of shards per kind when several nodes share the store.
    *
    * @default {64}
    */
@@ -28,9 +28,8 @@ export interface MemoryStoreOptions {
 }
 
 /**
- * Keeps durable actors in memory, for tests: as long as the object lives, and longer than the `Entities` that use it,
- * so that a test can end a "process" and begin the next one. The nodes of one test can share it: the actors that it
- * has for them are others than those of a process without a node.
+ * Keeps durable actors in memory, for tests. The data outlives the `Entities` that use it, so a test can simulate a
+ * restart. The nodes of a test can share one store; their data is separate from that of `Entities` without a node.
  *
  * @example What survives
  * ```ts
@@ -77,20 +76,20 @@ export class MemoryStore implements Store {
     return this.#engine;
   }
 
-  /** For `Entities` with a node: all that use it see the time of the first one. */
+  /** For `Entities` with a node. All nodes use the clock of the first one. */
   "~shared"(clock: Clock): unknown {
     return this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
   }
 
   /**
-   * Lets the next `count` commits fail, as on a disk that is full: their senders get a {@linkcode NotStoredError}, and
-   * nothing of them has happened.
+   * Makes the next `count` commits fail, as on a full disk. They have no effect, and their senders get a
+   * {@linkcode NotStoredError}.
    */
   failCommits(count: number): void {
     this.#commons.failures = count;
   }
 
-  /** Does nothing: what it keeps can be opened again. */
+  /** Does nothing, so the store can be opened again. */
   [Symbol.asyncDispose](): Promise<void> {
     return Promise.resolve();
   }

@@ -13,18 +13,18 @@ import { type WorkflowPlan, Workflows } from "./workflow/workflows.ts";
 /** A kind that this process hosts: a kind of durable actor, or of workflow. */
 export type Hosting = HostedKind | WorkflowPlan;
 
-/** Who is told the events of a kind. */
+/** The definition of a projection. */
 export interface ProjectionPlan {
   readonly name: string;
   readonly kind: string;
   readonly into: (events: readonly Told<MigratedEvent>[]) => unknown;
-  /** It was stopped. */
+  /** Called when the projection has stopped. */
   readonly closed: () => void;
 }
 
 /** What an {@linkcode OpenShard} needs. */
 export interface OpenShardOptions extends Omit<ShardOptions, "kinds" | "committed" | "happened"> {
-  /** The events as projections are told of them; those of the store itself unless told otherwise. */
+  /** Where projections read events. Defaults to the store. */
   readonly history?: HistoryStore;
 }
 
@@ -57,11 +57,11 @@ export class OpenShard {
     });
   }
 
-  /** Runs a kind from now on: what was to be done while nobody ran it begins now. */
+  /** Hosts a kind, and delivers its pending messages and timers. */
   host(hosting: Hosting): void {
     const { system, emit } = this.#options;
     if ("codes" in hosting) {
-      // Each step has a time-out.
+      // Each step has a timeout, so workflows use the system's shared timers.
       const workflows = new Workflows(hosting, this.shard, runtimeOf(system).timers, emit);
       this.workflows.set(hosting.name, workflows);
       this.kinds.set(hosting.name, workflows.kind);
@@ -69,7 +69,7 @@ export class OpenShard {
     this.shard.begin();
   }
 
-  /** Tells the events of a kind that it hosts. */
+  /** Starts a projection of a hosted kind. */
   project({ name, kind, into, closed: stopped }: ProjectionPlan): RunningProjection {
     const { store, history = store, clock, emit } = this.#options;
     const closed = () => {
@@ -82,16 +82,14 @@ export class OpenShard {
     return projection;
   }
 
-  /** Lets everything come to its end, and stores it. */
+  /** Stops projections and workflows, drains the actors, and stores their changes. */
   async close(): Promise<void> {
     await Promise.all([...this.projections.values()].map((projection) => projection[Symbol.asyncDispose]()));
     for (const workflows of this.workflows.values()) workflows.close();
     await this.shard.close();
   }
 
-  /**
-   * Removes now and then what nobody needs any more. No timer: it would keep a process alive that has nothing to do.
-   */
+  /** Removes expired data periodically. Commits trigger this, because a timer would keep an idle process alive. */
   #tidy(): void {
     const now = this.shard.now();
     if (now - this.#tidiedAt < HOUSEKEEPING_MS) return;

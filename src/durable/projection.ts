@@ -1,5 +1,5 @@
 /**
- * Tells the events of a kind of durable actor to somebody else: a table for queries, a search index, another service.
+ * Delivers the events of a kind to a consumer, such as a query table, a search index or another service.
  * @module
  */
 
@@ -12,43 +12,41 @@ import type { RecordedEvent, ShardStore } from "./store.ts";
 import { DELETED, keyOf } from "./turn.ts";
 
 /**
- * An event, as a projection is told of it.
+ * An event as a projection receives it.
  *
  * @typeParam E The events of the state.
  */
 export interface Told<out E> {
-  /** Which event it is: it grows with each, and recognises one that is told again. */
+  /** An increasing id. Use it to detect redelivered events. */
   readonly id: number;
   /** The key of the actor. */
   readonly key: string;
   /** When it happened, in ms since 1970. */
   readonly at: number;
-  /** What happened; `"~deleted"` where the actor was deleted. */
+  /** The event. Its type is `"~deleted"` if the actor was deleted. */
   readonly event: E | { readonly type: "~deleted" };
 }
 
-/** What a projection is at. */
+/** The progress of a projection. */
 export interface ProjectionStatus {
-  /** The id of the last event that it has dealt with. */
+  /** The id of the last processed event. */
   readonly toldId: number;
-  /** Where it cannot go on: the event with this id has failed so many times, the last time with `error`. */
+  /** Set while the projection is stuck: the event `id` has failed `tries` times, most recently with `error`. */
   readonly failing?: { readonly id: number; readonly tries: number; readonly error: unknown };
 }
 
 /**
- * A projection that was started by {@linkcode Entities.project}. Disposing of it stops it; it goes on when it is
- * started again.
+ * A projection started by {@linkcode Entities.project}. Disposing of it stops it. Starting it again resumes where it
+ * left off.
  */
 export interface Projection extends AsyncDisposable {
-  /** What it is called in the store. */
+  /** The name under which its progress is stored. */
   readonly name: string;
-  /** What it is at. */
+  /** The current progress. */
   readonly status: ProjectionStatus;
-  /** Resolves when it has dealt with everything that has happened so far. */
+  /** Resolves when all events so far have been processed. */
   caughtUp(): Promise<void>;
-  /**
-   * Leaves out the event with this id, on which it fails. Returns whether it did: the id must be the one of its status.
-   */
+  /** Skips the event on which the projection is stuck. Returns `false` unless `id` is `status.failing.id`. */
   skip(id: number): boolean;
 }
 
@@ -66,14 +64,14 @@ export interface ProjectionOptions {
   readonly closed: () => void;
 }
 
-/** See the module. Each actor's events are told in order, and each at least once. */
+/** Delivers each event at least once, and in order for each actor. */
 export class RunningProjection implements Projection {
   readonly #options: ProjectionOptions;
   #toldId = 0;
   #failing: ProjectionStatus["failing"];
   #behindSince: number | undefined;
   #skippedId: number | undefined;
-  /** Who waits until everything so far was told. */
+  /** The callers of `caughtUp`. */
   #waiting: (() => void)[] = [];
   /** Whether something has happened since the store was asked. */
   #isWoken = false;
@@ -81,7 +79,7 @@ export class RunningProjection implements Projection {
   #isClosed = false;
   readonly #running: Promise<void>;
 
-  /** Starts it from where it was. */
+  /** Starts from the stored cursor. */
   constructor(options: ProjectionOptions) {
     this.#options = options;
     this.#running = this.#run();
@@ -91,12 +89,12 @@ export class RunningProjection implements Projection {
     return this.#options.name;
   }
 
-  /** The name of the kind whose events it tells. */
+  /** The name of the projected kind. */
   get kindName(): string {
     return this.#options.kind.name;
   }
 
-  /** When the oldest event happened that it has not dealt with; undefined where it has dealt with all. */
+  /** The time of the oldest unprocessed event, if any. */
   get behindSince(): number | undefined {
     return this.#behindSince;
   }
@@ -105,10 +103,10 @@ export class RunningProjection implements Projection {
     return this.#failing === undefined ? { toldId: this.#toldId } : { toldId: this.#toldId, failing: this.#failing };
   }
 
-  /** Something has happened. */
+  /** Signals that there may be new events. */
   wake(): void {
     this.#isWoken = true;
-    // News is no reason to try again sooner what has failed.
+    // New events do not shorten the backoff after a failure.
     if (this.#failing === undefined) this.#wake?.();
   }
 
@@ -174,7 +172,7 @@ export class RunningProjection implements Projection {
         if (page.length === 1) throw this.#failed(page[0]!, error);
       }
     }
-    // One of them fails: they are told one by one, so that it is found, and those before it are not told again.
+    // Delivers one event at a time, to find the failing one and move the cursor past those before it.
     for (const event of page) {
       if (this.#isClosed) return;
       try {
@@ -211,7 +209,7 @@ export class RunningProjection implements Projection {
     return error;
   }
 
-  /** Until it is woken, or so many ms have passed. */
+  /** Sleeps until woken, or for at most `ms` ms. */
   async #sleep(ms: number | undefined): Promise<void> {
     if (this.#isClosed) return;
     const { promise, resolve } = Promise.withResolvers<void>();

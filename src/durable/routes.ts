@@ -1,5 +1,5 @@
 /**
- * The way to actors by key: to those of this process alone, or wherever in a cluster they are.
+ * Routes messages to actors by key, within this process or across a cluster.
  * @module
  */
 

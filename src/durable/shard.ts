@@ -1,6 +1,6 @@
 /**
- * The durable actors of one shard: starts them when something is sent to them, lets them rest, and delivers what they
- * send to each other and to themselves. A store of one process is one shard.
+ * The durable actors of one shard. Starts them on demand, unloads idle ones, and delivers their tells and timers. A
+ * single-process store is one shard.
  * @module
  */
 
@@ -32,26 +32,26 @@ export interface ShardOptions {
   readonly clock: Clock;
   readonly store: ShardStore;
   readonly claim: Claim;
-  /** Where the store is shared with other nodes: what it calls this shard, and the way to the actors of the others. */
+  /** Only with a shared store: the id of this shard, and the routes to other shards. */
   readonly shared?: { readonly id: string; readonly routes: Routes };
-  /** Lets so many actors of this process be read from the store at a time. */
+  /** Limits how many actors this process loads concurrently. */
   readonly recoveries: Limit;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** The kinds that this process hosts. */
   readonly kinds: ReadonlyMap<string, HostedKind>;
   readonly emit: (event: DurableEvent) => void;
-  /** Hears of all of it for traces and metrics; undefined where nobody does. */
+  /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** A commit was stored. */
   readonly committed: () => void;
-  /** One that has events. */
+  /** A commit with events was stored. */
   readonly happened: () => void;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
 
-/** The place in the order of timers behind all that go off with the start of a process. */
+/** A cursor that sorts after all `AT_START` timers. */
 const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: "", text: "" };
 
 /** See the module. */
@@ -67,7 +67,7 @@ export class Shard implements Home, Routes {
   );
   readonly #tells: Backlog<TellRow>;
   readonly #timers: Backlog<DueTimer>;
-  /** What the actors of a kind do when a process begins to run them. */
+  /** The `AT_START` timers, which fire when a process starts hosting their kind. */
   readonly #starts: Backlog<DueTimer>;
   #nextTimer: { readonly at: number; readonly timer: ClockTimer } | undefined;
 
@@ -118,14 +118,14 @@ export class Shard implements Home, Routes {
     this.#starts = new Backlog<DueTimer>({ ...timers, read: (after) => store.dueTimers(AT_START, after) });
   }
 
-  /** An import has changed the store: it goes on under another claim. */
+  /** Continues under a new claim after an import. */
   imported(claim: Claim): void {
     this.gate.imported(claim);
     this.begin();
     this.#options.happened();
   }
 
-  /** The way to all actors, those of other shards included. */
+  /** The routes to all actors, including those of other shards. */
   get routes(): Routes {
     return this.#options.shared?.routes ?? this;
   }
@@ -140,7 +140,7 @@ export class Shard implements Home, Routes {
     return this.#tells.size + this.#timers.size;
   }
 
-  /** A kind was hosted: what waits for it goes out. */
+  /** Delivers pending tells and timers, after a kind was hosted. */
   begin(): void {
     this.#starts.restart();
     this.#tells.restart();
@@ -180,7 +180,7 @@ export class Shard implements Home, Routes {
 
   /** See {@linkcode Home.again}. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown> {
-    // Who asked has a time-out of its own.
+    // The original sender has its own timeout.
     return this.routes.send(stream, received, { timeout: Infinity, signal });
   }
 
@@ -196,7 +196,7 @@ export class Shard implements Home, Routes {
     this.#options.emit({ kind: "unreadable", entity: kindOf(stream), key: keyOf(stream), what, error });
   }
 
-  /** Lets all actors handle what they have taken, and stores it. */
+  /** Drains all actors, and stores their changes. */
   async close(): Promise<void> {
     this.#nextTimer?.timer.cancel();
     this.#tells.close();
@@ -224,10 +224,10 @@ export class Shard implements Home, Routes {
     return addr;
   }
 
-  /** Delivers what the store has. A rejection is an answer; anything else is tried again. */
+  /** Delivers a stored tell or timer. A `Rejection` counts as handled; other errors cause a retry. */
   async #deliver(to: Routes, stream: string, text: string, origin: Delivery["origin"]): Promise<void> {
     try {
-      // What waits for another node for long makes room for others, and is tried again.
+      // A remote delivery times out and is retried, so that it does not block others in the backlog.
       const timeout = to === this ? Infinity : DELIVERY_TIMEOUT_MS;
       await to.send(stream, new Delivery(JSON.parse(text), origin), { timeout });
     } catch (error) {
@@ -237,7 +237,7 @@ export class Shard implements Home, Routes {
     }
   }
 
-  /** Looks for timers at a time, unless it does so earlier anyway. */
+  /** Schedules a scan for due timers, unless an earlier one is scheduled. */
   #wakeAt(at: number): void {
     if (this.#actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
     this.#nextTimer?.timer.cancel();
@@ -257,7 +257,7 @@ export class Shard implements Home, Routes {
   #awaitTimer(): void {
     this.store.nextTimerAt(this.now()).then(
       (at) => at !== undefined && this.#wakeAt(at),
-      // The store has failed, which others are told. It is asked again, since timers must not be forgotten.
+      // Store errors are reported through commits. The read is retried, so that no timer is missed.
       () => this.#wakeAt(this.now() + 1_000),
     );
   }

@@ -17,10 +17,10 @@ export class SharedMemory implements SharedStore {
   readonly #commons: MemoryCommons;
   readonly #now: () => number;
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
-  /** When each node was heard last. */
+  /** The time of each node's last heartbeat. */
   readonly #heardAt: Map<string, number> = new Map();
 
-  /** Creates an empty one, which has the time of `clock`. */
+  /** Creates an empty store that uses `clock`. */
   constructor(commons: MemoryCommons, shards: number, clock: Clock) {
     this.#commons = commons;
     this.shards = shards;

@@ -1,17 +1,16 @@
 /**
- * What the engine asks of a store that several nodes use at the same time. This interface is internal, as that of
- * `store.ts` is.
+ * The internal interface of a store that several nodes use concurrently.
  * @module
  */
 
 import type { Clock } from "../clock.ts";
 import { type Claim, engineOf, type KeyRange, type ShardStore, type Store } from "./store.ts";
 
-/** What nodes share of a store; undefined where it is for one process alone. */
+/** The shared interface of a store; undefined for a single-process store. */
 export function sharedStoreOf(store: Store, clock: Clock): SharedStore | undefined {
   const engine: object = engineOf(store);
   if ("shard" in engine) return engine as SharedStore;
-  // One for tests serves a process alone or several nodes.
+  // A `MemoryStore` supports both modes.
   return (store as { readonly "~shared"?: (clock: Clock) => SharedStore })["~shared"]?.(clock);
 }
 
@@ -19,19 +18,19 @@ export function sharedStoreOf(store: Store, clock: Clock): SharedStore | undefin
  * A store that several nodes share. Each kind of actor has the same number of shards, so that a kind can live on the
  * nodes that host it, and each shard has one owner at a time. A node has the same name after a restart: its address.
  *
- * A node lives as long as the store has heard it within `LEASE_MS` by the clock of the store, and it has not left.
- * That only keeps nodes from taking a shard from each other in turns. Who may write is decided by the claim alone.
+ * A node is alive if it has not left and its last heartbeat is within `LEASE_MS`, by the store's clock. The lease only
+ * keeps nodes from taking shards back and forth. The claim alone decides which node may write.
  */
 export interface SharedStore {
-  /** What it is, for people. */
+  /** The display name. */
   readonly name: string;
   /** Into how many shards each kind is divided. It is fixed when the store is made. */
   readonly shards: number;
-  /** One shard of a kind, from 0 to `shards` - 1. It costs nothing, and is in the store when somebody takes it. */
+  /** A handle for a shard, from 0 to `shards` - 1. The shard is only created in the store when a node takes it. */
   shard(kind: string, index: number): SharedShard;
-  /** Says that this node lives, and asks who else does. */
+  /** Records a heartbeat of this node, and returns the live nodes. */
   heard(node: string): Promise<Heard>;
-  /** Says that this node has ended: whoever wants its shards can take them at once. */
+  /** Records that this node has left, so that others can take its shards at once. */
   left(node: string): Promise<void>;
   /** The shards of some kinds that were ever taken, and who has them. */
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
@@ -43,7 +42,7 @@ export interface SharedStore {
 export interface Heard {
   /** The time of the store, in ms since 1970: the clocks of the nodes may be hours apart. */
   readonly now: number;
-  /** The nodes that live, with the one that asks. */
+  /** The live nodes, including the caller. */
   readonly nodes: readonly string[];
 }
 
@@ -52,7 +51,7 @@ export interface OwnedShard {
   readonly kind: string;
   readonly index: number;
   readonly epoch: number;
-  /** Who has it, whether that node lives or not; undefined where it was released. */
+  /** The owner, alive or not; undefined if the shard was released. */
   readonly owner: string | undefined;
 }
 
@@ -66,14 +65,14 @@ export interface OwnedShard {
  * - `moveCursor` only moves forward: an owner that has lost the shard may be late.
  */
 export interface SharedShard extends ShardStore {
-  /** A text that no other shard of the store has: the `shard` of the messages that its actors send. */
+  /** Unique within the store. Used as `TellId.shard` for the messages that this shard's actors send. */
   readonly id: string;
   /**
-   * Takes the shard where nobody has it, where its owner does not live or is `node` itself, and where its epoch is
-   * `over`, whose owner is known to have ended. It begins a new epoch with that. Otherwise it says who has the shard.
+   * Claims the shard under a new epoch if it is free, its owner is dead or is `node` itself, or its epoch equals
+   * `over`, whose owner is known to have ended. Otherwise returns the current owner.
    */
   take(node: string, over?: number): Promise<Taken>;
-  /** Gives the shard back, unless somebody else has taken it. */
+  /** Releases the shard, unless another node has taken it. */
   release(claim: Claim): Promise<void>;
 }
 

@@ -12,7 +12,7 @@ type Fields = Record<string, unknown>;
 /**
  * Writes a value as JSON; `undefined` stays `undefined`. `what` names it in errors.
  *
- * @throws {TypeError} When it would come back as something else.
+ * @throws {TypeError} If the value would not survive a JSON round trip.
  * @throws {RangeError} When it is too large.
  */
 export function encode(value: unknown, what: string): string | undefined {
@@ -22,7 +22,7 @@ export function encode(value: unknown, what: string): string | undefined {
   return text;
 }
 
-/** Throws where a value would come back from JSON as something else, and at once where it is far too large. */
+/** Throws if a value would not survive a JSON round trip, or is clearly too large. */
 export function checkCarried(value: unknown, what: string): void {
   const look = { hasNegativeZero: false, length: 0 };
   const loss = jsonLoss(value, look, false);
@@ -36,7 +36,7 @@ export function checkLength({ length }: { readonly length: number }, what: strin
   throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}`);
 }
 
-/** What was written by {@linkcode encode}. */
+/** The inverse of {@linkcode encode}. */
 export function decode(text: string | undefined): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
@@ -79,10 +79,7 @@ function missingIn(state: Fields, initial: Fields, path: readonly string[]): str
   return missing;
 }
 
-/**
- * What was stored, as a state of today's class: a field that the code did not know then has the value of the initial
- * state.
- */
+/** Builds a state of the current class from stored fields. Fields added since then get their initial values. */
 export function stateFrom(fields: Fields, missing: string, initial: object): object {
   const gone = new Set(missing === "" ? [] : (JSON.parse(missing) as string[][]).map((path) => JSON.stringify(path)));
   addDefaults(fields, initial as Fields, gone, []);

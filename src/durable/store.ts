@@ -1,5 +1,5 @@
 /**
- * What the engine asks of a store. This interface is internal: users get stores that are ready.
+ * The interface between the engine and a store. It is internal: users choose one of the provided stores.
  * @module
  */
 
@@ -9,21 +9,21 @@ import { PAGE_LENGTH, PAGE_ROWS } from "./limits.ts";
 import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
 /**
- * Where durable actors are kept: a `SqliteStore` in a file, a `PostgresStore` that nodes can share, a `MemoryStore` in
- * tests. What is between it and `Entities` is internal.
+ * Storage for durable actors: a `SqliteStore` in a file, a `PostgresStore` that nodes can share, or a `MemoryStore` for
+ * tests. Its interface to `Entities` is internal.
  */
 export interface Store extends AsyncDisposable {
   /** Only the stores of this package have it. */
   readonly "~engine": unknown;
 }
 
-/** Options of what takes its time. */
+/** Options of long-running store operations. */
 export interface ProgressOptions {
-  /** Ends it when it aborts. */
+  /** Aborts the operation. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Hears now and then how much was done so far: the actors of {@linkcode SqliteStore.compact}, the lines of
-   * `import`, the pages of 4 KB of {@linkcode SqliteStore.backup}.
+   * Called periodically with the total so far: actors for {@linkcode SqliteStore.compact}, lines for `import`, and 4 KB
+   * pages for {@linkcode SqliteStore.backup}.
    */
   readonly onProgress?: ((done: number) => void) | undefined;
 }
@@ -37,7 +37,7 @@ export function engineOf(store: Store): EngineStore {
   return engine as EngineStore;
 }
 
-/** The right to write: a commit has to match all of it, so that nobody writes who has lost the shard. */
+/** A fencing token. A commit must match all its fields, so a former owner of the shard cannot write. */
 export interface Claim {
   readonly epoch: number;
   readonly id: string;
@@ -45,7 +45,7 @@ export interface Claim {
   readonly position: number;
 }
 
-/** An id that no other claim has, also where a file was copied and both go on. */
+/** A random id, so that claims differ even between two copies of a file. */
 export function newClaimId(): string {
   return `${systemRandom.next()}${systemRandom.next()}`.replaceAll("0.", "");
 }
@@ -54,13 +54,12 @@ export function newClaimId(): string {
  * What became of a commit:
  *
  * - `stored`;
- * - `refused`: nothing was stored, because a row of it cannot be;
+ * - `refused`: nothing was stored, because one of its rows is invalid;
  * - `failed`: nothing was stored, because the store cannot write at all now: its disk is full, say;
- * - `handled`: nothing was stored, because a message that it handles was handled before: one between actors whose row
- *   has gone, or one with an idempotency key that has an answer;
+ * - `handled`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
+ *   idempotency key that has an answer;
  * - `fenced`: nothing was stored, because another owner has the shard;
- * - `went-back`: nothing was stored, because the store has lost turns that it had confirmed: a copy of it that was
- *   behind has taken its place;
+ * - `went-back`: nothing was stored, because the store has lost confirmed turns, as after a failover to a stale copy;
  * - `unknown`: nobody knows; {@linkcode EngineStore.settle} finds out.
  */
 export type Commit =
@@ -77,7 +76,7 @@ export interface Loaded {
   readonly timers: readonly TimerRow[];
 }
 
-/** An event as projections are told of it. */
+/** An event with its stream, for projections. */
 export interface RecordedEvent extends PlacedEvent {
   readonly stream: string;
 }
@@ -94,10 +93,7 @@ export interface DueTimer extends TimerRow {
   readonly stream: string;
 }
 
-/**
- * Whether a page of rows is the last one: a store gives `PAGE_ROWS` rows, or fewer with `PAGE_LENGTH` characters,
- * unless there are no more.
- */
+/** Whether a page is the last one. All other pages reach `PAGE_ROWS` rows or `PAGE_LENGTH` characters. */
 export function isLastPage(rows: readonly { readonly text: string }[]): boolean {
   if (rows.length >= PAGE_ROWS) return false;
   let length = 0;
@@ -106,19 +102,19 @@ export function isLastPage(rows: readonly { readonly text: string }[]): boolean 
 }
 
 /**
- * What the actors of one shard ask of the store. A read sees every commit that was answered before it began. A call
- * that rejects has changed nothing.
+ * The storage of one shard. A read sees every commit that was confirmed before it began. A call that rejects has
+ * changed nothing.
  */
 export interface ShardStore {
-  /** Whether it is for tests: actors then begin from what was stored after each turn. */
+  /** For tests: whether actors are reset to their stored state after each turn. */
   readonly forgets: boolean;
-  /** What it is, for people. */
+  /** The display name. */
   readonly name: string;
-  /** Stores a batch whole, or nothing of it. */
+  /** Stores a batch atomically. */
   commit(claim: Claim, batch: Batch): Promise<Commit>;
   /**
-   * After an unknown outcome: ends the epoch, so that nothing of it can come late, and says at which position it ended.
-   * `next` is the claim to go on with, where the shard was still ours.
+   * Resolves an unknown outcome: ends the epoch, which fences off delayed commits, and returns its final position.
+   * `next` is the new claim, if the caller still owned the shard.
    */
   settle(claim: Claim): Promise<{ readonly endedAt: number; readonly next: Claim | undefined }>;
   /** Reads an actor. */
@@ -127,10 +123,7 @@ export interface ShardStore {
   eventsAfter(stream: string, seq: number): Promise<readonly PlacedEvent[]>;
   /** The answer to an idempotency key. */
   answered(stream: string, id: string): Promise<AnsweredRow | undefined>;
-  /**
-   * The next page of the timers that are due, in the order in which they are; `after` is the last one of the page
-   * before.
-   */
+  /** The next page of due timers, earliest first. `after` is the last timer of the previous page. */
   dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]>;
   /** When the next timer after `now` is due. */
   nextTimerAt(now: number): Promise<number | undefined>;
@@ -138,11 +131,11 @@ export interface ShardStore {
   tells(after: TellId | undefined): Promise<readonly TellRow[]>;
   /** The events of a kind among the next page of all events, in the order in which they were stored. */
   history(kind: string, afterId: number): Promise<HistoryPage>;
-  /** Where a projection is: the id of the last event it was told of. */
+  /** The id of the last event that a projection has processed. */
   cursor(projection: string): Promise<number>;
-  /** Remembers it. */
+  /** Stores the cursor of a projection. */
   moveCursor(projection: string, id: number): Promise<void>;
-  /** Forgets it: events need not be kept for this projection any more. */
+  /** Deletes the cursor, so that events are no longer retained for this projection. */
   forgetCursor(projection: string): Promise<void>;
   /** Removes answers that are too old, and events that nobody needs any more. */
   tidy(now: number): Promise<void>;
@@ -150,11 +143,11 @@ export interface ShardStore {
 
 /** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
 export interface EngineStore extends ShardStore {
-  /** Takes the shard from whoever had it. */
+  /** Takes the shard over from its previous owner. */
   claim(): Promise<Claim>;
   /**
-   * Calls `imported` when an import has added actors: the claim before has ended with it, and the owner goes on with
-   * this one. What the owner knows of actors may be outdated. Only the last one who asked is called.
+   * Sets the one listener for imports. An import ends the current claim, so `imported` receives a new one. Loaded
+   * actors may be stale afterwards.
    */
   onImport(imported: (claim: Claim) => void): void;
   /** The next page of the keys of a kind, in their order. */
@@ -163,10 +156,10 @@ export interface EngineStore extends ShardStore {
 
 /** Which keys are asked for. */
 export interface KeyRange {
-  /** Only those that begin with it. */
+  /** Only keys with this prefix. */
   readonly prefix: string;
-  /** Only those after it. */
+  /** Only keys after this one. */
   readonly after: string | undefined;
-  /** So many at most. */
+  /** The maximum number of keys. */
   readonly limit: number;
 }

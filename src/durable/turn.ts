@@ -1,5 +1,5 @@
 /**
- * What a turn of a durable actor writes: all of it is stored together, or nothing.
+ * The writes of one turn of a durable actor, which are stored atomically.
  * @module
  */
 
@@ -24,9 +24,7 @@ export interface EventRow {
   readonly at: number;
 }
 
-/**
- * The answer that a client got for an idempotency key. `content` tells whether it comes again with the same message.
- */
+/** The answer for an idempotency key. `content` is a hash that detects reuse of the key for another message. */
 export interface AnsweredRow {
   readonly id: string;
   readonly content: string;
@@ -37,7 +35,7 @@ export interface AnsweredRow {
   readonly until: number;
 }
 
-/** Which answer it is. */
+/** Identifies a stored answer. */
 export interface AnsweredId {
   /** The actor that gave it. */
   readonly stream: string;
@@ -52,12 +50,12 @@ export interface TimerRow {
   readonly text: string;
 }
 
-/** When a timer is due that goes off with the start of each process, and stays until it is cancelled. */
+/** The `dueAt` of a timer that fires at every process start until it is cancelled. */
 export const AT_START = 0;
 
-/** Which message between actors it is: the position of the turn that sent it, and its number in that turn. */
+/** Identifies a tell by the position of the turn that sent it, and its index in that turn. */
 export interface TellId {
-  /** The shard of that turn; undefined in a store that has one. */
+  /** The shard of that turn; undefined in a single-shard store. */
   readonly shard?: string;
   readonly position: number;
   readonly n: number;
@@ -79,20 +77,20 @@ export class Turn {
   readonly stream: string;
   /** The whole state, or the one that the first events are applied to. */
   state: StateRow | undefined;
-  /** A state that its events lead to, so that they need not all be read. */
+  /** The state after the events so far, which saves replaying them. */
   snapshot: StateRow | undefined;
   events: EventRow[] | undefined;
   answered: AnsweredRow | undefined;
   /** Answers that nobody will ask for again. */
   spent: readonly AnsweredId[] | undefined;
-  /** By name; `undefined` takes one back. */
+  /** By name; `undefined` cancels a timer. */
   timers: Map<string, TimerRow | undefined> | undefined;
   tells: Pick<TellRow, "target" | "text">[] | undefined;
-  /** The message between actors that this turn handles: it goes with the turn, and only one turn can take it. */
+  /** The tell that this turn handles. The commit deletes its row, so only one turn can handle it. */
   handled: TellId | undefined;
-  /** Whether everything that was known of the actor before this turn is forgotten. */
+  /** Whether the turn deletes the actor's earlier state and timers. */
   isDeleted = false;
-  /** Whether the state takes the place of all events so far, which nobody needs any more. */
+  /** Whether `state` replaces all events so far. */
   isCompacted = false;
 
   /** Creates a turn that writes nothing. */
@@ -100,7 +98,7 @@ export class Turn {
     this.stream = stream;
   }
 
-  /** Characters that it has to store. */
+  /** The number of characters to store. */
   get length(): number {
     let length = (this.state?.text.length ?? 0) + (this.snapshot?.text.length ?? 0) +
       (this.answered?.answer.length ?? 0);
@@ -111,7 +109,7 @@ export class Turn {
   }
 }
 
-/** A text that two messages between actors never share. */
+/** A unique string for a tell. */
 export function idOf({ shard = "", position, n }: TellId): string {
   return `${position}.${n}${shard}`;
 }
@@ -131,12 +129,12 @@ export function keyOf(stream: string): string {
   return stream.slice(stream.indexOf("/") + 1);
 }
 
-/** The first text after all that begin with `prefix`. */
+/** The smallest string that sorts after all strings with this prefix. */
 export function afterPrefix(prefix: string): string {
   const points = [...prefix];
   for (let last = points.pop(); last !== undefined; last = points.pop()) {
     const next = last.codePointAt(0)! + 1;
-    // Half characters are none, and after the last one there is no other.
+    // Skips the surrogates. The highest code point has no successor, so it carries over.
     if (next <= 0x10ffff) return points.join("") + String.fromCodePoint(next === 0xd800 ? 0xe000 : next);
   }
   return "";

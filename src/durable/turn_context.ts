@@ -54,8 +54,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   /**
-   * Sends `msg` to the actor itself whenever a process begins to run actors of its kind, until that is cancelled. It is
-   * no turn of its own unless its handler changes something.
+   * Sends `msg` to this actor whenever a process starts hosting its kind, until cancelled. Nothing is stored for the
+   * delivery unless the handler changes something.
    */
   runAtStart(msg: AnyMessage): void {
     const timer = { name: typeIn(msg), dueAt: AT_START, text: encode(msg, `the message "${msg.type}"`)! };
@@ -63,15 +63,15 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   /**
-   * Leaves the timer whose message is handled in the store, where a later turn takes it back: then what the timer leads
-   * to is stored with it, and nothing is stored now. It must be all that the handler asks for.
+   * Leaves the current timer in the store, and writes nothing. A later turn cancels the timer in the same commit as its
+   * effects. The handler must make no other changes.
    */
   leaveTimer(): void {
     this.#isTimerLeft = true;
     this.#turn = undefined;
   }
 
-  /** Lets the state take the place of all events so far. The turn must have one. */
+  /** Replaces all events so far with the state. The turn must persist an event. */
   compact(): void {
     this.open("compact the history").isCompacted = true;
   }
@@ -92,7 +92,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
 
   start(kind: Kind, key: string, input: unknown): void {
     const text = encode(input, "the input");
-    // The message is delivered later, in no trace.
+    // The message is delivered outside the current trace, so it carries the trace context.
     const trace = currentInstrument()?.traceparent() ?? "";
     this.tell(kind as Entity<Message & { input?: string; trace?: string }>, key, {
       type: "start",
@@ -105,7 +105,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     this.open("delete the actor").isDeleted = true;
   }
 
-  /** What the turn writes, to add something. */
+  /** Returns the turn to add a write to. Throws once the handler has returned. */
   open(action: string): Turn {
     if (!this.#isOver) return this.#turn ??= new Turn(this.#stream);
     throw new TypeError(`Cannot ${action}: the turn is over, and what comes later would not be stored with it`);

@@ -20,7 +20,7 @@ export interface SlotMemory {
   readonly bytes: Uint8Array;
 }
 
-/** The side that asks. */
+/** The store's side of the slot. */
 export class CommitSlot {
   readonly memory: SlotMemory;
   readonly #encoder = new TextEncoder();
@@ -94,7 +94,7 @@ export function serveSlot(
   const WAIT_MS = 5;
   const decoder = new TextDecoder();
   Atomics.store(state, 0, -1);
-  // Requests are numbered in order, and none can have come between these.
+  // Request ids are consecutive, and any message ends this loop, so the thread can count the ids itself.
   for (let id = lastId + 1;; id++) {
     // The state is set before this check, and `interrupt` does the opposite, so no message is missed.
     if (Atomics.load(posted, 0) === (lastId | 0)) Atomics.wait(state, 0, -1, WAIT_MS);

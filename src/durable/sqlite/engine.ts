@@ -1,5 +1,5 @@
 /**
- * How the engine's questions and commits become statements of SQLite.
+ * Translates the engine's reads and commits into SQLite statements.
  * @module
  */
 
@@ -32,10 +32,10 @@ import { NUMBERS, type Statement } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { type Query, SqliteError, type SqliteThread } from "./thread.ts";
 
-/** Codes of SQLite after which nothing was stored, because one of the rows cannot be: too big, constraint, mismatch. */
+/** SQLite codes for a row that cannot be stored: too big, constraint, mismatch. The commit was rolled back. */
 const ROW_CODES: ReadonlySet<number> = new Set([18, 19, 20]);
 
-/** The code of SQLite for an error of the disk: whether a commit has reached it is then to be found out. */
+/** SQLite's code for an I/O error, after which the outcome of a commit is unknown. */
 const IO_CODE = 10;
 
 /** Actors whose events are removed in one step: their snapshots may be large. */
@@ -176,7 +176,7 @@ export class SqliteEngine implements EngineStore {
     await this.#write(new Steps().add("deleteCursor", projection));
   }
 
-  // All of it in small steps, so that commits pass between them.
+  // Works in small transactions, so that commits can run in between.
   async tidy(now: number): Promise<void> {
     await this.#repeat(new Steps().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
     for (let after = "";;) {
@@ -189,7 +189,7 @@ export class SqliteEngine implements EngineStore {
     }
   }
 
-  /** Puts snapshots in the place of the events that led to them; `done` hears how many actors were dealt with. */
+  /** Replaces events with their snapshots. `done` receives the number of actors processed so far. */
   async compact(signal: AbortSignal | undefined, done: (actors: number) => void): Promise<void> {
     let count = 0;
     for (let after = "";;) {
@@ -204,7 +204,7 @@ export class SqliteEngine implements EngineStore {
     }
   }
 
-  /** Stores what the thread has taken for an import, and tells the owner of the shard. */
+  /** Commits the staged import, and notifies the owner of the shard. */
   async endImport(): Promise<void> {
     const row = await this.#thread.ask("endImport", newClaimId());
     this.#imported(claimFrom(rowsOf(row, 3)[0]!));
@@ -248,7 +248,7 @@ type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (strin
 
 function isNotAsked(): void {}
 
-/** The statements of a transaction, as `Requests` has them. No text that is stored has a `\0`: JSON escapes it. */
+/** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
 class Steps {
   readonly #parts: (string | number)[] = [];
 
@@ -260,7 +260,7 @@ class Steps {
     return this.#add(`${NUMBERS[name]}`, parameters);
   }
 
-  /** One that must change a row. */
+  /** Adds a statement that must change a row, or the transaction is rolled back. */
   mustAdd(name: Statement, ...parameters: readonly (string | number)[]): this {
     return this.#add(`${NUMBERS[name]}!`, parameters);
   }

@@ -1,8 +1,7 @@
 /**
  * What the SQLite store does differently on Deno than on Node.js and Bun: threads, locks and files.
  *
- * The text of `startThread`, `tryLock` and `platformFiles` is a part of the program of the thread, so they use nothing
- * from outside of themselves.
+ * `startThread`, `tryLock` and `platformFiles` are sent to the worker as source text, so they must be self-contained.
  * @module
  */
 
@@ -11,7 +10,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { RUNTIMES } from "../../internal/requirements.ts";
 
-/** Throws where the runtime lacks the newest thing that the store needs of it. */
+/** Throws if the runtime is too old for the store. */
 export function checkPlatform(): void {
   const isRecent = typeof Deno !== "undefined"
     ? "tryLockSync" in Deno.FsFile.prototype
@@ -19,15 +18,15 @@ export function checkPlatform(): void {
   if (!isRecent) throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
 }
 
-/** The way to another thread. */
+/** A message channel to another thread. */
 export interface Line {
   postMessage(message: unknown, transfer: Transferable[]): void;
   close(): void;
 }
 
 /**
- * Starts a thread. `main` is the text of a function, which is called there with the port to this thread and the module
- * `node:sqlite`. Closing the line ends the thread.
+ * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
+ * module `node:sqlite`. Closing the channel terminates the thread.
  */
 export function startThread<T>(main: string, heard: (message: T) => void, failed: (why: string) => void): Line {
   if (typeof Deno !== "undefined") {
@@ -56,8 +55,8 @@ export function startThread<T>(main: string, heard: (message: T) => void, failed
 }
 
 /**
- * Locks an empty file, which is made if need be, until the function that is returned is called or the process ends.
- * Undefined when somebody else has the lock, in this process or in another one.
+ * Locks an empty file, creating it if necessary, until the returned function is called or the process exits. Returns
+ * undefined if this or another process already holds the lock.
  */
 export function tryLock(path: string, Database: typeof DatabaseSync): (() => void) | undefined {
   const SQLITE_BUSY = 5;
@@ -71,7 +70,7 @@ export function tryLock(path: string, Database: typeof DatabaseSync): (() => voi
   try {
     for (const sql of ["pragma journal_mode = memory", "begin immediate"]) database.prepare(sql).all();
     if (typeof Deno === "undefined") return unlock;
-    // The lock of SQLite ends when this process reads the file by itself, as in a copy of the folder. Deno's does not.
+    // SQLite's lock is released when other code in this process reads the file, say to copy the folder. Deno's is not.
     file = Deno.openSync(path, { read: true, write: true });
     if (file.tryLockSync(true)) return unlock;
     // On some systems the two kinds of lock exclude each other. There the second one is enough.
@@ -84,12 +83,12 @@ export function tryLock(path: string, Database: typeof DatabaseSync): (() => voi
   }
 }
 
-/** What the store does with files beside SQLite. An error of the system has a `code`, such as `"ENOENT"`. */
+/** File operations outside of SQLite. System errors have a `code`, such as `"ENOENT"`. */
 export interface Files {
   realPath(path: string): string;
   lstat(path: string): { readonly mtime: Date | null };
   makeFolders(path: string): void;
-  /** Makes an empty file where there is none. */
+  /** Creates an empty file unless one exists. */
   touch(path: string): void;
   rename(from: string, to: string): void;
   remove(path: string): void;
@@ -102,7 +101,7 @@ export interface WatchedFile {
   close(): void;
 }
 
-/** The files of this runtime. Deno has `node:fs` too, but there `isDeleted`, which follows each commit, is slower. */
+/** This runtime's file operations. Deno has `node:fs` too, but it is slower for the check after each commit. */
 export function platformFiles(): Files {
   if (typeof Deno !== "undefined") {
     return {

@@ -1,5 +1,5 @@
 /**
- * Asks the thread of a store for what several callers want together: a message there and back takes longer than most
+ * Batches the reads of several callers into one request. A round trip to the store's thread takes longer than most
  * queries, and thousands of actors may start at once.
  * @module
  */
@@ -7,14 +7,14 @@
 import { queueInRootContext } from "../../internal/root_context.ts";
 import type { Query, SqliteThread } from "./thread.ts";
 
-/** Somebody who waits for the results of some queries. */
+/** A caller that waits for the results of its queries. */
 interface Waiting {
   readonly queries: readonly Query[];
   readonly resolve: (texts: readonly string[]) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** See the module. One request is under way at a time; what comes meanwhile is the next one. */
+/** One request is in flight at a time. Reads that arrive meanwhile form the next one. */
 export class Reads {
   readonly #thread: SqliteThread;
   #waiting: Waiting[] = [];
@@ -25,13 +25,13 @@ export class Reads {
     this.#thread = thread;
   }
 
-  /** Gives the results of some queries, which see the same moment. */
+  /** Runs the queries in one transaction, and returns their results. */
   ask(queries: readonly Query[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ queries, resolve, reject });
       if (this.#isBusy) return;
       this.#isBusy = true;
-      // What others want in the same moment goes along.
+      // Deferred, so that other reads of the same tick join the request.
       queueInRootContext(() => void this.#run());
     });
   }
@@ -47,7 +47,7 @@ export class Reads {
       } catch (error) {
         asked[answered++]!.reject(error);
       }
-      // The others did not fit into the answer, or come after one that has failed.
+      // The remaining reads did not fit into the reply, or came after one that failed.
       if (answered < asked.length) this.#waiting = [...asked.slice(answered), ...this.#waiting];
     }
     this.#isBusy = false;

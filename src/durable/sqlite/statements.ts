@@ -1,16 +1,16 @@
 /**
- * The tables of a SQLite store and all that is said to them. A change of the tables is a new format, with a migration:
- * what was stored opens in every later version.
+ * The schema and the statements of a SQLite store. A schema change needs a new format version and a migration, because
+ * every later release must open existing files.
  * @module
  */
 
-/** The version of the tables, as `user_version` of the file has it. */
+/** The schema version, stored in the file's `user_version`. */
 export const FORMAT_VERSION = 1;
 
 /** Marks a file as a store of Cinema: "CINE". */
 export const APPLICATION_ID = 0x43494e45;
 
-/** What makes an empty file a store. */
+/** The statements that initialize an empty file. */
 export const TABLES: readonly string[] = [
   // Must come before the first table.
   "pragma auto_vacuum = incremental",
@@ -19,7 +19,7 @@ export const TABLES: readonly string[] = [
   // Who may write, and how many turns were stored.
   "create table shard(shard integer primary key, epoch integer not null, claim text not null, position integer not null)",
   "create table epoch(epoch integer primary key, ended_at integer not null)",
-  // The whole of a plain state, or the one that the first events are applied to. Without a text: the actor was deleted.
+  // A plain state, or the base state of an actor with events. An empty text marks a deleted actor.
   `create table state(stream text primary key, seq integer not null, version integer not null, text text not null,
     missing text not null)`,
   `create table snapshot(stream text primary key, seq integer not null, version integer not null, text text not null,
@@ -36,7 +36,7 @@ export const TABLES: readonly string[] = [
   `create table tell(position integer not null, n integer not null, target text not null, text text not null,
     primary key (position, n)) without rowid`,
   "create table cursor(projection text primary key, id integer not null) without rowid",
-  // Actors whose events up to `seq` nobody needs any more, once every projection was told of them.
+  // Actors whose events up to `seq` can be removed once every projection has processed them.
   "create table obsolete(stream text primary key, seq integer not null) without rowid",
   "insert into shard values(0, 0, '', 0)",
   `pragma application_id = ${APPLICATION_ID}`,
@@ -45,8 +45,8 @@ export const TABLES: readonly string[] = [
 ];
 
 /**
- * How a connection works: a log of 16 MB goes into the file, and what is larger is given back to the disk. On macOS
- * only `fullfsync` reaches the disk itself.
+ * Connection settings: checkpoint the write-ahead log at 16 MB, and truncate it if it has grown beyond 64 MB. On macOS
+ * only `fullfsync` flushes to the disk itself.
  */
 export const SETTINGS: readonly string[] = [
   "pragma wal_autocheckpoint = 4000",
@@ -60,7 +60,7 @@ export const SETTINGS: readonly string[] = [
  */
 const SQL = {
   // ------------------------------------------------------------------------------------------------- writing
-  // The fence: it changes no row where another owner has the shard.
+  // Changes no row if another owner has the shard.
   fence: "update shard set position = position + ? where shard = 0 and epoch = ? and claim = ? and position = ?",
   endEpoch: "insert into epoch select epoch, position from shard where shard = 0",
   nextEpoch: "update shard set epoch = epoch + 1, claim = ? where shard = 0",
@@ -71,7 +71,7 @@ const SQL = {
     set seq = excluded.seq, version = excluded.version, text = excluded.text, missing = excluded.missing`,
   deleteSnapshot: "delete from snapshot where stream = ?",
   putEvent: "insert into event values(?, ?, ?, ?, ?, ?, ?)",
-  // It changes no row where the key has an answer that is still kept.
+  // Changes no row if the key has an answer that has not expired.
   putAnswer: `insert into answered values(?, ?, ?, ?, ?, ?) on conflict(stream, id) do update
     set content = excluded.content, answer = excluded.answer, at = excluded.at, until = excluded.until
     where until <= excluded.at`,
@@ -81,7 +81,7 @@ const SQL = {
   deleteTimer: "delete from timer where stream = ? and name = ?",
   deleteTimers: "delete from timer where stream = ?",
   putTell: "insert into tell values(?, ?, ?, ?)",
-  // It changes no row where the message was handled before.
+  // Changes no row if the message was already handled.
   deleteTell: "delete from tell where position = ? and n = ?",
   putCursor: "insert into cursor values(?, ?) on conflict(projection) do update set id = excluded.id",
   deleteCursor: "delete from cursor where projection = ?",
@@ -91,7 +91,7 @@ const SQL = {
   endedAt: "select ended_at from epoch where epoch = ?",
   state: `select seq, version, text, missing from state where stream = ?`,
   snapshot: `select seq, version, text, missing from snapshot where stream = ?`,
-  // Where a query gives pages, the columns that say where a row is come first, and the one that may be large last.
+  // In paged queries the cursor columns come first, and the column that may be large comes last.
   firstEvents: `select seq, id, version, name, at, text from event where stream = ?1 and seq > max(?2, coalesce(
     (select seq from snapshot where stream = ?1), (select seq from state where stream = ?1), 0)) order by seq limit ?3 + 0`,
   events: "select seq, id, version, name, at, text from event where stream = ? and seq > ? order by seq limit ? + 0",
@@ -113,14 +113,14 @@ const SQL = {
   deleteObsoleteEvents: `delete from event where id in (select event.id from obsolete join event using (stream)
     where obsolete.stream > ? and obsolete.stream <= ? and event.seq <= obsolete.seq
     and event.id <= coalesce((select min(id) from cursor), event.id) limit ? + 0)`,
-  // What says only where the events of a deleted actor ended is of no use without them.
+  // The tombstone of a deleted actor only records where its events ended, so it is removed with them.
   deleteEmptyStates: `delete from state where text = '' and stream > ? and stream <= ? and exists
     (select 1 from obsolete where obsolete.stream = state.stream and not exists
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq))`,
   deleteObsolete: `delete from obsolete where stream > ? and stream <= ? and not exists
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq)`,
   snapshots: "select stream from snapshot where stream > ? order by stream limit ? + 0",
-  // A snapshot takes the place of the state that the first events were applied to, so that these are not needed.
+  // The snapshot becomes the base state, which makes the events before it obsolete.
   compact: `insert into state select stream, seq, version, text, missing from snapshot where stream > ? and stream <= ?
     on conflict(stream) do update set seq = excluded.seq, version = excluded.version, text = excluded.text,
     missing = excluded.missing where excluded.seq > state.seq`,
@@ -132,7 +132,7 @@ const SQL = {
 /** The name of a statement. */
 export type Statement = keyof typeof SQL;
 
-/** The texts of all statements; their numbers are their places here. */
+/** The SQL of all statements, indexed by statement number. */
 export const STATEMENTS: readonly string[] = Object.values(SQL);
 
 const names = Object.keys(SQL) as Statement[];

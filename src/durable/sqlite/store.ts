@@ -16,8 +16,8 @@ const STEP_BYTES = 262_144;
 /** Options of {@linkcode SqliteStore.open}. */
 export interface SqliteStoreOptions {
   /**
-   * What an answered change survives: `"power-cut"`, the sudden end of the machine; `"crash"`, only that of the
-   * process, which is some times faster on a slow disk.
+   * What a confirmed change survives. `"power-cut"`: a sudden loss of the machine. `"crash"`: only a crash of the
+   * process, which makes commits several times faster on a slow disk.
    *
    * @default {"power-cut"}
    */
@@ -25,8 +25,8 @@ export interface SqliteStoreOptions {
 }
 
 /**
- * Keeps durable actors in a SQLite file. One process at a time can open it. It needs `--allow-read` and `--allow-write`
- * for the folder of the file, where it makes some more: `<file>-lock`, `<file>-wal` and `<file>-shm`.
+ * Keeps durable actors in a SQLite file. Only one process at a time can open it. Needs `--allow-read` and
+ * `--allow-write` for the file's folder, where it also creates `<file>-lock`, `<file>-wal` and `<file>-shm`.
  *
  * Copy it with {@linkcode SqliteStore.backup} while it is open: a copy of the file alone lacks the latest changes.
  *
@@ -59,7 +59,7 @@ export class SqliteStore implements Store {
   readonly #engine: SqliteEngine;
   /** Aborted when the store is closed. */
   readonly #closed: AbortController = new AbortController();
-  /** Copies and exports that are under way. */
+  /** Backups and exports in progress. */
   readonly #reading: Set<Promise<unknown>> = new Set();
   #importing: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
@@ -71,9 +71,9 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Opens a file, or makes it where there is none, with its folder.
+   * Opens a store, creating the file and its folder if necessary.
    *
-   * @throws {StoreError} When it cannot be used; its `reason` says why. Nothing in the file has changed then.
+   * @throws {StoreError} If the file cannot be used; `reason` says why. The file is left unchanged.
    */
   static async open(path: string | URL, options?: SqliteStoreOptions): Promise<SqliteStore> {
     const { durability = "power-cut" } = options ?? {};
@@ -88,7 +88,7 @@ export class SqliteStore implements Store {
       return new SqliteStore(fullName, thread);
     } catch (cause) {
       const error = storeError(`Cannot open ${file}`, cause);
-      // The file was not changed: what closing it says is of no interest beside why it cannot be used.
+      // The file is unchanged, so an error from closing it would only hide why it could not be opened.
       await thread.close(error).catch(isToldOtherwise);
       throw error;
     }
@@ -100,9 +100,10 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Copies the store into a new file, as it is at one moment, while it is in use. The copy is there when it is whole.
+   * Writes a consistent copy of the store to a new file while the store is in use. The file appears only once the copy
+   * is complete.
    *
-   * @throws {StoreError} When there is a file already, or it cannot be written.
+   * @throws {StoreError} If the target exists or cannot be written.
    */
   async backup(path: string | URL, options?: ProgressOptions): Promise<void> {
     const { signal, onProgress } = options ?? {};
@@ -129,9 +130,9 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * The whole store as text, as it is at one moment, while it is in use: each line is an object in JSON, and what the
-   * actors have stored stands in it as it is. It is read as fast as it is taken. Meanwhile the file `<file>-wal` grows
-   * with each change, so save it before you send it over a slow network.
+   * Streams a consistent snapshot of the store as JSON lines while the store is in use. The actors' data appears as
+   * stored. The consumer sets the pace, and `<file>-wal` grows with every change until the export ends, so save the
+   * export locally before you send it over a slow network.
    *
    * @example
    * ```ts ignore
@@ -168,7 +169,7 @@ export class SqliteStore implements Store {
         this.#read(() => over.promise);
         reader = this.#thread.startOther();
         try {
-          // The moment is now, and not when somebody begins to read.
+          // The snapshot is taken now, not when the consumer starts reading.
           await reader.open({ path: this.#path, isReader: true });
         } catch (error) {
           await end();
@@ -182,9 +183,8 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Adds what {@linkcode SqliteStore.export} has written, while the store is in use: all of it or, where something is
-   * wrong, nothing. An actor of which the store has something is never written over. Changes wait while the last step
-   * puts everything in its place.
+   * Imports the output of {@linkcode SqliteStore.export} while the store is in use. The import is atomic, and never
+   * overwrites an actor that has data in the store. Commits wait during its final transaction.
    *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line.
    *
@@ -198,16 +198,15 @@ export class SqliteStore implements Store {
    * ```
    */
   import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
-    // One after the other: they share a table.
+    // Imports share a staging table, so they run one at a time.
     const imported = this.#importing.then(() => this.#import(lines, options));
     this.#importing = imported.catch(isToldOtherwise);
     return imported;
   }
 
   /**
-   * Removes the events that led to a snapshot, as far as every projection was told of them, and gives their room back
-   * to the disk, while the store is in use. The states stay; what happened in detail is forgotten. What was done before
-   * it was aborted stays.
+   * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
+   * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
    */
   async compact(options?: ProgressOptions): Promise<void> {
     const { signal, onProgress } = options ?? {};
@@ -217,18 +216,18 @@ export class SqliteStore implements Store {
     for (let pages = Infinity; pages > 0;) {
       ended.throwIfAborted();
       const left = Number((await this.#thread.ask("query", "pragma freelist_count")).slice(0, -1));
-      // In small steps, so that commits pass between them. Where it does not get less, there is no more to gain.
+      // Vacuums in small steps, so that commits can run in between, until the free list stops shrinking.
       if (left >= pages) break;
       pages = left;
       await this.#thread.ask("run", ["pragma incremental_vacuum(1000)"]);
     }
-    // The file gets shorter when its log has gone into it.
+    // The file only shrinks at a checkpoint.
     await this.#thread.ask("run", ["pragma wal_checkpoint(passive)"]);
   }
 
   /**
-   * Closes the file, when everything was written that was sent to it. Exports and backups end with an error. Calling it
-   * again returns the same promise.
+   * Finishes pending writes and closes the file. Running exports and backups fail. Calling it again returns the same
+   * promise.
    */
   close(): Promise<void> {
     return this.#closing ??= this.#close();
@@ -254,7 +253,7 @@ export class SqliteStore implements Store {
     const ended = this.#endedBy(signal);
     let chunks: Uint8Array[] = [];
     let length = 0;
-    /** Under way while the thread takes chunks. What comes meanwhile is the next step: each waits for the disk. */
+    /** Pending while the thread stages chunks. Each request waits for the disk, so new chunks are batched meanwhile. */
     let passing: Promise<void> | undefined;
     const pass = async (): Promise<void> => {
       while (chunks.length > 0) {
@@ -270,7 +269,7 @@ export class SqliteStore implements Store {
     const sink: UnderlyingSink<Uint8Array> = {
       async write(bytes, controller) {
         if (!(bytes instanceof Uint8Array)) throw new TypeError("Cannot import what is no stream of bytes");
-        // In steps that are not too large, so that commits pass between them, and nothing holds the event loop up.
+        // Bounded slices let commits run in between, and do not block the event loop.
         for (let from = 0; from < bytes.length; from += STEP_BYTES) {
           chunks.push(bytes.slice(from, from + STEP_BYTES));
           length += chunks.at(-1)!.length;
@@ -299,7 +298,7 @@ export class SqliteStore implements Store {
     return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
   }
 
-  /** What the store waits for when it is closed. */
+  /** Runs a backup or export, and makes `close` wait for it. */
   async #read<T>(act: () => Promise<T>): Promise<T> {
     const reading = act();
     this.#reading.add(reading);
@@ -311,7 +310,7 @@ export class SqliteStore implements Store {
   }
 }
 
-/** Makes an empty file a store, and refuses one that is none or has tables that this version does not know. */
+/** Initializes an empty file. Rejects a file of another program or with an unknown format version. */
 async function prepare(file: string, thread: SqliteThread, durability: "power-cut" | "crash"): Promise<void> {
   const look =
     "select (select application_id from pragma_application_id), (select user_version from pragma_user_version), " +
@@ -324,9 +323,9 @@ async function prepare(file: string, thread: SqliteThread, durability: "power-cu
     const text = `Cannot open ${file}: it has format ${version}, and this version of Cinema knows ${FORMAT_VERSION}`;
     throw new StoreError("version", text);
   }
-  // What an import has left that was cut off.
+  // An interrupted import may have left its staging table.
   await thread.ask("run", ["drop table if exists incoming"]);
-  // It changes nothing, and fails at once where the file cannot be written.
+  // A no-op write, to fail early if the file is read-only.
   await thread.ask("run", ["update shard set position = position"]);
   const synchronous = durability === "crash" ? "normal" : "full";
   await thread.ask("prepare", {
@@ -346,5 +345,5 @@ function pathOf(path: string | URL): string {
   throw new TypeError(`Cannot use "${path}" as a file: for a store in memory there is MemoryStore`);
 }
 
-/** Somebody else is told, or nobody has asked. */
+/** For errors that are reported elsewhere, and progress that has no listener. */
 function isToldOtherwise(): void {}

@@ -1,5 +1,5 @@
 /**
- * What the errors of the thread mean to users.
+ * Translates errors of the store's thread into `StoreError`s.
  * @module
  */
 
@@ -16,7 +16,7 @@ const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text:
   26: ["foreign", "it is no store, or the file is damaged"],
 };
 
-/** By the name of an error that is not of SQLite, or by that of the system. */
+/** For errors from outside SQLite: by error name or system error code. */
 const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
   AlreadyExists: "exists",
   Deleted: "damaged",

@@ -1,5 +1,5 @@
 /**
- * The thread that has a SQLite file open: a commit waits for the disk, and must not hold up the event loop meanwhile.
+ * The worker thread that owns a SQLite connection. Commits wait for the disk, and must not block the event loop.
  * @module
  */
 
@@ -18,21 +18,21 @@ import {
 } from "./platform.ts";
 import { type ExportedLines, exportLines, type Import, newImport, type Prepared, type Row } from "./transfer.ts";
 
-/** What the thread is told to do first. */
+/** The first request to a thread. */
 export interface OpenRequest {
   readonly path: string;
-  /** Whether the file is only read, beside the thread that has it locked. */
+  /** Whether to open the file read-only, alongside the thread that holds the lock. */
   readonly isReader: boolean;
   readonly slot?: SlotMemory | undefined;
 }
 
-/** Where a copy goes. It ends when `stop` is no longer 0: while it is made, the thread hears no other request. */
+/** A backup. The thread handles no requests while it copies, so a non-zero `stop` is used to abort it. */
 export interface CopyRequest {
   readonly path: string;
   readonly stop: Int32Array;
 }
 
-/** Another thread: what it runs, and its end of the line. */
+/** The source of another thread, and the port on which it receives requests. */
 export interface StartRequest {
   readonly program: string;
   readonly port: MessagePort;
@@ -45,8 +45,8 @@ export interface Setup {
 }
 
 /**
- * A prepared query: the number of the statement, and its parameters. Where it reads a page, `keys` says how many of its
- * columns tell where a row is: they come first, and as parameters they stand before the last one, which is the limit.
+ * A statement number and its parameters. For a paged query, `keys` is the number of cursor columns. They come first in
+ * each row, and their parameters come just before the last one, which is the limit.
  */
 export type Query = readonly [statement: number, keys: number, ...parameters: (string | number)[]];
 
@@ -57,18 +57,18 @@ export type Query = readonly [statement: number, keys: number, ...parameters: (s
  * - `run`: runs some statements;
  * - `query`: runs a query; each value of its rows is followed by `\0`;
  * - `prepare`: sets up the connection, and takes the statements that the next two name by their number;
- * - `write`: runs statements in one transaction. They and their parameters are one text, separated by `\0`: to copy a
- *   text to another thread costs a tenth of what its parts cost. A parameter can have no `\0`. A statement that is
- *   marked with `!` must change a row, or all is taken back; the answer is then its number in the transaction.
- * - `read`: runs groups of prepared queries, each as `query` does. A page ends early where its last column has
- *   `PAGE_LENGTH` characters, and so does the answer: there may be more groups than results. An error is that of the
- *   first group;
+ * - `write`: runs statements in one transaction. Statements and parameters are joined with `\0`, because one string is
+ *   ten times cheaper to send than its parts, so parameters must not contain `\0`. A statement marked with `!` must
+ *   change a row; otherwise the transaction is rolled back, and the reply has that statement's index;
+ * - `read`: runs groups of prepared queries, formatted as for `query`. A page ends early once its last column totals
+ *   `PAGE_LENGTH` characters. The reply has the same limit, so it may have fewer results than groups. An error always
+ *   belongs to the first group;
  * - `copy`: copies the file as it is now;
  * - `export`: the next lines of an export, or nothing after the last one;
- * - `import`: takes the next bytes of what is to be imported, and returns how many lines there were so far;
- * - `endImport`: stores all of it, and returns the row of the shard; `id` is that of the claim to go on with;
- * - `dropImport`: forgets it;
- * - `start`: starts another thread, which answers by a port, and resolves when that has ended;
+ * - `import`: stages the next bytes of an import, and returns the number of lines so far;
+ * - `endImport`: commits the import, and returns the shard's row; `id` identifies the new claim;
+ * - `dropImport`: discards the staged import;
+ * - `start`: starts another thread, which replies on a port, and resolves when that thread has ended;
  * - `close`.
  */
 export interface Requests {
@@ -87,14 +87,14 @@ export interface Requests {
   close(): void;
 }
 
-/** What was wrong with a request: `code` is that of SQLite, and `name` that of any other error. */
+/** Why a request failed. `code` identifies SQLite errors, and `name` all others. */
 interface Failure {
   readonly message: string;
   readonly code: number;
   readonly name: string;
 }
 
-/** The answer to the request with a number. 0 is for news: that the thread runs, and how far a copy is. */
+/** The reply to a request. Id 0 is for notifications: that the thread is ready, and the progress of a backup. */
 type Reply = readonly [id: number, result: unknown, error?: Failure];
 
 /** What the thread needs of other modules. */
@@ -109,21 +109,21 @@ interface Given {
 }
 
 /**
- * The whole thread. It is started from its own text, so that it needs no permission to read a module: it must use
- * nothing from outside of this function but types and what it is given, whose text goes with it.
+ * The thread's main function. It is started from its source text, so that it needs no permission to read a module. It
+ * must therefore use nothing from outside but types and its arguments.
  */
 function serve(
   thread: MessagePort,
   { DatabaseSync, backup }: typeof import("node:sqlite"),
   { lines, startImport, start, lock, commitFromSlot, files, pageLength }: Given,
 ): void {
-  /** Codes of SQLite: nothing was written, because somebody else uses the file; and nobody knows what was written. */
+  /** After `SQLITE_BUSY` nothing was written. After `SQLITE_IOERR` the outcome is unknown. */
   const [SQLITE_BUSY, SQLITE_IOERR] = [5, 10] as const;
   /** How long a transaction of another program is waited for. */
   const BUSY_MS = 5_000;
   /** Rows that are in memory at a time: a page of a thousand large ones may not fit. */
   const ROWS_AT_A_TIME = 100;
-  /** How long after a look a write begins without another one, see `look`. */
+  /** The minimum time between two calls of `checkFiles` before writes. */
   const LOOK_MS = 50;
   /** The coarsest resolution of timestamps in file systems. */
   const TIMESTAMP_STEP_MS = 2_000;
@@ -136,9 +136,7 @@ function serve(
   let setup: Setup = { settings: [], statements: [] };
   let prepared: Prepared[] = [];
   let [begin, beginReading, commit, rollback]: (StatementSync | undefined)[] = [];
-  /**
-   * The file and its log, to see whether they are deleted. To close the file ends SQLite's locks, so that comes last.
-   */
+  /** Handles for detecting deletion. Closing the file's handle releases SQLite's locks, so it is closed last. */
   let watched: readonly [file: WatchedFile, log: WatchedFile] | undefined;
   let lookedAt = -Infinity;
   let folderPath: string;
@@ -149,7 +147,7 @@ function serve(
   /** Why nothing can be read or written any more. */
   let gone: unknown;
 
-  /** The full name of the file, behind any links: two names of one file must lead to one lock. Makes its folder. */
+  /** Resolves links, so that all names of a file share one lock. Creates the folder if the file does not exist. */
   function fullNameOf(path: string): string {
     try {
       return files.realPath(path);
@@ -183,7 +181,7 @@ function serve(
     });
   }
 
-  /** Before a write. Not each time: a look takes longer than a statement. */
+  /** Called before each write. The check is throttled, because it takes longer than a statement. */
   function lookNowAndThen(): void {
     if (gone !== undefined) throw gone;
     const now = nowMs();
@@ -193,9 +191,9 @@ function serve(
   }
 
   /**
-   * SQLite in another process deletes the log when it believes itself the last one to use the file. It does so where
-   * this process has read the file by itself, because that ends the locks of SQLite. What was written to the log since
-   * is still at hand here: it goes into the file, and a new log begins. Where that must wait, `code` is thrown.
+   * Detects that the file or its log was deleted. If other code in this process reads the file, SQLite's locks are
+   * released. SQLite in another process may then assume that it is the last user, and delete the log. This connection
+   * still has the log open, so it checkpoints it and starts a new one. Throws `code` if a reader blocks the checkpoint.
    */
   function look(code: number): void {
     if (watched === undefined) {
@@ -306,7 +304,7 @@ function serve(
         checkLog();
         return undefined;
       } catch (error) {
-        // On a full disk SQLite has done it already, and a second time would be an error.
+        // On a full disk SQLite has already rolled back, and a second rollback would throw.
         if (database.isTransaction) rollback!.run();
         throw error;
       }
@@ -314,7 +312,7 @@ function serve(
     read(groups) {
       if (gone !== undefined) throw gone;
       const results: string[][] = [];
-      // In one transaction, or each query would lock the file anew, which takes longer than most of them.
+      // Without a transaction each query would lock the file, which takes longer than most queries.
       beginReading!.run();
       try {
         for (let length = 0; results.length < groups.length && length < pageLength;) {
@@ -335,7 +333,7 @@ function serve(
       const taken = Object.assign(new Error("There is a file already"), { name: "AlreadyExists" });
       if (exists(path)) throw taken;
       const name = `${path}-part`;
-      // What is left of a copy whose process was killed is no obstacle; another copy that is being made is one.
+      // The lock distinguishes a backup in progress from the remains of one whose process was killed.
       const unlockPart = lockFile(`${name}-lock`);
       if (unlockPart === undefined) throw taken;
       try {
@@ -348,7 +346,7 @@ function serve(
             asker.postMessage([0, totalPages - remainingPages]);
           },
         });
-        // A part must not look like a whole.
+        // Renamed last, so that a partial copy never has the final name.
         files.rename(name, path);
       } catch (error) {
         remove(name);
@@ -382,7 +380,7 @@ function serve(
     },
     close() {
       try {
-        // There is none where it could not be opened.
+        // Undefined if opening failed.
         (database as DatabaseSync | undefined)?.close();
       } finally {
         for (const handle of watched ?? []) handle.close();
@@ -406,12 +404,12 @@ function serve(
   }
 
   function lockFile(path: string): (() => void) | undefined {
-    // SQLite would not say why it cannot make the file. One that is there is not opened: that ends its lock.
+    // SQLite would not say why it cannot create the file. Touching an existing file would release its lock.
     if (!exists(path)) files.touch(path);
     return lock(path, DatabaseSync);
   }
 
-  /** Who asks: the one who has started the thread, or whoever has the other end of a port that it was given. */
+  /** Where replies go: to the parent thread, or to the port that the parent has handed over. */
   let asker = thread;
 
   async function hear({ data }: MessageEvent): Promise<void> {
@@ -458,7 +456,7 @@ function serve(
 /** An error of SQLite, with its extended code: https://www.sqlite.org/rescode.html; or another one, with its name. */
 export class SqliteError extends Error {
   override name = "SqliteError";
-  /** -1 where it comes from elsewhere. */
+  /** -1 if the error is not from SQLite. */
   readonly code: number;
   /** What the error was called in the thread. */
   readonly kind: string;
@@ -471,7 +469,7 @@ export class SqliteError extends Error {
   }
 }
 
-/** What a thread runs. */
+/** The source text of the thread. */
 function program(): string {
   return `(thread, sqlite) => (${serve})(thread, sqlite, {
     lines: ${exportLines},
@@ -500,7 +498,7 @@ export class SqliteThread {
     });
   }
 
-  /** Starts a thread. For that the platform holds the event loop up: for tens of ms. */
+  /** Starts a thread. The runtime blocks the event loop for tens of ms to do so. */
   static start(): SqliteThread {
     checkPlatform();
     const failed = (why: string): void => thread.end(new Error(`The thread of the store has failed: ${why}`));
@@ -508,9 +506,7 @@ export class SqliteThread {
     return thread;
   }
 
-  /**
-   * Lets this thread start another one, which holds up neither of the two; `copied` hears how many pages are copied.
-   */
+  /** Starts a thread from the worker, to avoid blocking the caller. `copied` receives a backup's page count. */
   startOther(copied?: (pages: number) => void): SqliteThread {
     // deno-lint-ignore cinema/pure-core -- It carries requests, and is no timer.
     const { port1, port2 } = new MessageChannel();
@@ -520,7 +516,7 @@ export class SqliteThread {
     }, copied);
     this.#ask("start", { program: program(), port: port2 }, [port2]).then(
       () => {
-        // It ends after `close`, the last request. The answer to that comes by another way, and may not be here yet.
+        // The thread ends after `close`, its last request. That reply uses another port, and may not be here yet.
         other.#asked.get(other.#lastId)?.resolve(undefined);
         other.end(new Error("The thread has ended"));
       },
@@ -536,7 +532,7 @@ export class SqliteThread {
     return await this.ask("open", { ...request, slot: this.#slot?.memory });
   }
 
-  /** Makes a request. It rejects with a {@linkcode SqliteError} where the thread could not do it. */
+  /** Sends a request. Rejects with a {@linkcode SqliteError} if it fails in the thread. */
   ask<K extends keyof Requests>(
     name: K,
     ...[argument]: Parameters<Requests[K]>
@@ -544,10 +540,7 @@ export class SqliteThread {
     return this.#ask(name, argument) as Promise<Awaited<ReturnType<Requests[K]>>>;
   }
 
-  /**
-   * Closes the file, when everything that was asked before has been answered, and ends the thread. What is asked later
-   * is rejected with `cause`.
-   */
+  /** Closes the file after all earlier requests, and ends the thread. Later requests are rejected with `cause`. */
   async close(cause: unknown): Promise<void> {
     try {
       if (this.#failure === undefined) {
@@ -560,7 +553,7 @@ export class SqliteThread {
     }
   }
 
-  /** Hears no more of the thread. */
+  /** Closes the channel, and rejects all pending requests. */
   end(cause: unknown): void {
     this.#failure ??= { cause };
     this.#line.close();

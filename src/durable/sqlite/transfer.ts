@@ -13,9 +13,9 @@
  * {"end":true}
  * ```
  *
- * The state of an actor that was deleted is `null`. Events stand in the order in which they happened, and a projection
- * after the last one that it was told of. The functions here run in the thread of the store, see `thread.ts`: they must
- * use nothing from outside but types.
+ * A deleted actor has the state `null`. Events are in chronological order, and each projection follows the last event
+ * that it processed. These functions are sent to the store's thread as source text (see `thread.ts`), so they must use
+ * nothing from outside but types.
  * @module
  */
 
@@ -25,7 +25,7 @@ import type { newLineReader } from "../exported_lines.ts";
 /** A row, without the names of its columns. */
 export type Row = readonly (string | number)[];
 
-/** A statement that gives arrays: they cost half as much as objects. The types of Node.js lag behind. */
+/** A statement that returns rows as arrays, which cost half as much as objects. Node's types lack this. */
 export interface Prepared {
   setReturnArrays(enabled: boolean): void;
   run(...parameters: Row): { readonly changes: number | bigint };
@@ -38,19 +38,19 @@ export interface ExportedLines {
   next(): Uint8Array<ArrayBuffer> | undefined;
 }
 
-/** Writes down what a connection sees at this moment. */
+/** Exports a snapshot of the database as it is now. */
 export function exportLines(database: DatabaseSync): ExportedLines {
   /** Characters that are sent at a time, unless a single line has more. */
   const CHUNK_LENGTH = 262_144;
   const encoder = new TextEncoder();
 
-  /** The rows of a table in the order of their first columns, `keys` of them, of which `first` comes before all. */
+  /** Pages through a table, ordered by its leading columns. `first` is a key that sorts before all rows. */
   function* rows(columns: string, table: string, ...first: readonly (string | number)[]): Generator<Row> {
     const names = columns.split(", ").slice(0, first.length).join(", ");
     const query = database.prepare(`select ${columns} from ${table}
       where (${names}) > (${first.map(() => "?")}) order by ${names} limit 100`) as unknown as Prepared;
     query.setReturnArrays(true);
-    // Not with `iterate`: where the file is damaged it ends as if that were all.
+    // Avoids `iterate`, which silently ends early on a damaged file.
     for (let last = first;;) {
       const page = query.all(...last);
       yield* page;
@@ -101,7 +101,7 @@ export function exportLines(database: DatabaseSync): ExportedLines {
     yield '{"end":true}';
   }
 
-  // The transaction sees what is stored when it reads for the first time, and nothing that comes later.
+  // A transaction takes its snapshot at its first read.
   for (const sql of ["begin", "select * from shard"]) database.prepare(sql).all();
   const all = lines();
   return {
@@ -121,18 +121,18 @@ export function exportLines(database: DatabaseSync): ExportedLines {
 export interface Import {
   /** Takes the next bytes, and returns how many lines there were so far. */
   take(chunks: readonly Uint8Array[]): number;
-  /** Stores everything, and returns the row of the shard. The claim to go on with gets this id. */
+  /** Commits the import under a new claim with this id, and returns the shard's row. */
   end(id: string): string;
-  /** Forgets everything. */
+  /** Discards the staged lines. */
   drop(): void;
 }
 
 /**
- * Takes lines into a table of their own, and from there into the store when all are there and make sense. What is wrong
- * with them is thrown with the name "Invalid", or "Exists" where the store has one of the actors.
+ * Stages lines in a table, and moves them into the store once all have arrived and are valid. Errors are named
+ * "Invalid", or "Exists" if the store already has one of the actors.
  */
 export function newImport(database: DatabaseSync, newReader: typeof newLineReader): Import {
-  /** It is in `limits.ts`. */
+  /** A copy of the constant in `limits.ts`. */
   const EVENT_ID_STEP = 1_024;
 
   run(
@@ -174,7 +174,7 @@ export function newImport(database: DatabaseSync, newReader: typeof newLineReade
     return database.prepare(sql).get() as Record<string, string | number> | undefined;
   }
 
-  /** Throws where something of the actors is missing, or the store has one of them. */
+  /** Throws if an actor's events have gaps, or the store already has one of the actors. */
   function check(): void {
     const gap = first(`select min(line) as line, stream from incoming as event where part = 'event' group by stream
       having count(*) <> max(seq) - min(seq) + 1 or min(seq) > 1 + coalesce((select seq from incoming
@@ -207,7 +207,7 @@ export function newImport(database: DatabaseSync, newReader: typeof newLineReade
         const next = position + 1 + Math.ceil(reader.events / EVENT_ID_STEP);
         const from = (position + 1) * EVENT_ID_STEP;
         run(
-          // Where there are other events, a projection begins anew: it may not have been told of them.
+          // If the store has other events, an imported projection starts over, because it may not have seen them.
           `insert into cursor select name, ${from} + n - 1 from incoming where part = 'projection'
             and not exists(select 1 from event) on conflict do nothing`,
           "insert into state select stream, seq, version, text, more from incoming where part = 'state'",

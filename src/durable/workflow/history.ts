@@ -1,5 +1,6 @@
 /**
- * What has happened to a workflow, as a durable actor. It decides what a workflow waits for, and never runs its code.
+ * The journal: a durable actor that records the history of a workflow. It tracks what the workflow waits for, and never
+ * runs its code.
  * @module
  */
 
@@ -11,28 +12,28 @@ import type { AnsweredId } from "../turn.ts";
 import type { TurnContext } from "../turn_context.ts";
 import type { Refusal } from "./refusal.ts";
 
-/** What the code asks for. */
+/** An operation that the workflow code requests. */
 export type Wish =
   /** `id` is a UUID: the idempotency key of each try. */
   | { readonly kind: "step"; readonly name: string; readonly id: string }
   | { readonly kind: "sleep"; readonly name: string; readonly ms: number }
   | { readonly kind: "receive"; readonly name: string; readonly type: string; readonly ms?: number | undefined };
 
-/** What came of something: `value` is JSON, so that what has none stays without. */
+/** A result or a rejection. `value` is JSON text, and absent if the result is `undefined`. */
 export interface Answer {
   readonly value?: string | undefined;
   readonly refusal?: Refusal | undefined;
 }
 
-/** How a wish has ended. */
+/** The outcome of a command. */
 export interface Settlement extends Answer {
   readonly name: string;
 }
 
-/** One thing that has happened, in the order in which it did: the code asked for something, or that has ended. */
+/** An entry of the history: a command was issued, or has completed. */
 export type Entry = { readonly asked: Wish } | { readonly settled: Settlement };
 
-/** What was asked for and has not ended. `dueAt` says when its time is over, in ms since 1970. */
+/** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
 interface Open {
   readonly name: string;
   readonly kind: Wish["kind"];
@@ -40,29 +41,29 @@ interface Open {
   readonly dueAt?: number | undefined;
 }
 
-/** The state of a workflow. Its methods are the events that are stored. */
+/** The state of a workflow. Its methods are its events. Field and method names are stored: do not rename them. */
 export class History {
   isStarted = false;
   input: string | undefined;
-  /** The version of the code that it has begun with. */
+  /** The version of the code that the workflow started with. */
   version = 0;
-  /** Tells whoever makes traces where it was begun. */
+  /** The trace context of the start. */
   trace: string | undefined;
-  /** How often it has begun anew. */
+  /** How many times the workflow has restarted with `again`. */
   round = 0;
   entries: Entry[] = [];
-  /** So many entries the code has heard of, and gone on with. After them there are only outcomes. */
+  /** How many entries the code has processed. All later entries are outcomes. */
   heard = 0;
   open: Open[] = [];
   /** Messages that the code has not taken yet. */
   inbox: AnyMessage[] = [];
-  /** How the code has ended: with a result, or with a refusal that takes everything back. */
+  /** How the code ended: with a result, or with a rejection, which undoes the completed steps. */
   end: Answer | undefined;
-  /** Steps that were given up, and have to be undone before the code hears of it. */
+  /** Steps that ran out of tries, and must be undone before the code gets their error. */
   givenUp: string[] = [];
   undone: string[] = [];
   isOver = false;
-  // What people ask for stays when the entries are forgotten.
+  // For `status`. These fields outlive the entries.
   done = 0;
   step: string | undefined;
   refusal: string | undefined;
@@ -75,14 +76,14 @@ export class History {
     this.version = version;
     this.trace = trace;
   }
-  /** The code has heard of everything, and this is what came of it. `now` is when, in ms since 1970. */
+  /** The code has processed all earlier entries, and produced these. `now` is in ms since 1970. */
   advanced({ entries, end, now }: { entries: Entry[]; end?: Answer | undefined; now: number }): void {
     addEntries(this, entries, now);
     this.heard = this.entries.length;
     this.end = end;
     endWhereDone(this);
   }
-  /** Something has ended of which the code has not heard. */
+  /** Records outcomes that the code has not processed. */
   settled({ outcomes }: { outcomes: Settlement[] }): void {
     addEntries(this, outcomes.map((settled) => ({ settled })), 0);
     endWhereDone(this);
@@ -90,7 +91,7 @@ export class History {
   arrived({ message }: { message: AnyMessage }): void {
     this.inbox.push(message);
   }
-  /** Somebody waited for these messages. */
+  /** Messages from the inbox complete pending `receive` calls. */
   taken({ places }: { places: { name: string; at: number }[] }): void {
     addEntries(this, places.map(({ name, at }) => ({ settled: { name, value: JSON.stringify(this.inbox[at]) } })), 0);
     const gone = new Set(places.map(({ at }) => at));
@@ -105,7 +106,7 @@ export class History {
   wasUndone({ name }: { name: string }): void {
     this.undone.push(name);
   }
-  /** Everything was taken back. */
+  /** All steps were undone. */
   finished(): void {
     this.isOver = true;
     this.inbox = [];
@@ -114,7 +115,7 @@ export class History {
     this.entries = [];
     this.heard = 0;
   }
-  /** Begins anew with another input, in place of everything that was. */
+  /** Restarts with a new input and an empty history. */
   repeated({ input, version }: { input?: string | undefined; version: number }): void {
     const { round, inbox, trace } = this;
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
@@ -142,7 +143,7 @@ function addEntries(history: History, entries: readonly Entry[], now: number): v
   if (history.givenUp.length > 0) history.givenUp = history.givenUp.filter((name) => !settled.has(name));
 }
 
-/** It is over when its code has returned and no step is under way. What is to be undone, its runner ends. */
+/** Ends the workflow if its code has returned and no step is pending. After a rejection its `Run` ends it. */
 function endWhereDone(history: History): void {
   const { end, open } = history;
   if (end === undefined || end.refusal !== undefined || open.some(({ kind }) => kind === "step")) return;
@@ -150,7 +151,7 @@ function endWhereDone(history: History): void {
   history.inbox = [];
 }
 
-/** What a workflow is at, in short. */
+/** The current status of a workflow. */
 export interface Summary {
   readonly isStarted: boolean;
   readonly isOver: boolean;
@@ -159,13 +160,13 @@ export interface Summary {
   readonly done: number;
   /** The last step that has begun. */
   readonly step?: string | undefined;
-  /** What it waits for besides steps. */
+  /** The latest pending `sleep` or `receive`. */
   readonly waits?: string | undefined;
   /** The text of the last refusal. */
   readonly refusal?: string | undefined;
 }
 
-/** What the runner of a workflow needs to know first. */
+/** The data that a `Run` needs to start a replay. */
 export interface Beginning {
   readonly version: number;
   readonly input?: string | undefined;
@@ -176,87 +177,82 @@ export interface Beginning {
   readonly undone: readonly string[];
 }
 
-/** What has happened after so many entries: a page of it. */
+/** A page of the history. */
 export interface Progress {
   readonly summary: Summary;
   readonly round: number;
   readonly entries: readonly Entry[];
   readonly isLast: boolean;
-  /** Where all entries were asked for. */
+  /** Only on the first page. */
   readonly beginning?: Beginning | undefined;
-  /**
-   * The names of sleeps whose time is over, and of `receive`s: the code hears of it, and the store with what follows.
-   */
+  /** The names of `sleep` and `receive` commands past their deadline. Their outcome is stored with the next advance. */
   readonly expired: readonly string[];
-  /** Whether what was told was stored. */
+  /** Whether the journal accepted the request. */
   readonly isTaken: boolean;
 }
 
-/** Begins it; the first one counts. Answered with whether this is that one. */
+/** Starts the workflow. The reply is `false` if it was already started. */
 export interface Start extends Message<boolean> {
   readonly type: "start";
   readonly input?: string | undefined;
-  /** The trace in which that was asked for, where it is not the one in which this message comes. */
+  /** The caller's trace context, if this message is delivered outside of that trace. */
   readonly trace?: string | undefined;
 }
-/** What it is at. */
+/** Asks for the summary. */
 export interface Look extends Message<Summary> {
   readonly type: "look";
 }
-/** What has happened after so many entries of a round. */
+/** Reads the entries of a round from index `after`. */
 export interface Read extends Message<Progress> {
   readonly type: "read";
   readonly round: number;
   readonly after: number;
 }
-/**
- * The code has heard of all entries up to `after`, and then of those here. Not taken, and without any effect, where
- * something has happened that it had not heard of.
- */
+/** Appends entries after the code has processed the first `after`. Has no effect if the history has changed since. */
 export interface Advance extends Message<Progress> {
   readonly type: "advance";
   readonly round: number;
   readonly after: number;
   readonly entries: readonly Entry[];
   readonly end?: Answer | undefined;
-  /** Answers that durable actors have kept for steps that have ended now. */
+  /** Idempotency records of the completed steps, which can now be deleted. */
   readonly spent: readonly AnsweredId[];
 }
-/** Steps have ended, and the code does not hear of it: it has ended, or cannot go on. */
+/** Records outcomes without the code processing them, because it has ended or is held. */
 export interface Settle extends Message {
   readonly type: "settle";
   readonly round: number;
   readonly outcomes: readonly Settlement[];
   readonly spent: readonly AnsweredId[];
 }
-/** The code begins anew. */
+/** The code called `again`. */
 export interface Repeat extends Message<Progress> {
   readonly type: "repeat";
   readonly round: number;
   readonly after: number;
   readonly input?: string | undefined;
 }
-/** A step got no answer after all its tries, and is undone before the code hears of it. */
+/** A step ran out of tries. It is undone before the code gets the error. */
 export interface GiveUp extends Message {
   readonly type: "giveUp";
   readonly name: string;
 }
-/** A step was taken back. */
+/** A step was undone. */
 export interface Undo extends Message {
   readonly type: "undo";
   readonly name: string;
   readonly spent: readonly AnsweredId[];
 }
-/** Everything was taken back. */
+/** All steps were undone. */
 export interface Finish extends Message {
   readonly type: "finish";
 }
-/** Somebody sends the workflow a message. */
+/** A message for the workflow's inbox. */
 export interface Deliver extends Message {
   readonly type: "deliver";
   readonly message: AnyMessage;
 }
-/** A sleep is over, or the time of a `receive`. */
+/** A `sleep` has ended, or a `receive` has timed out. */
 export interface Wake extends Message {
   readonly type: "wake";
 }
@@ -264,12 +260,12 @@ export interface Wake extends Message {
 export interface Resume extends Message {
   readonly type: "resume";
 }
-/** Somebody wants it undone. */
+/** Cancels the workflow. */
 export interface Cancel extends Message {
   readonly type: "cancel";
   readonly reason: string;
 }
-/** Its history is of no interest any more. */
+/** The retention period of the history has ended. */
 export interface Forget extends Message {
   readonly type: "forget";
 }
@@ -290,34 +286,34 @@ export type JournalMessage =
   | Cancel
   | Forget;
 
-/** Characters of an entry besides what it gave, about. */
+/** The approximate length of an entry without its value. */
 const ENTRY_LENGTH = 100;
 
 /** Ms for which the history of a workflow that has ended is kept; its key and its result stay. */
 const HISTORY_KEPT_MS = 30 * 86_400_000;
 
-/** What the process that runs a journal knows of its workflow. */
+/** The journal's interface to the process that runs the workflow. */
 export interface JournalHome {
-  /** The version of today's code. */
+  /** The version of the current code. */
   readonly version: number;
   /**
-   * Something has happened to a workflow that its runner has not done itself; `look` gives the first page of its
-   * history. The end of that is not stored yet: it may be lost, until the journal has answered the next message.
+   * Reports a change that did not come from the workflow's `Run`. `firstPage` returns the first page of the history,
+   * whose latest entries may still be lost until the journal has answered its next message.
    */
   happened(key: string, look: () => Progress): void;
-  /** A workflow begins: gives what traces need to know later, where somebody makes them. */
+  /** Reports a start. Returns the trace context to store, if tracing is enabled. */
   began(key: string, starter: string | undefined): string | undefined;
 }
 
 /** See the module. */
 export class Journal extends DurableActor<JournalMessage, History> {
-  /** What it is called by those who look at the actors. */
+  /** The class name shown by the observer. */
   static override readonly name: string = "Workflow";
   readonly #home: JournalHome;
 
   /** Creates the journal of a workflow that nobody has started. */
   constructor(home: JournalHome) {
-    // What is in it was checked where the workflow was declared.
+    // The types of the contents were checked by `workflow()`.
     super(new History() as never);
     this.#home = home;
   }
@@ -362,7 +358,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   wake(_: Wake, ctx: DurableContext<JournalMessage>): void {
     if (this.#expired(ctx).length === 0) return;
-    // That the time is over is stored with what the code does then: one turn, not two.
+    // The expiry is stored together with the code's reaction, which saves a turn.
     (ctx as TurnContext).leaveTimer();
     this.#happened(ctx);
   }
@@ -426,7 +422,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return this.state as unknown as History;
   }
 
-  /** What has happened after so many entries. */
+  /** The page of the history that starts at index `after`. */
   #progress(ctx: DurableContext<JournalMessage>, after: number, isTaken: boolean): Progress {
     const { round, entries, version, input, trace, heard, givenUp, undone } = this.#history;
     let to = after;
@@ -445,23 +441,20 @@ export class Journal extends DurableActor<JournalMessage, History> {
     };
   }
 
-  /** Whether the code knows everything that has happened: then it may go on. */
+  /** Whether the code has seen the whole history, and so may append to it. */
   #isUpToDate(round: number, after: number): boolean {
     const { round: current, entries, end } = this.#history;
     return current === round && entries.length === after && end === undefined;
   }
 
-  /** The names of what is open although its time is over. */
+  /** The names of pending commands past their deadline. */
   #expired({ now }: DurableContext<JournalMessage>): string[] {
     const { open, end, isOver } = this.#history;
     if (end !== undefined || isOver) return [];
     return open.filter(({ dueAt = Infinity }) => dueAt <= now).map(({ name }) => name);
   }
 
-  /**
-   * Gives messages to those who wait for them, both in their order, but not where the time was over before. Returns
-   * whether anybody got one.
-   */
+  /** Matches inbox messages to pending `receive` calls in order, skipping expired ones. Returns whether any matched. */
   #giveMessages(expired: readonly string[]): boolean {
     const { open, inbox } = this.#history;
     if (inbox.length === 0) return false;
@@ -498,16 +491,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 }
 
-/** When the time of something is over, in ms since 1970. */
+/** The earliest deadline of the pending commands, in ms since 1970. */
 function wakeAt({ open, end, isOver }: History): number {
   let at = Infinity;
   if (end === undefined && !isOver) { for (const { dueAt = Infinity } of open) at = Math.min(at, dueAt); }
   return at;
 }
 
-/** Whether there is more to do than to wait: then the next process goes on with it by itself, should this one end. */
+/** Whether the workflow has work other than waiting, so that the next process must resume it after a crash. */
 function isStanding({ isStarted, isOver, end, heard, entries, open }: History): boolean {
   if (!isStarted || isOver) return false;
-  // Code that waits for nothing cannot go on: code that can may be deployed.
+  // With no pending command the code is stuck, and the next deployment may fix it.
   return end !== undefined || heard < entries.length || open.length === 0 || open.some(({ kind }) => kind === "step");
 }

@@ -9,25 +9,25 @@ import type { EntityRef } from "../entity_ref.ts";
 import { checkKindName, type Entity, type JsonSafe, type Kind, type MessagesCheck } from "../kind.ts";
 
 /**
- * A kind of workflow: its name, which is stored, what it takes and gives, and what can be sent to it.
+ * A kind of workflow: its stored name, and the types of its input, result and messages.
  *
  * @typeParam I The input.
  * @typeParam R The result.
  * @typeParam M The messages that it takes while it runs.
  */
 export interface Workflow<in out I, in out R, in out M extends AnyMessage = never> extends Kind {
-  /** Tells it from a kind of actor. */
+  /** Distinguishes a workflow from a kind of actor. */
   readonly "~workflow": true;
-  /** Phantom: a workflow is no kind of actor for the compiler either. */
+  /** Phantom: makes the compiler reject a workflow where a kind of actor is expected. */
   readonly "~messages"?: "a workflow is started, and not told what a durable actor is" | undefined;
   /** Phantom: never present at run time. */
   readonly "~types"?: ((input: I, result: R, message: M) => [I, R, M]) | undefined;
 }
 
 /**
- * Declares a kind of workflow. What it takes, gives and is sent is kept as JSON, which the compiler checks.
+ * Declares a kind of workflow. Its input, result and messages are stored as JSON, which the compiler checks.
  *
- * @throws {TypeError} When the name is none, as for {@linkcode entity}.
+ * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
  *
  * @example
  * ```ts
@@ -45,17 +45,16 @@ export function workflow<I, R = void, M extends AnyMessage = never>(
 }
 
 /**
- * What a workflow does: an async function that works in steps. After a crash it runs again from its start, and is given
- * the stored results of the steps that are done. So it follows four rules:
+ * The code of a workflow: an async function that works in steps. After a crash it is replayed from the start, with the
+ * stored results of the completed steps. It must therefore follow four rules:
  *
- * 1. Service calls, the clock and random numbers are in steps.
- * 2. Between steps it awaits nothing but `step`, `sleep` and `receive`, and decides by nothing but its input and their
- *    results.
- * 3. Steps that a running workflow has done are not renamed and keep their order. What is inside of a step, and what
- *    comes after the current one, may change. For other changes the code as it was goes into `older`.
- * 4. A `Rejection` that leaves the function takes back what was done. One that is caught is dealt with.
+ * 1. Call services, read the clock and draw random numbers only inside steps.
+ * 2. Outside of steps, await only `step`, `sleep` and `receive`, and branch only on the input and their results.
+ * 3. Do not rename or reorder steps that a running workflow has completed. The body of a step, and the code after the
+ *    current step, may change. For other changes, keep the previous code in `older`.
+ * 4. An uncaught `Rejection` undoes the completed steps. A caught one does not.
  *
- * When code breaks rule 2 or 3 its workflows are `"held"`, and none of their further steps is done.
+ * If the code breaks rule 2 or 3, its workflows become `"held"` and start no further steps.
  *
  * @typeParam I The input.
  * @typeParam R The result.
@@ -64,7 +63,7 @@ export function workflow<I, R = void, M extends AnyMessage = never>(
 export type WorkflowCode<I, R, M extends AnyMessage = never> = (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
 
 /**
- * What the code of a workflow can do. The functions can be taken out of it: `async (order, { step }) => ...`.
+ * The operations available to workflow code. They can be destructured: `async (order, { step }) => ...`.
  *
  * @typeParam I The input.
  * @typeParam M The messages that it takes.
@@ -73,9 +72,9 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
   /** The key by which the workflow is reached. */
   readonly key: string;
   /**
-   * Runs until it has a result, and stores that. When `run` throws a `Rejection`, the step was refused and had no
-   * effect: the `Rejection` is stored, and thrown here. After anything else that it throws, nobody knows what was done:
-   * it is tried again, after pauses that grow from a second to a minute.
+   * Calls `run` until it returns a result, and stores the result. A `Rejection` from `run` means that the step was
+   * refused and had no effect: it is stored and rethrown here. Any other error leaves the outcome unknown, so the step
+   * is retried with a backoff from one second to one minute.
    *
    * @param name Its name in the store and the status. The second step of a name is `name#2`.
    */
@@ -84,13 +83,15 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
     run: ((ctx: StepContext) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
     options?: StepOptions<NoInfer<R>, T>,
   ) => Promise<R>;
-  /** Waits for `ms` ms, also while no process runs. */
+  /** Waits for `ms` ms. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
-  /** Takes the next message of a type; with a `timeout`, `undefined` when none has come within so many ms. */
+  /**
+   * Waits for the next message of a type. With a `timeout` in ms, resolves with `undefined` if none arrives in time.
+   */
   readonly receive: Receive<M>;
   /**
-   * Ends here and begins anew with another input, in one commit: for a loop without end, whose history would grow for
-   * ever. What was done so far is not taken back any more. Messages that were not taken are kept. It never returns.
+   * Atomically restarts the workflow with a new input and an empty history. Use it for endless loops, whose history
+   * would grow without bound. Earlier steps can no longer be undone. Unreceived messages are kept. Never returns.
    */
   readonly again: (input: I) => Promise<never>;
 }
@@ -103,71 +104,71 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
 export interface Receive<in out M extends AnyMessage> {
   /** Waits as long as it takes. */
   <K extends M["type"]>(type: K): Promise<MessageOfType<M, K>>;
-  /** Waits for so many ms. */
+  /** Waits for at most `timeout` ms. */
   <K extends M["type"]>(type: K, options: { readonly timeout: number }): Promise<MessageOfType<M, K> | undefined>;
 }
 
 /**
  * Options of a step.
  *
- * @typeParam R What the step gives.
- * @typeParam T The number of `tries`, where there is one.
+ * @typeParam R The result of the step.
+ * @typeParam T The number of `tries`, if given.
  */
 export interface StepOptions<R, T extends number = never> {
   /**
-   * Takes the step back when the workflow ends with a `Rejection` or is cancelled: the last step first, each until it
-   * has succeeded. It gets what the step gave. What was refused is not undone.
+   * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
+   * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone.
    */
   readonly undo?: (result: [T] extends [never] ? R : R | undefined, ctx: StepContext) => unknown;
   /**
-   * Gives up after so many tries without an answer. Nobody knows what was done then, so `undo` is called with
-   * `undefined`. After that the step throws a {@linkcode StepGivenUpError}.
+   * The maximum number of tries. If all fail, the step's effect is unknown, so `undo` is called with `undefined`. The
+   * step then throws a {@linkcode StepGivenUpError}.
    *
    * @default {Infinity}
    */
   readonly tries?: T;
   /**
-   * Ms after which a try is no longer waited for: its `signal` aborts, and it counts as one without an answer.
+   * The timeout of each try, in ms. When it expires, the try's `signal` aborts and the try counts as failed.
    *
    * @default {3_600_000}
    */
   readonly timeout?: number;
 }
 
-/** One try of a step, or of its undoing. */
+/** The context of one try of a step or of its `undo`. */
 export interface StepContext {
   /**
-   * A UUID that is the same for each try and for no other step: services that are given it do nothing twice. An `undo`
-   * has another one than its step.
+   * A UUID that is unique to this step and the same for all its tries. Pass it to services so that they can detect
+   * duplicates. The `undo` has a different key.
    */
   readonly idempotencyKey: string;
-  /** Aborts when this try is no longer waited for: its time is over, or the process stops working on the workflow. */
+  /** Aborts when this try times out, or this process stops running the workflow. */
   readonly signal: AbortSignal;
-  /** A durable actor. What is sent to it by this address is handled once, however often the step is tried. */
+  /** The address of a durable actor. Messages sent through it are handled once, however often the step is retried. */
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M>;
 }
 
 /**
- * A workflow, wherever it runs, before it has begun and after it has ended, too.
+ * The address of a workflow on any node. It is also valid before the workflow starts and after it ends.
  *
  * @typeParam I The input.
  * @typeParam R The result.
  * @typeParam M The messages that it takes.
  */
 export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
-  /** Names it, as in `/order/17`. */
+  /** The kind and key, as in `/order/17`. */
   readonly id: string;
   /** The key within its kind. */
   readonly key: string;
   /**
-   * Begins it. When this resolves, the start is stored, and the workflow continues after a crash. A key is used once,
-   * for ever: `false` says that there was a start before, which {@linkcode WorkflowRef.status} tells more about.
+   * Starts the workflow. Once this resolves, the start is stored and the workflow survives a crash. A key can never be
+   * reused: `false` means that it was already started; see {@linkcode WorkflowRef.status}.
    */
   start(input: I, options?: SendOptions): Promise<boolean>;
   /**
-   * Its result, when there is one: without a `timeout` it waits as long as it takes.
+   * Waits for the result, indefinitely unless a `timeout` is given.
    *
-   * @throws {Rejection} That with which it has ended; what was done is undone then.
+   * @throws {Rejection} The rejection that ended the workflow, once its steps are undone.
    */
   result(options?: SendOptions): Promise<R>;
   /**
@@ -176,18 +177,18 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * @throws {Rejection} When the workflow has not begun, or has ended.
    */
   send(msg: M, options?: SendOptions): Promise<void>;
-  /** What it is doing. */
+  /** The current status. */
   status(options?: SendOptions): Promise<WorkflowStatus>;
   /**
-   * Takes back what it has done, as if its code had ended with a `Rejection` of this text. Nothing happens where it has
-   * ended already.
+   * Undoes the completed steps, as if the code had thrown a `Rejection` with this reason. Does nothing if the workflow
+   * has already ended.
    */
   cancel(reason?: string, options?: SendOptions): Promise<void>;
-  /** Tries a held one again now. Otherwise the next process does. */
+  /** Retries a held workflow now, instead of at the next start of the process. */
   retry(): Promise<void>;
   /**
-   * Settles by hand the step at which a workflow is held, or which fails again and again: it counts as done, with this
-   * result, or as undone. Returns whether the workflow is at such a step.
+   * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
+   * `undo` was running. Returns whether the workflow was at that step.
    */
   skip(step: string, result?: unknown): Promise<boolean>;
 }
@@ -197,8 +198,8 @@ export interface WorkflowStatus {
   /**
    * - `"none"`: it has not begun;
    * - `"running"`: it does its steps, or waits;
-   * - `"undoing"`: what it has done is being taken back;
-   * - `"held"`: it needs other code, or a person: `error` says why. Nothing is lost;
+   * - `"undoing"`: its completed steps are being undone;
+   * - `"held"`: it needs a code fix or manual intervention; `error` says why. Nothing is lost;
    * - `"done"`, `"undone"`: it has ended.
    */
   readonly kind: "none" | "running" | "undoing" | "held" | "done" | "undone";
@@ -206,7 +207,7 @@ export interface WorkflowStatus {
   readonly step?: string;
   /** How many steps are done. */
   readonly done: number;
-  /** What was wrong last: of a step that is tried again, of one that was refused, or why it is held. */
+  /** The latest error: why a step is being retried or was rejected, or why the workflow is held. */
   readonly error?: string;
   /** How often the step with this error has failed so far. */
   readonly tries?: number;
@@ -221,21 +222,21 @@ export interface WorkflowStatus {
  */
 export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   /**
-   * Earlier versions of the code, newest first: each workflow continues with the version that it began with. When a
-   * change needs it, put the code as it was at the head of the list. Put `undefined` in the place of a version that no
-   * workflow needs any more.
+   * Earlier versions of the code, newest first. Each workflow keeps running the version that it started with. For an
+   * incompatible change, add the previous code to the front. Replace a version with `undefined` once no workflow needs
+   * it.
    *
    * @default {[]}
    */
   readonly older?: readonly (WorkflowCode<I, R, M> | undefined)[];
   /**
-   * Steps of this kind that run at a time in this process; the others wait.
+   * The maximum number of concurrent steps for this kind in this process. Further steps wait.
    *
    * @default {100}
    */
   readonly maxSteps?: number;
   /**
-   * A workflow that only waits leaves the memory after so many ms. It comes back when its time or a message comes.
+   * Ms after which a waiting workflow is unloaded from memory. A timer or a message loads it again.
    *
    * @default {120_000}
    */

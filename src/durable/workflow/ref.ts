@@ -17,20 +17,20 @@ import type { Summary } from "./history.ts";
 import type { WorkflowRef, WorkflowStatus } from "./kind.ts";
 import { rejectionFrom } from "./refusal.ts";
 
-/** What only the process can do that works on a workflow. */
+/** An operation that only the process running the workflow can perform. */
 export type Operation =
   | { readonly name: "status" }
-  /** Waits for the end, but not for ever, and says what the workflow is at. */
+  /** Waits for the end, and returns the summary. May return earlier, in which case the caller asks again. */
   | { readonly name: "wait" }
   | { readonly name: "retry" }
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
 
 /** What an address needs. */
 export interface WorkflowHome {
-  /** The way to the journals. */
+  /** Routes messages to the journals. */
   readonly routes: Routes;
   readonly clock: Clock;
-  /** Does something where the workflow is. */
+  /** Performs an operation on the node that runs the workflow. */
   readonly operate: (stream: string, operation: Operation, options?: SendOptions) => Promise<unknown>;
 }
 
@@ -62,7 +62,7 @@ export function workflowRef(home: WorkflowHome, kind: string, key: string): Work
   };
 }
 
-/** Why a wait for the end has ended that nobody needs any more. */
+/** The abort reason for a wait that is no longer needed. */
 const IS_OVER = "The wait is over";
 
 /** Waits for the result. */
@@ -87,14 +87,14 @@ async function resultOf(
       if (end?.refusal !== undefined && isOver) throw rejectionFrom(end.refusal);
     }
   } finally {
-    // With a reason, since the platform would make an error with a stack for each.
+    // Without a reason, the runtime would create an error with a stack trace each time.
     over.abort(IS_OVER);
     timer?.cancel();
     forget?.();
   }
 }
 
-/** What somebody outside gives a workflow, as JSON. */
+/** Encodes an input or a message as JSON, and checks its length. */
 function encodeGiven(value: unknown, what: string): string | undefined {
   const text = encode(value, what);
   if (text === undefined || text.length <= RESULT_LENGTH_MAX) return text;

@@ -1,5 +1,5 @@
 /**
- * What steps and workflows are refused with, as the store has it.
+ * The stored form of the rejections of steps and workflows.
  * @module
  */
 
@@ -7,7 +7,7 @@ import { Rejection } from "../../errors.ts";
 import { brand } from "../../internal/brand.ts";
 import { decode, encode } from "../state.ts";
 
-/** A `Rejection` as it is stored; `detail` is JSON. `isGivenUp` says that nobody knows what became of the step. */
+/** A stored `Rejection`. `detail` is JSON. `isGivenUp` marks a step that ran out of tries. */
 export interface Refusal {
   readonly text: string;
   readonly detail?: string | undefined;
@@ -15,7 +15,7 @@ export interface Refusal {
 }
 
 /**
- * A step got no answer after all of its `tries`. Nobody knows what it did; its `undo` has run.
+ * A step failed on all of its `tries`. Its effect is unknown, and its `undo` has run.
  *
  * @example
  * ```ts

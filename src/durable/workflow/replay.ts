@@ -1,5 +1,5 @@
 /**
- * Runs the code of a workflow from its start, and tells it what has happened.
+ * Runs the code of a workflow from the start, and feeds it the recorded outcomes.
  * @module
  */
 
@@ -12,7 +12,7 @@ import type { Answer, Entry, Settlement, Wish } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
 import { refusalOf, rejectionFrom } from "./refusal.ts";
 
-/** A step as the code has it: its functions are in no store. */
+/** A step with its functions and options, which are not stored. */
 export interface Step {
   readonly wish: Extract<Wish, { kind: "step" }>;
   readonly run: (ctx: StepContext) => unknown;
@@ -21,34 +21,34 @@ export interface Step {
   readonly timeout: number;
 }
 
-/** What never settles: code that waits for it is collected with it. */
+/** A promise that never settles. Code that awaits it is garbage-collected with it. */
 export function never<T>(): Promise<T> {
   return new Promise(() => {});
 }
 
-/** A workflow cannot go on: its code does not fit what has happened, or a person has to deal with a step. */
+/** A workflow cannot continue: its code does not match its history, or a step needs manual intervention. */
 export class HeldError extends Error {
   /** The name of the class. */
   override name = "HeldError";
 }
 
-/** One run of the code. It goes on only while it is told something, so that it asks the same each time. */
+/** One execution of the code. It may only advance while an outcome is delivered, which keeps it deterministic. */
 export class Replay {
-  /** The steps that it has asked for, by name and in their order. */
+  /** The steps requested so far, by name and in order. */
   readonly steps: Map<string, Step> = new Map();
   /** How the code has ended. */
   end: Answer | undefined;
-  /** The input of the next round, where the code begins anew. */
+  /** The input of the next round, if the code called `again`. */
   next: { readonly input: string | undefined } | undefined;
   readonly #pause: () => Promise<void>;
-  /** What it has asked for before, in order, and how far it has come in that. */
+  /** The commands in the history, in order. `#at` is the index of the next one expected. */
   readonly #known: readonly Wish[];
   #at = 0;
-  /** What it has asked for besides. */
+  /** New commands that are not in the history yet. */
   #fresh: Wish[] = [];
-  /** How many there are of each name. */
+  /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
-  /** Who waits for what was asked for. */
+  /** The promises of pending commands, by name. */
   readonly #waiting: Map<string, PromiseWithResolvers<unknown>> = new Map();
   #isOpen = true;
   #held: HeldError | undefined;
@@ -59,7 +59,7 @@ export class Replay {
   }
 
   /**
-   * Runs the code and tells it a history, one outcome after the other, as it heard them then.
+   * Runs the code, and delivers the outcomes of a history one at a time in their original order.
    *
    * @throws {HeldError} When the code does not fit the history.
    */
@@ -82,17 +82,17 @@ export class Replay {
     return replay;
   }
 
-  /** Whether the code has ended, or begins anew: then it hears of nothing more. */
+  /** Whether the code has ended or called `again`. Further outcomes are ignored. */
   get isOver(): boolean {
     return this.end !== undefined || this.next !== undefined;
   }
 
-  /** Whether it waits for anything that it has asked for. */
+  /** Whether any command is pending. */
   get isWaiting(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** What it has asked for since the last call, and not before. */
+  /** Returns the new commands issued since the last call. */
   takeFresh(): Wish[] {
     const fresh = this.#fresh;
     this.#fresh = [];
@@ -100,9 +100,9 @@ export class Replay {
   }
 
   /**
-   * Tells the code how something has ended, and lets it go on until it waits again.
+   * Delivers an outcome, and lets the code run until it waits again.
    *
-   * @throws {HeldError} When it then does what it may not.
+   * @throws {HeldError} If the code fails or deviates from its history.
    */
   async hear({ name, value, refusal }: Settlement): Promise<void> {
     if (this.isOver) return;
@@ -114,7 +114,7 @@ export class Replay {
     await this.#goOn();
   }
 
-  /** Lets the code do what it does without waiting for anything: that takes microtasks only. */
+  /** Lets the code run until it blocks, which takes only microtasks. */
   async #goOn(): Promise<void> {
     this.#isOpen = true;
     await this.#pause();
@@ -176,12 +176,12 @@ export class Replay {
     });
   }
 
-  /** Where a branch of the code has begun anew already, the others are of no interest. */
+  /** Records the end, unless a concurrent branch of the code has already called `again`. */
   #endWith(end: Answer): void {
     if (!this.isOver) this.end = end;
   }
 
-  /** The second one of a name has another one: two lines of an order may have one article. */
+  /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */
   #unique(name: string): string {
     let count = this.#counts.get(name);
     let unique = name;
@@ -193,9 +193,9 @@ export class Replay {
     return unique;
   }
 
-  /** The code asks for something, which `make` makes where it has not asked for it before. */
+  /** Matches a command against the history, or creates it with `make` if it is new. */
   #ask(kind: Wish["kind"], name: string, make: () => Wish, step?: Omit<Step, "wish">): Promise<unknown> {
-    // A branch that goes on after the end.
+    // A concurrent branch may still be running after the end.
     if (this.isOver || this.#held !== undefined) return never();
     if (!this.#isOpen) {
       return this.#hold(`"${name}" is asked for within another step, or after something that is no step`);
@@ -218,5 +218,5 @@ export class Replay {
   }
 }
 
-/** A step may be awaited only after another one; that nobody looks at its rejection until then is no mistake. */
+/** The code may await a step later, so its rejection must not count as unhandled meanwhile. */
 function isHeardLater(): void {}

@@ -1,5 +1,5 @@
 /**
- * Works on one workflow: runs its code, does its steps, and takes them back.
+ * Drives one workflow: replays its code, runs its steps, and undoes them.
  * @module
  */
 
@@ -22,42 +22,42 @@ export interface RunHome {
   readonly shard: Shard;
   readonly clock: Clock;
   /**
-   * The code that a workflow of a version goes on with.
+   * The code of the given version.
    *
    * @throws {HeldError} When there is none.
    */
   codeOf(version: number): WorkflowCode<unknown, unknown, AnyMessage>;
-  /** Waits until so few other steps run that this one may, too. */
+  /** Runs a step within the limit on concurrent steps. */
   limit<T>(run: () => Promise<T>): Promise<T>;
-  /** Waits until the code of so few other workflows goes on that this one may, too. */
+  /** Runs workflow code within the limit on concurrent replays. */
   goOn<T>(run: () => Promise<T>): Promise<T>;
   /** Resolves in a later macrotask. */
   pause(): Promise<void>;
-  /** The run has ended: there is nothing to do until something happens to the workflow, or nothing at all. */
+  /** The run has ended, because the workflow is over or only waits for a timer or a message. */
   rested(key: string, run: Run): void;
-  /** It cannot go on. */
+  /** Reports that a workflow is held. */
   held(key: string, error: HeldError): void;
 }
 
-/** A step that has ended, of which the store has not heard. */
+/** A completed step whose outcome is not stored yet. */
 interface Ended {
   readonly outcome: Settlement;
-  /** What durable actors have kept for it. */
+  /** The idempotency records that durable actors keep for the step. */
   readonly kept: readonly AnsweredId[];
 }
 
-/** Entries of a history after which the store for tests runs the code anew less often: see {@linkcode Run}. */
+/** The history length from which the test store replays the code less often; see `Run.#advance`. */
 const RERUNS_MIN = 100;
 
 /** See the module. */
 export class Run implements TaskHome {
-  /** Why it cannot go on. */
+  /** Why the workflow is held. */
   held: HeldError | undefined;
-  /** Whether it has ended because of that: another run may do better. */
+  /** Whether this run has failed, so that a new one is needed to continue. */
   hasFailed = false;
-  /** What was wrong last with a step that is tried again. */
+  /** The latest failure of a step that is being retried. */
   trouble: Trouble | undefined;
-  /** What the workflow was at when the store was asked last. */
+  /** The latest summary from the journal. */
   summary: Summary = { isStarted: true, isOver: false, done: 0 };
   readonly shard: Shard;
   readonly clock: Clock;
@@ -65,29 +65,29 @@ export class Run implements TaskHome {
   readonly #key: string;
   #trace: string | undefined;
   #isStopped = false;
-  /** Whether something may have happened that this run has not done. */
+  /** Whether the history may have changes that this run has not read. */
   #hasNews = true;
   #first: Progress | undefined;
   #wake: (() => void) | undefined;
 
-  /** The code as it waits now; undefined where it has to be run from its start. */
+  /** The suspended code; undefined if it must be replayed from the start. */
   #replay: Replay | undefined;
   #round = 0;
   /** How many entries of the history are known here. */
   #position = 0;
-  /** Outcomes that the store has, and the code has not heard of. */
+  /** Stored outcomes that have not been delivered to the code. */
   #unheard: Settlement[] = [];
-  /** What was waited for until its time was over, which the store notes with what the code does then. */
+  /** Commands past their deadline. Their outcome is stored with the code's reaction. */
   #expired: readonly string[] = [];
   /** Names of steps that are in the history, and may have to begin. */
   #asked: string[] = [];
-  /** What came of steps, by their name. */
+  /** Stored outcomes, by name. */
   #settled: Map<string, Settlement> = new Map();
   #givenUp: ReadonlySet<string> = new Set();
   #undone: Set<string> = new Set();
   #rerunAt = 0;
 
-  /** What is being done, by the name of the step, until the store has heard how it ended. */
+  /** Tasks by step name. Each stays until its outcome is stored. */
   readonly #tasks: Map<string, Task> = new Map();
   #ended: Ended[] = [];
   #isUndoing = false;
@@ -95,14 +95,14 @@ export class Run implements TaskHome {
   /** See {@linkcode Run.caughtUp}. */
   #caughtUp: PromiseWithResolvers<void> | undefined;
 
-  /** Begins to work on a workflow; `known` is the first page of its history, where that is at hand. */
+  /** Starts the run. `known` is the first page of the history, if the caller has it. */
   constructor(home: RunHome, key: string, known?: Progress) {
     this.#home = home;
     this.#key = key;
     this.shard = home.shard;
     this.clock = home.clock;
     this.#first = known;
-    // Whoever has woken it may be anybody: what its code and its steps do is no part of that.
+    // The code and its steps must not inherit the async context of the sender that woke the workflow.
     queueInRootContext(() => {
       this.#run().catch((error) => this.#fail(error));
     });
@@ -114,13 +114,13 @@ export class Run implements TaskHome {
     this.#wake?.();
   }
 
-  /** Resolves when the code has heard of everything that has happened so far, and what it did then is stored. */
+  /** Resolves when the code has processed all outcomes so far, and its reaction is stored. */
   caughtUp(): Promise<void> | undefined {
     if (this.hasFailed || this.#isStopped) return undefined;
     return (this.#caughtUp ??= Promise.withResolvers()).promise;
   }
 
-  /** Does nothing any more: the process ends, or another run goes on. */
+  /** Stops the run, because the process is shutting down or another run takes over. */
   stop(): void {
     this.#isStopped = true;
     this.#caughtUp?.resolve();
@@ -128,7 +128,7 @@ export class Run implements TaskHome {
     for (const task of this.#tasks.values()) task.stop(reason);
   }
 
-  /** Settles by hand what is being tried. Returns whether there is such a step. */
+  /** Completes a running step manually. Returns whether there is such a step. */
   skip(step: string, value: string | undefined): boolean {
     const task = this.#tasks.get(step);
     if (task === undefined || this.#ended.some(({ outcome }) => outcome.name === step)) return false;
@@ -137,7 +137,7 @@ export class Run implements TaskHome {
     return true;
   }
 
-  /** Does what there is to do, until there is nothing but to wait for others. */
+  /** Loops until the workflow is over, or only waits for a timer or a message. */
   async #run(): Promise<void> {
     while (!this.#isStopped && !this.hasFailed) {
       if (this.#hasNews) await this.#read();
@@ -160,7 +160,7 @@ export class Run implements TaskHome {
 
   // -------------------------------------------------------------------------------------- the history and the code
 
-  /** Asks what has happened, and runs the code where it does not run. */
+  /** Reads new entries from the journal, and replays the code if it is not running. */
   async #read(): Promise<void> {
     this.#hasNews = false;
     const entries: Entry[] = [];
@@ -191,7 +191,7 @@ export class Run implements TaskHome {
     this.#learn(entries, entries.slice(heard));
   }
 
-  /** The store has these entries; those that the code has not heard of are among them. */
+  /** Indexes stored entries. `undelivered` is the subset that the code has not seen. */
   #learn(entries: readonly Entry[], unheard: readonly Entry[]): void {
     for (const entry of entries) {
       if ("settled" in entry) this.#settled.set(entry.settled.name, entry.settled);
@@ -200,7 +200,7 @@ export class Run implements TaskHome {
     for (const entry of unheard) if ("settled" in entry) this.#unheard.push(entry.settled);
   }
 
-  /** Knows nothing of the history any more: it is read anew, and the code runs from its start. */
+  /** Discards the cached history, so that it is read and replayed from the start. */
   #forget(round: number = this.#round): void {
     this.#round = round;
     this.#position = 0;
@@ -211,7 +211,7 @@ export class Run implements TaskHome {
     this.#hasNews = true;
   }
 
-  /** Lets the code hear of what has ended, and stores what it makes of it. Returns whether anything was stored. */
+  /** Delivers outcomes to the code, and stores its new commands. Returns whether anything was stored. */
   async #goOn(): Promise<boolean> {
     const replay = this.#replay!;
     if (this.summary.end !== undefined) return await this.#settle();
@@ -236,7 +236,7 @@ export class Run implements TaskHome {
         });
       }
     } catch (error) {
-      // The steps are done, whatever the code makes of it.
+      // The steps have completed, so their outcomes are stored even though the code failed.
       this.#ended.unshift(...heard);
       while (await this.#settle());
       throw error;
@@ -268,7 +268,7 @@ export class Run implements TaskHome {
       end: this.#replay!.end,
     });
     if (!progress.isTaken) {
-      // Something else came first, and the code has to hear of that first. Whose time is over, the store says again.
+      // The history changed meanwhile, so the code is replayed. The journal reports expired commands again.
       this.#ended.unshift(...heard.filter(({ outcome: { name } }) => this.#tasks.has(name)));
       return this.#forget();
     }
@@ -280,14 +280,14 @@ export class Run implements TaskHome {
     this.#learn(entries, []);
     this.#learn(others, others);
     for (const { outcome: { name } } of heard) this.#tasks.delete(name);
-    // A store for tests forgets after each turn what was not stored: so does the code, which may then ask for something
-    // else. Where there is much to run again, it does so after each hundredth part.
+    // With the test store, the code is replayed after each turn to expose nondeterminism. A long history is replayed
+    // only each time it has grown by one percent.
     if (!this.shard.store.forgets || this.#position < this.#rerunAt) return;
     this.#rerunAt = this.#position + Math.floor(this.#position / RERUNS_MIN);
     this.#forget();
   }
 
-  /** Stores steps that have ended, and of which the code does not hear now. Returns whether there were any. */
+  /** Stores outcomes of steps without delivering them to the code. Returns whether there were any. */
   async #settle(): Promise<boolean> {
     const ended = this.#takeEnded();
     if (ended.length === 0) return false;
@@ -315,7 +315,7 @@ export class Run implements TaskHome {
 
   // ------------------------------------------------------------------------------------------------------ the steps
 
-  /** Begins the steps that have to be done and are not being done. */
+  /** Starts the steps that have no outcome and are not running. */
   #beginSteps(): void {
     for (const name of this.#asked.splice(0)) {
       if (this.#settled.has(name) || this.#tasks.has(name)) continue;
@@ -331,7 +331,7 @@ export class Run implements TaskHome {
     let answer = isGivenUp ? undefined : await this.#do(step, kept);
     if (answer === undefined) {
       if (!isGivenUp) await this.#tell({ type: "giveUp", name });
-      // Nobody knows what it did: it is taken back before the code hears of it.
+      // The step's effect is unknown, so it is undone before the code gets the error.
       const isUndo = { isUndo: true, idempotencyKey: undoIdOf(id) };
       if (undo !== undefined) await this.#do({ ...step, ...isUndo, run: (ctx) => undo(undefined, ctx) }, kept);
       answer = { refusal: { text: `"${name}" got no answer after ${tries} tries`, isGivenUp: true } };
@@ -340,7 +340,7 @@ export class Run implements TaskHome {
     this.#wake?.();
   }
 
-  /** Begins to take back the last step that was done and not undone. Returns whether there is one. */
+  /** Starts undoing the last completed step that is not undone yet. Returns whether there is one. */
   #undoNext(): boolean {
     const last = [...this.#replay!.steps.values()].findLast(({ undo, wish: { name } }) => {
       const outcome = this.#settled.get(name);
@@ -370,7 +370,7 @@ export class Run implements TaskHome {
     this.#wake?.();
   }
 
-  /** Does something until it has an answer; `undefined` where it has none after all tries. */
+  /** Runs a task to its outcome. Returns `undefined` if it runs out of tries. */
   async #do(options: TaskOptions, kept: AnsweredId[]): Promise<Answer | undefined> {
     const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
     const task = new Task(this, options, resolve);
@@ -403,7 +403,7 @@ export class Run implements TaskHome {
     this.#home.held(this.#key, error);
   }
 
-  /** The code cannot go on. The steps that are under way still get their answer, and that is stored. */
+  /** Holds the workflow. Running steps still finish, and their outcomes are stored. */
   #fail(error: unknown): void {
     if (this.#isStopped) return;
     this.hasFailed = true;
@@ -412,7 +412,7 @@ export class Run implements TaskHome {
   }
 
   async #settleRest(): Promise<void> {
-    // Otherwise their timers would come again and again.
+    // Expired commands are settled too, or their timers would keep firing.
     this.#ended.push(...this.#takeExpired());
     while (this.#ended.length > 0 || this.#tasks.size > 0) {
       if (await this.#settle()) continue;
@@ -422,7 +422,7 @@ export class Run implements TaskHome {
     this.#caughtUp?.resolve();
   }
 
-  /** Tells the journal something, until that is stored. After the run was stopped nothing comes back. */
+  /** Sends a message to the journal, retrying until it is stored. Never settles once the run is stopped. */
   async #tell<R>(message: JournalMessage): Promise<R> {
     const stream = streamOf(this.#home.name, this.#key);
     while (!this.#isStopped) {
@@ -430,10 +430,10 @@ export class Run implements TaskHome {
         const reply = await this.shard.send(stream, message, { timeout: Infinity }) as R;
         if (!this.#isStopped) return reply;
       } catch (error) {
-        // The store has gone, and with it all that this process may do.
+        // Without the store, this process must not continue the workflow.
         if (error instanceof StoreLostError) this.stop();
         else if (!(error instanceof NotStoredError) && !this.#isStopped) throw error;
-        // What is not stored now is stored later: nothing of it has happened, and the steps are told once.
+        // The message had no effect, so retrying it cannot record a step twice.
         else await new Promise<void>((resolve) => void this.clock.schedule(RETRY_MIN_MS, resolve));
       }
     }
@@ -443,7 +443,7 @@ export class Run implements TaskHome {
 
 function isHeldAlready(): void {}
 
-/** The idempotency key for taking a step back: another one than that for doing it. */
+/** Derives the idempotency key of an undo, which must differ from the step's. */
 function undoIdOf(id: string): string {
   const last = Number.parseInt(id.at(-1)!, 16) ^ 1;
   return id.slice(0, -1) + last.toString(16);

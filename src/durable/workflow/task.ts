@@ -1,5 +1,5 @@
 /**
- * One thing that a workflow does outside: a step, or taking one back. It is tried until it has an answer.
+ * Runs a step or its undo, and retries it until it has an outcome.
  * @module
  */
 
@@ -30,13 +30,13 @@ export interface Trouble {
 export interface TaskHome {
   readonly shard: Shard;
   readonly clock: Clock;
-  /** Waits until so few others run that this one may, too. */
+  /** Runs a try within the limit on concurrent steps. */
   limit<T>(run: () => Promise<T>): Promise<T>;
-  /** A try is about to begin: whoever makes traces hears of it. */
+  /** Reports the start of a try to telemetry. */
   trying(step: string, isUndo: boolean, attempt: number): Handling | undefined;
-  /** A try had no answer, or none that can be used. */
+  /** Reports a failed try. */
   troubled(trouble: Trouble): void;
-  /** It does nothing more until a person settles it. */
+  /** Reports that the task has stopped until it is settled manually. */
   holds(error: HeldError): void;
 }
 
@@ -53,16 +53,16 @@ export interface TaskOptions {
 
 /** See the module. */
 export class Task {
-  /** The answers that durable actors keep for it, in case that it is tried again. */
+  /** The idempotency records that durable actors keep in case this task is retried. */
   kept: Map<string, AnsweredId> | undefined;
   readonly #home: TaskHome;
   readonly #options: TaskOptions;
   readonly #ended: (answer: Answer | undefined) => void;
-  /** Ends what it waits for. */
+  /** Interrupts the current try or backoff. */
   #interrupt: ((reason: Error) => void) | undefined;
   #isOver = false;
 
-  /** Begins at once. `ended` is called with the answer, or with `undefined` where there was none after all tries. */
+  /** Starts at once. `ended` receives the outcome, or `undefined` if the task runs out of tries. */
   constructor(home: TaskHome, options: TaskOptions, ended: (answer: Answer | undefined) => void) {
     this.#home = home;
     this.#options = options;
@@ -70,13 +70,13 @@ export class Task {
     this.#run();
   }
 
-  /** A person says what the answer is. */
+  /** Completes the task manually with this value. */
   settle(value: string | undefined): void {
     this.stop(new Error("The step was settled by hand"));
     this.#ended({ value });
   }
 
-  /** Tries no more, and says nothing. */
+  /** Stops the task without calling `ended`. */
   stop(reason: Error): void {
     this.#isOver = true;
     this.#interrupt?.(reason);
@@ -90,7 +90,7 @@ export class Task {
       if (this.#isOver) return;
       if (!("error" in result)) return this.#end(result);
       const { error } = result;
-      // Until somebody settles it by hand.
+      // The task stays pending until it is settled manually.
       if (error instanceof HeldError) return this.#home.holds(error);
       this.#home.troubled({ step, error: error instanceof Error ? error.message : String(error), tries: count });
       if (count >= tries && !isUndo) return this.#end(undefined);
@@ -105,7 +105,7 @@ export class Task {
     this.#ended(answer);
   }
 
-  /** One try. What is thrown is no answer, unless it is a `Rejection`. */
+  /** Runs one try. A `Rejection` is an outcome; any other error is a failed try. */
   async #try(count: number): Promise<Answer | { readonly error: unknown }> {
     const { step, isUndo, run } = this.#options;
     if (this.#isOver) return { error: undefined };
@@ -129,7 +129,7 @@ export class Task {
     }
   }
 
-  /** Waits for what a try gives, but not for ever. */
+  /** Waits for the result of a try, up to its timeout. */
   #waitFor(result: unknown, context: TryContext): unknown {
     if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result;
     const { timeout } = this.#options;
@@ -210,13 +210,13 @@ class TryContext {
     );
   }
 
-  /** Nobody waits for the try any more. */
+  /** Aborts the try's signal. */
   abort(reason: Error): void {
     this.#abortedBy = { reason };
     this.#stop?.abort(reason);
   }
 
-  /** Nothing that belongs to the try can be done any more: its answers may not be kept from now on. */
+  /** Refuses further sends, because the step's idempotency records may be deleted from now on. */
   close(): void {
     this.#isOver = true;
   }
@@ -230,7 +230,7 @@ class TryContext {
     return this.#stop.signal;
   }
 
-  /** Names the next message of a type to an actor: the same in each try. */
+  /** The idempotency key for the next message of a type to an actor. Every try produces the same sequence. */
   #idOf(type: string, stream: string): string {
     const { step, idempotencyKey } = this.#options;
     if (this.#isOver) throw new TypeError(`Cannot send to /${stream}: this try of "${step}" is over`);
@@ -243,7 +243,7 @@ class TryContext {
   }
 }
 
-/** The effect has happened: a result that cannot be kept is no reason to do it again. */
+/** Encodes a result. If it cannot be stored, the workflow is held: a retry would repeat the step's effect. */
 function answerOf(step: string, result: unknown): Answer {
   let value: string | undefined;
   try {

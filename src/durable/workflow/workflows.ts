@@ -20,14 +20,14 @@ import type { Operation } from "./ref.ts";
 import { HeldError } from "./replay.ts";
 import { Run, type RunHome } from "./run.ts";
 
-/** How this process runs a kind of workflow, whatever shards it has. */
+/** The configuration of a kind of workflow, shared by all shards of this process. */
 export interface WorkflowPlan {
   readonly name: string;
-  /** By their version; undefined where one was taken out. */
+  /** The code of each version; undefined for a removed version. */
   readonly codes: readonly (WorkflowCode<unknown, unknown, AnyMessage> | undefined)[];
-  /** What lets so many steps run at a time. */
+  /** Limits concurrent steps. */
   readonly steps: Limit;
-  /** What lets the code of so many go on at a time. */
+  /** Limits concurrent replays. */
   readonly replays: Limit;
   readonly idleTimeout: number;
 }
@@ -57,14 +57,14 @@ export class Workflows implements RunHome {
   readonly #plan: WorkflowPlan;
   readonly #emit: (event: DurableEvent) => void;
   readonly #runs: Map<string, Run> = new Map();
-  /** What the latest of those are at that only wait, for people: they have left the memory, or soon will. */
+  /** The most recently suspended workflows, for the observer. They are unloaded, or soon will be. */
   readonly #resting: Map<string, WorkflowView> = new Map();
-  /** Who waits for the end of a workflow. */
+  /** Callers that wait for the end of a workflow, by key. */
   readonly #waiting: Map<string, Set<(summary?: Summary) => void>> = new Map();
   #pausing: Promise<void> | undefined;
   #isClosed = false;
 
-  /** Creates none: they begin when they are started, and when the process does. */
+  /** Runs are created later, when a workflow is started or resumed. */
   constructor(plan: WorkflowPlan, shard: Shard, clock: Clock, emit: (event: DurableEvent) => void) {
     const { name, codes, idleTimeout } = plan;
     this.name = name;
@@ -99,7 +99,7 @@ export class Workflows implements RunHome {
   }
 
   pause(): Promise<void> {
-    // All that wait for it at a time share it, since one each takes longer than what most code does.
+    // Concurrent callers share one yield, because a yield takes longer than most workflow code.
     return this.#pausing ??= this.clock.yield().then(() => void (this.#pausing = undefined));
   }
 
@@ -114,27 +114,24 @@ export class Workflows implements RunHome {
     this.#emit({ kind: "held", workflow: this.name, key, error });
   }
 
-  /** The keys of those that are held, and why. */
+  /** The keys of held workflows, with the reasons. */
   *heldOnes(): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const [key, { held }] of this.#runs) if (held !== undefined) yield { key, error: held.message };
   }
 
-  /** How many of them are held. */
+  /** The number of held workflows. */
   get heldCount(): number {
     let count = 0;
     for (const { held } of this.#runs.values()) if (held !== undefined) count++;
     return count;
   }
 
-  /** How many are under way, as far as this process knows. */
+  /** The number of unfinished workflows that this process knows of. */
   get underWayCount(): number {
     return this.#runs.size + this.#resting.size;
   }
 
-  /**
-   * Some of those that are under way, the most urgent with the lowest figure: those that are held, whose step fails,
-   * that work, and that wait.
-   */
+  /** A sample of unfinished workflows. `urgency` is 0 for held, 1 for failing, 2 for running and 3 for waiting. */
   underWay(count: number): { readonly urgency: number; readonly look: () => WorkflowView }[] {
     const working: [key: string, run: Run][][] = [[], [], []];
     for (const entry of this.#runs) {
@@ -150,7 +147,7 @@ export class Workflows implements RunHome {
     ];
   }
 
-  /** Does no more steps: the process ends, or has lost the store. */
+  /** Stops all runs, because the process is shutting down or has lost the store. */
   close(): void {
     this.#isClosed = true;
     for (const run of this.#runs.values()) run.stop();
@@ -158,14 +155,12 @@ export class Workflows implements RunHome {
     for (const waiting of this.#waiting.values()) for (const wake of waiting) wake();
   }
 
-  /**
-   * Does what only this process can, because it works on the workflow. A wait for the end is over with `signal`, too.
-   */
+  /** Performs an operation on a workflow of this shard. `signal` ends a `wait` early. */
   async operate(key: string, operation: Operation, signal?: AbortSignal): Promise<unknown> {
     const run = this.#runs.get(key);
     switch (operation.name) {
       case "status": {
-        // The run is looked at when the store has answered: it may have come further.
+        // The run is looked up again after the reply, because it may have changed meanwhile.
         const summary = await this.#summaryOf(key);
         return statusOf(summary, this.#runs.get(key));
       }
@@ -181,7 +176,7 @@ export class Workflows implements RunHome {
     }
   }
 
-  /** Goes on with a workflow to which something has happened. */
+  /** Wakes the run of a workflow, or starts one. */
   #look(key: string, look?: () => Progress): void {
     if (this.#isClosed) return;
     const run = this.#runs.get(key);
@@ -189,11 +184,11 @@ export class Workflows implements RunHome {
     run?.stop();
     this.#resting.delete(key);
     const known = look?.();
-    // What is taken back must not be taken back before that is stored.
+    // Undoing must not start before the end is stored, so in that case the run reads from the journal.
     this.#runs.set(key, new Run(this, key, known?.summary.end === undefined ? known : undefined));
   }
 
-  /** Remembers what one waits for that has nothing else to do. */
+  /** Records what a suspended workflow waits for. */
   #rest(key: string, run: Run): void {
     this.#resting.set(key, { ...this.#viewOf(key, run), status: "waiting", ...optional("step", run.summary.waits) });
     if (this.#resting.size > WAITING_SHOWN_MAX) this.#resting.delete(this.#resting.keys().next().value!);
@@ -233,7 +228,7 @@ export class Workflows implements RunHome {
 
 const LOOK = { type: "look" } as AnyMessage;
 
-/** Whether there is something to tell whoever waits for the result. */
+/** Whether `result()` can settle. */
 function hasEnded({ end, isOver }: Summary): boolean {
   return end !== undefined && (end.refusal === undefined || isOver);
 }
@@ -254,7 +249,7 @@ function statusOf({ isStarted, isOver, end, done, step, refusal }: Summary, run:
   return { kind, done, ...optional("step", step), ...optional("error", error), ...optional("tries", trouble?.tries) };
 }
 
-/** A field, where it has a value. */
+/** An object with this field, or an empty one if the value is undefined. */
 function optional<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
   return value === undefined ? {} : { [name]: value } as { readonly [P in K]?: V };
 }
