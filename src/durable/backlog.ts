@@ -27,7 +27,7 @@ export interface BacklogOptions<Row extends { readonly text: string }> {
 export class Backlog<Row extends { readonly text: string }> {
   readonly #options: BacklogOptions<Row>;
   /** Rows that are being delivered, or wait for a retry. */
-  readonly #inHand: Map<string, ClockTimer | undefined> = new Map();
+  readonly #inFlight: Map<string, ClockTimer | undefined> = new Map();
   #paused = 0;
   /** Whether the store may have rows that are not in flight. */
   #isBehind = false;
@@ -48,13 +48,13 @@ export class Backlog<Row extends { readonly text: string }> {
 
   /** The number of rows in flight. */
   get size(): number {
-    return this.#inHand.size;
+    return this.#inFlight.size;
   }
 
   /** Takes rows that were stored just now, and come after all others in their order. */
   add(rows: readonly Row[]): void {
     for (const row of rows) {
-      if (this.#isBehind || this.#inHand.size >= DELIVERIES_MAX) {
+      if (this.#isBehind || this.#inFlight.size >= DELIVERIES_MAX) {
         // The row must not overtake earlier ones that are still in the store.
         this.#isBehind = this.#hasMore = true;
         return this.#read();
@@ -78,11 +78,11 @@ export class Backlog<Row extends { readonly text: string }> {
   close(): void {
     this.#isClosed = true;
     this.#restart?.cancel();
-    for (const pause of this.#inHand.values()) pause?.cancel();
+    for (const pause of this.#inFlight.values()) pause?.cancel();
   }
 
   #read(): void {
-    if (this.#isReading || !this.#isBehind || this.#isClosed || this.#inHand.size >= DELIVERIES_MAX) return;
+    if (this.#isReading || !this.#isBehind || this.#isClosed || this.#inFlight.size >= DELIVERIES_MAX) return;
     this.#isReading = true;
     this.#readPage().then(() => {
       this.#isReading = false;
@@ -110,8 +110,8 @@ export class Backlog<Row extends { readonly text: string }> {
 
   #begin(row: Row): void {
     const id = this.#options.idOf(row);
-    if (this.#isClosed || this.#inHand.has(id) || !this.#options.isOurs(row)) return;
-    this.#inHand.set(id, undefined);
+    if (this.#isClosed || this.#inFlight.has(id) || !this.#options.isOurs(row)) return;
+    this.#inFlight.set(id, undefined);
     this.#try(row, id, RETRY_MIN_MS);
   }
 
@@ -129,14 +129,14 @@ export class Backlog<Row extends { readonly text: string }> {
     this.#paused++;
     const pause = this.#options.clock.schedule(pauseMs, () => {
       this.#paused--;
-      this.#inHand.set(id, undefined);
+      this.#inFlight.set(id, undefined);
       this.#try(row, id, Math.min(2 * pauseMs, RETRY_MAX_MS));
     });
-    this.#inHand.set(id, pause);
+    this.#inFlight.set(id, pause);
   }
 
   #drop(id: string): void {
-    this.#inHand.delete(id);
+    this.#inFlight.delete(id);
     this.#read();
   }
 

@@ -18,7 +18,7 @@ import { HostedKind, type HostOptions } from "./hosted_kind.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { type AnyActor, type InMemoryOptions, KeyedKind } from "./keyed_actors.ts";
 import { checkKey, type Entity, type Kind } from "./kind.ts";
-import { Limit } from "./limit.ts";
+import { Semaphore } from "./semaphore.ts";
 import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { LocalHome } from "./local_home.ts";
 import type { Hosting } from "./open_shard.ts";
@@ -30,7 +30,7 @@ import { ShardedHome } from "./sharding/sharded_home.ts";
 import { engineOf, type Store } from "./store.ts";
 import { streamOf } from "./turn.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
-import { type WorkflowHome, workflowRef } from "./workflow/ref.ts";
+import { type WorkflowHost, workflowRef } from "./workflow/ref.ts";
 import { planOf } from "./workflow/workflows.ts";
 
 /** Options of {@linkcode Entities.open}. */
@@ -125,7 +125,7 @@ export class Entities implements AsyncDisposable {
   readonly #stores: DurableStores;
   readonly #view: EntitiesView;
   readonly #probe: DurableProbe | undefined;
-  readonly #recoveries: Limit = new Limit(RECOVERIES_MAX);
+  readonly #recoveries: Semaphore = new Semaphore(RECOVERIES_MAX);
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
 
@@ -272,7 +272,7 @@ export class Entities implements AsyncDisposable {
         throw new TypeError(`Cannot reach "${kind.name}": host it first`);
       }
       const home = this.#home;
-      const operate: WorkflowHome["operate"] = (...operation) => home.operate(...operation);
+      const operate: WorkflowHost["operate"] = (...operation) => home.operate(...operation);
       return workflowRef({ routes: home, clock: this.#clock, operate }, kind.name, checkKey(key));
     }
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);

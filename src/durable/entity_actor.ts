@@ -23,7 +23,7 @@ import {
   stateOf,
 } from "./durable_actor.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "./errors.ts";
-import { type Gate, type Passed, ShardLostError } from "./gate.ts";
+import { type Gate, ShardLostError, type TurnOutcome } from "./gate.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { EVENTS_PER_SNAPSHOT_MIN, VALUE_LENGTH_MAX } from "./limits.ts";
 import { checkCarried, checkLength, copyOfReply, decode, stateLike, stateRow } from "./state.ts";
@@ -32,7 +32,7 @@ import { type AnsweredRow, AT_START, DELETED, idOf, type TimerRow, type Turn } f
 import { TurnContext } from "./turn_context.ts";
 
 /** What the actors of a shard share. */
-export interface Home {
+export interface EntityHost {
   readonly store: ShardStore;
   readonly gate: Gate;
   /** Telemetry, if enabled. */
@@ -55,12 +55,12 @@ type Answer =
   | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
 /** The ordinary actor that runs the durable one of a stream. With its first message it reads the store. */
-export function runEntity(home: Home, kind: HostedKind, stream: string): Actor<AnyMessage> {
-  return new EntityActor(home, kind, stream);
+export function runEntity(host: EntityHost, kind: HostedKind, stream: string): Actor<AnyMessage> {
+  return new EntityActor(host, kind, stream);
 }
 
 class EntityActor extends Actor<AnyMessage> {
-  readonly #home: Home;
+  readonly #host: EntityHost;
   readonly #kind: HostedKind;
   readonly #stream: string;
   /** Whether the actor must be loaded: it is new, or has changes in memory that were not stored. */
@@ -91,30 +91,30 @@ class EntityActor extends Actor<AnyMessage> {
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
   /** Messages that are being handled by the next owner of the shard. */
-  #handedOn: Set<Promise<unknown>> | undefined;
+  #forwarded: Set<Promise<unknown>> | undefined;
   /** Only with the test store: the state that a crash would leave. */
   #recovered = "";
 
-  constructor(home: Home, kind: HostedKind, stream: string) {
+  constructor(host: EntityHost, kind: HostedKind, stream: string) {
     super();
-    this.#home = home;
+    this.#host = host;
     this.#kind = kind;
     this.#stream = stream;
   }
 
   /** Waits for pending late replies, which would fail if the actor stopped first. */
   override async stopped(): Promise<void> {
-    if (this.#ahead > 0) await this.#home.gate.idle();
-    if (this.#handedOn !== undefined) await Promise.allSettled(this.#handedOn);
+    if (this.#ahead > 0) await this.#host.gate.idle();
+    if (this.#forwarded !== undefined) await Promise.allSettled(this.#forwarded);
   }
 
   /** Handles every message, in order of arrival. */
   [ANY_MESSAGE](received: AnyMessage | Delivery): unknown {
-    const { room, closed } = this.#home.gate;
-    if (closed?.cause instanceof ShardLostError) return this.#handOn(new LateReply(), received);
+    const { room, closed } = this.#host.gate;
+    if (closed?.cause instanceof ShardLostError) return this.#forward(new LateReply(), received);
     // The store is behind: no more messages are taken, so that the mailbox fills and senders wait.
     if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
-    if (this.#isStale || this.#imports !== this.#home.gate.imports) return this.#recoverFor(received);
+    if (this.#isStale || this.#imports !== this.#host.gate.imports) return this.#recoverFor(received);
     if (this.#timers !== undefined && !(received instanceof Delivery && received.origin.kind === "timer")) {
       // Due timers run before later messages, even if they became due while no process was running.
       for (const timer of this.#dueTimers()) {
@@ -131,17 +131,17 @@ class EntityActor extends Actor<AnyMessage> {
   async #recoverFor(received: AnyMessage | Delivery): Promise<unknown> {
     try {
       // Pending commits of this actor must finish first, so that the read includes them.
-      await this.#home.gate.settled(this.#stream);
-      await this.#home.recover(this.#stream, () => this.#recover());
+      await this.#host.gate.settled(this.#stream);
+      await this.#host.recover(this.#stream, () => this.#recover());
     } catch (cause) {
-      if (cause instanceof ShardLostError) return this.#handOn(new LateReply(), received);
+      if (cause instanceof ShardLostError) return this.#forward(new LateReply(), received);
       return this.#answerError(this.#recoveryError(cause, received), received);
     }
     return this[ANY_MESSAGE](received);
   }
 
   async #recover(): Promise<void> {
-    const { store, gate } = this.#home;
+    const { store, gate } = this.#host;
     if (gate.closed !== undefined) throw gate.closed.cause;
     this.#imports = gate.imports;
     const loaded = await store.load(this.#stream);
@@ -180,8 +180,8 @@ class EntityActor extends Actor<AnyMessage> {
         return events;
       } catch (error) {
         // The events are still stored, so they are replayed instead.
-        this.#home.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
-        events = await this.#home.store.eventsAfter(this.#stream, state.seq);
+        this.#host.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
+        events = await this.#host.store.eventsAfter(this.#stream, state.seq);
       }
     }
     // The tombstone of a deleted actor only provides the sequence number.
@@ -229,7 +229,7 @@ class EntityActor extends Actor<AnyMessage> {
         // If the key was answered but is not cached, the store rejects the turn.
         const known = this.#answered?.get(origin.id);
         if (known === undefined && this.#answered?.isInDoubt(origin.id)) return this.#lookUp(delivery, origin.id);
-        if (known === undefined || known.until <= this.#home.now()) break;
+        if (known === undefined || known.until <= this.#host.now()) break;
         return this.#settle(undefined, answerAgain(origin, known), delivery);
       }
     }
@@ -239,7 +239,7 @@ class EntityActor extends Actor<AnyMessage> {
   /** Asks the store whether a message was answered before the actor was in memory, and then handles it. */
   async #lookUp(delivery: Delivery, id: string): Promise<unknown> {
     try {
-      this.#answered!.lookedUp(id, await this.#home.store.answered(this.#stream, id));
+      this.#answered!.lookedUp(id, await this.#host.store.answered(this.#stream, id));
     } catch (cause) {
       return this.#answerError(this.#recoveryError(cause, delivery), delivery);
     }
@@ -247,7 +247,7 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   #dueTimers(): TimerRow[] {
-    const now = this.#home.now();
+    const now = this.#host.now();
     const due = [...this.#timers!.values()].filter((timer) =>
       timer.dueAt !== AT_START && timer.dueAt <= now && this.#passedTimers?.get(timer.name) !== timer.dueAt
     );
@@ -291,7 +291,7 @@ class EntityActor extends Actor<AnyMessage> {
     try {
       const reply = handleMessage(actor, message, context, events);
       answer = { kind: "reply", value: this.#kind.hasImmutableReplies ? reply : copyOfReply(reply, message.type) };
-      if (this.#home.store.forgets && context.turn?.isDeleted !== true) this.#checkEvents(events);
+      if (this.#host.store.forgets && context.turn?.isDeleted !== true) this.#checkEvents(events);
       this.#gather(context, events);
     } catch (failure) {
       context.close();
@@ -300,19 +300,19 @@ class EntityActor extends Actor<AnyMessage> {
         this.#isStale = true;
         return { turn: undefined, answer: { failure } };
       }
-      this.#takeBack(events.length > 0);
+      this.#rollBack(events.length > 0);
       answer = { kind: "rejection", error: failure };
       return { turn: this.#answeredTurn(this.#newContext(origin), origin, answer), answer };
     }
     const turn = this.#answeredTurn(context, origin, answer);
     context.close();
-    if (this.#home.store.forgets) this.#forget();
+    if (this.#host.store.forgets) this.#forget();
     return { turn, answer, isTimerLeft: context.isTimerLeft };
   }
 
   /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
   #newContext(origin: Origin | undefined): TurnContext {
-    const context = new TurnContext(this.#stream, this.#home);
+    const context = new TurnContext(this.#stream, this.#host);
     if (origin?.kind === "timer" && origin.timer.dueAt !== AT_START) context.cancelLater(origin.timer.name);
     if (origin?.kind === "tell") context.open("handle a message").handled = origin.id;
     return context;
@@ -396,7 +396,7 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   /** Restores the state from before the turn, after a rejection. */
-  #takeBack(hadEvents: boolean): void {
+  #rollBack(hadEvents: boolean): void {
     if (hadEvents) this.#isStale = true;
     else if (this.#text !== undefined && JSON.stringify(stateOf(this.#actor)) !== this.#text) {
       restoreState(this.#actor, stateLike(this.#kind.initial, JSON.parse(this.#text)));
@@ -424,25 +424,25 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** Replies once all changes that the reply may reveal are stored; immediately if none are pending. */
   #settle(turn: Turn | undefined, answer: Answer, received: AnyMessage | Delivery | undefined): unknown {
-    const { gate } = this.#home;
+    const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
     if (isFree && answer.kind === "reply") return answer.value;
     const late = new LateReply<unknown>();
     this.#ahead++;
     const handling = turn?.handled && idOf(turn.handled);
     if (handling !== undefined) (this.#handling ??= new Set()).add(handling);
-    const storing = this.#home.probe?.storing(`/${this.#stream}`);
-    gate.push(this.#stream, turn, (passed) => {
-      if (storing !== undefined) "cause" in passed ? storing.failed(passed.cause) : storing.replied();
+    const storing = this.#host.probe?.storing(`/${this.#stream}`);
+    gate.push(this.#stream, turn, (outcome) => {
+      if (storing !== undefined) "cause" in outcome ? storing.failed(outcome.cause) : storing.replied();
       this.#ahead--;
       if (handling !== undefined) this.#handling!.delete(handling);
-      if (passed.kind !== "stored") {
+      if (outcome.kind !== "stored") {
         this.#isStale = true;
-        return this.#notStored(late, passed, turn, received);
+        return this.#notStored(late, outcome, turn, received);
       }
       if (turn !== undefined) {
         if (turn.answered !== undefined) this.#answered?.stored(turn.answered);
-        this.#home.stored(turn, passed.position);
+        this.#host.stored(turn, outcome.position);
       }
       give(late, answer);
     });
@@ -455,10 +455,10 @@ class EntityActor extends Actor<AnyMessage> {
    */
   #fail(failure: unknown, received: AnyMessage | Delivery): unknown {
     return new Promise((resolve, reject) => {
-      this.#home.gate.push(this.#stream, undefined, (passed) => {
-        if (passed.kind === "stored") return reject(failure);
+      this.#host.gate.push(this.#stream, undefined, (outcome) => {
+        if (outcome.kind === "stored") return reject(failure);
         const late = new LateReply<unknown>();
-        this.#notStored(late, passed, undefined, received);
+        this.#notStored(late, outcome, undefined, received);
         resolve(late);
       });
     });
@@ -467,15 +467,15 @@ class EntityActor extends Actor<AnyMessage> {
   /** Rejects or redelivers a message whose turn was not stored. */
   #notStored(
     late: LateReply<unknown>,
-    passed: Exclude<Passed, { position: number }>,
+    outcome: Exclude<TurnOutcome, { position: number }>,
     turn: Turn | undefined,
     received: AnyMessage | Delivery | undefined,
   ): void {
     // A timer that `#handleDue` ran is still in the store, and will be delivered again.
     if (received === undefined) return;
-    if ("cause" in passed && passed.cause instanceof ShardLostError) return void this.#handOn(late, received);
-    if ("cause" in passed) return late.reject(this.#notStoredError(passed, received));
-    if (passed.kind === "handled") {
+    if ("cause" in outcome && outcome.cause instanceof ShardLostError) return void this.#forward(late, received);
+    if ("cause" in outcome) return late.reject(this.#notStoredError(outcome, received));
+    if (outcome.kind === "handled") {
       // A duplicate tell needs no answer.
       if (turn?.answered === undefined) return late.resolve(undefined);
       this.#answered!.doubt();
@@ -484,20 +484,20 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   #again(late: LateReply<unknown>, received: AnyMessage | Delivery): Promise<void> {
-    return this.#home.again(this.#stream, received, late.signal).then(
+    return this.#host.again(this.#stream, received, late.signal).then(
       (reply) => late.resolve(reply),
       (error) => late.reject(error),
     );
   }
 
   /** Forwards a message whose turn was not stored to the shard's new owner. */
-  #handOn(late: LateReply<unknown>, received: AnyMessage | Delivery): LateReply<unknown> {
+  #forward(late: LateReply<unknown>, received: AnyMessage | Delivery): LateReply<unknown> {
     // The row of a timer is still in the store, where the next owner finds it.
     if (received instanceof Delivery && received.origin.kind === "timer") late.resolve(undefined);
     else {
-      const handedOn = this.#handedOn ??= new Set();
-      const again = this.#again(late, received).finally(() => handedOn.delete(again));
-      handedOn.add(again);
+      const forwarded = this.#forwarded ??= new Set();
+      const again = this.#again(late, received).finally(() => forwarded.delete(again));
+      forwarded.add(again);
     }
     return late;
   }
@@ -506,14 +506,14 @@ class EntityActor extends Actor<AnyMessage> {
   #recoveryError(cause: unknown, { type: messageType }: { readonly type: string }): MessageError {
     if (!(cause instanceof HeldBy)) return this.#notStoredError({ kind: "refused", cause }, { type: messageType });
     const { what, cause: why } = cause;
-    this.#home.unreadable(this.#stream, what, why);
+    this.#host.unreadable(this.#stream, what, why);
     const target = `/${this.#stream}`;
     const text = `Cannot handle "${messageType}": ${target} is held, because ${what} cannot be read: ${textOf(why)}`;
     return new ActorHeldError(text, { target, messageType, cause: why });
   }
 
   #notStoredError(
-    { kind, cause }: Extract<Passed, { cause: unknown }>,
+    { kind, cause }: Extract<TurnOutcome, { cause: unknown }>,
     { type: messageType }: AnyMessage,
   ): MessageError {
     const target = `/${this.#stream}`;

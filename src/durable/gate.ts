@@ -24,7 +24,7 @@ import type { Turn } from "./turn.ts";
  * `undone`: it followed a duplicate of its actor or overlapped an import, and must run again. `refused`: it had no
  * effect. `unknown`: the store was lost.
  */
-export type Passed =
+export type TurnOutcome =
   | { readonly kind: "stored"; readonly position: number }
   | { readonly kind: "handled" | "undone" }
   | { readonly kind: "refused" | "unknown"; readonly cause: unknown };
@@ -34,7 +34,7 @@ interface Waiting {
   readonly stream: string;
   readonly turn: Turn | undefined;
   readonly length: number;
-  readonly passed: (passed: Passed) => void;
+  readonly onOutcome: (outcome: TurnOutcome) => void;
 }
 
 /** Receives the outcomes of commits. */
@@ -130,15 +130,15 @@ export class Gate {
   }
 
   /** Calls `onOutcome` with the outcome of the turn, after all earlier turns. Without a turn, only waits for those. */
-  push(stream: string, turn: Turn | undefined, passed: (passed: Passed) => void): void {
-    if (this.#closed !== undefined) return passed({ kind: "refused", cause: this.#closed.cause });
+  push(stream: string, turn: Turn | undefined, onOutcome: (outcome: TurnOutcome) => void): void {
+    if (this.#closed !== undefined) return onOutcome({ kind: "refused", cause: this.#closed.cause });
     const length = turn?.length ?? 0;
     if (turn !== undefined) {
       this.#turns++;
       this.#turnsOf.set(stream, (this.#turnsOf.get(stream) ?? 0) + 1);
     }
     this.#length += length;
-    this.#queue.push({ stream, turn, length, passed });
+    this.#queue.push({ stream, turn, length, onOutcome });
     if (this.#isBusy) return;
     this.#isBusy = true;
     // A commit serves many senders, so it must not run in the async context of one of them.
@@ -195,10 +195,10 @@ export class Gate {
     try {
       commit = await this.#commit(batch);
     } catch (cause) {
-      for (const { turn, passed } of waiting) {
+      for (const { turn, onOutcome } of waiting) {
         // A read-only turn can safely be repeated by the shard's next owner.
         const isRead = turn === undefined && this.#isShared;
-        passed(
+        onOutcome(
           isRead ? { kind: "refused", cause: new ShardLostError(LOST, false, { cause }) } : { kind: "unknown", cause },
         );
       }
@@ -283,20 +283,20 @@ export class Gate {
   /** Reports success in chunks. Senders continue at once, and a thousand together would block the event loop. */
   async #pass(waiting: readonly Waiting[], positions: readonly number[]): Promise<void> {
     this.#leave(waiting);
-    for (const [at, { passed }] of waiting.entries()) {
+    for (const [at, { onOutcome }] of waiting.entries()) {
       if (at > 0 && at % ROWS_PER_MACROTASK === 0) await this.#clock.yield();
-      passed({ kind: "stored", position: positions[at]! });
+      onOutcome({ kind: "stored", position: positions[at]! });
     }
   }
 
   #undo(waiting: readonly Waiting[]): void {
     this.#leave(waiting);
-    for (const { passed } of waiting) passed({ kind: "undone" });
+    for (const { onOutcome } of waiting) onOutcome({ kind: "undone" });
   }
 
   #refuse(waiting: readonly Waiting[], cause: unknown): void {
     this.#leave(waiting);
-    for (const { passed } of waiting) passed({ kind: "refused", cause });
+    for (const { onOutcome } of waiting) onOutcome({ kind: "refused", cause });
   }
 
   /** The first turn in the queue cannot be stored. */
@@ -309,8 +309,8 @@ export class Gate {
     const [first] = this.#queue.splice(at, 1);
     const undone = this.#take(new Set([stream]), at);
     this.#leave([first!, ...undone]);
-    first!.passed({ kind: "handled" });
-    for (const { passed } of undone) passed({ kind: "undone" });
+    first!.onOutcome({ kind: "handled" });
+    for (const { onOutcome } of undone) onOutcome({ kind: "undone" });
   }
 
   /** Refuses all queued turns of these actors, because their later turns build on the refused ones. */

@@ -9,7 +9,7 @@ import type { DurableProbe } from "../internal/instrument.ts";
 import type { ActorSystem } from "../system.ts";
 import type { DurableEvent } from "./events.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
-import type { Limit } from "./limit.ts";
+import type { Semaphore } from "./semaphore.ts";
 import type { Hosting, OpenShard, ProjectionPlan } from "./open_shard.ts";
 import type { Projection } from "./projection.ts";
 import type { Routes } from "./routes.ts";
@@ -24,7 +24,7 @@ export interface HomeContext {
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** Limits how many actors are loaded concurrently. */
-  readonly recoveries: Limit;
+  readonly recoveries: Semaphore;
 }
 
 /** See the module. */

@@ -81,9 +81,9 @@ export class DurableStores {
   }
 
   /** Calls `listener` with all future events, including those of stores opened later. It must not throw. */
-  listen(heard: (event: DurableEvent) => void): Disposable {
-    this.#listeners.add(heard);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(heard) };
+  listen(listener: (event: DurableEvent) => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
   /** Registers an open store until the result is disposed. */
@@ -105,7 +105,7 @@ export class DurableStores {
 
   /** Passes an event to all listeners. */
   emit(event: DurableEvent): void {
-    for (const heard of this.#listeners) heard(event);
+    for (const listener of this.#listeners) listener(event);
   }
 }
 
@@ -198,7 +198,7 @@ export class EntitiesView implements DurableView {
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number } {
     const kinds = this.#shards.flatMap(({ workflows }) => [...workflows.values()]);
     const found = kinds.flatMap((runs) => runs.underWay(count)).sort((a, b) => a.urgency - b.urgency).slice(0, count);
-    return { shown: found.map(({ look }) => look()), total: sumOf(kinds, ({ underWayCount }) => underWayCount) };
+    return { shown: found.map(({ view }) => view()), total: sumOf(kinds, ({ underWayCount }) => underWayCount) };
   }
 
   get #shards(): readonly OpenShard[] {

@@ -15,11 +15,11 @@ import { SupervisorStrategy } from "../supervision.ts";
 import type { ActorSystem } from "../system.ts";
 import { Backlog } from "./backlog.ts";
 import { Delivery } from "./delivery.ts";
-import { type Home, runEntity } from "./entity_actor.ts";
+import { type EntityHost, runEntity } from "./entity_actor.ts";
 import type { DurableEvent } from "./events.ts";
 import { Gate } from "./gate.ts";
 import type { HostedKind } from "./hosted_kind.ts";
-import { Limit } from "./limit.ts";
+import { Semaphore } from "./semaphore.ts";
 import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, TIMERS_MAX } from "./limits.ts";
 import { closedError, type KeyedSendOptions, LivingActors } from "./living_actors.ts";
 import type { Routes } from "./routes.ts";
@@ -35,7 +35,7 @@ export interface ShardOptions {
   /** Only with a shared store: the id of this shard, and the routes to other shards. */
   readonly shared?: { readonly id: string; readonly routes: Routes };
   /** Limits how many actors this process loads concurrently. */
-  readonly recoveries: Limit;
+  readonly recoveries: Semaphore;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** The kinds that this process hosts. */
@@ -55,7 +55,7 @@ export interface ShardOptions {
 const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: "", text: "" };
 
 /** See the module. */
-export class Shard implements Home, Routes {
+export class Shard implements EntityHost, Routes {
   readonly store: ShardStore;
   readonly gate: Gate;
   readonly now: () => number;
@@ -102,7 +102,7 @@ export class Shard implements Home, Routes {
         return this.#deliver(this.routes, target, text, { kind: "tell", id });
       },
     });
-    const due = new Limit(TIMERS_MAX);
+    const due = new Semaphore(TIMERS_MAX);
     const timers = {
       clock,
       idOf: ({ stream, name, dueAt }: DueTimer) => `${dueAt} ${name}\0${stream}`,
@@ -144,7 +144,7 @@ export class Shard implements Home, Routes {
   begin(): void {
     this.#starts.restart();
     this.#tells.restart();
-    this.#lookForTimers();
+    this.#scanTimers();
   }
 
   /** Asks an actor. */
@@ -162,7 +162,7 @@ export class Shard implements Home, Routes {
     return this.#actors.tryTell(stream, message);
   }
 
-  /** See {@linkcode Home.recover}. */
+  /** See {@linkcode EntityHost.recover}. */
   recover(stream: string, read: () => Promise<void>): Promise<void> {
     const { recoveries, clock } = this.#options;
     return recoveries.run(async () => {
@@ -178,20 +178,20 @@ export class Shard implements Home, Routes {
     });
   }
 
-  /** See {@linkcode Home.again}. */
+  /** See {@linkcode EntityHost.again}. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown> {
     // The original sender has its own timeout.
     return this.routes.send(stream, received, { timeout: Infinity, signal });
   }
 
-  /** See {@linkcode Home.stored}. */
+  /** See {@linkcode EntityHost.stored}. */
   stored({ tells, timers }: Turn, position: number): void {
     if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ ...tell, position, n })));
     if (timers === undefined) return;
     for (const timer of timers.values()) if (timer !== undefined && timer.dueAt !== AT_START) this.#wakeAt(timer.dueAt);
   }
 
-  /** See {@linkcode Home.unreadable}. */
+  /** See {@linkcode EntityHost.unreadable}. */
   unreadable(stream: string, what: string, error: unknown): void {
     this.#options.emit({ kind: "unreadable", entity: kindOf(stream), key: keyOf(stream), what, error });
   }
@@ -243,13 +243,13 @@ export class Shard implements Home, Routes {
     this.#nextTimer?.timer.cancel();
     const timer = this.#options.clock.schedule(Math.max(0, at - this.now()), () => {
       this.#nextTimer = undefined;
-      this.#lookForTimers();
+      this.#scanTimers();
     });
     this.#nextTimer = { at, timer };
   }
 
   /** Each of the two reads the clock. In the other order, neither would find a timer that became due between them. */
-  #lookForTimers(): void {
+  #scanTimers(): void {
     this.#awaitTimer();
     this.#timers.restart();
   }

@@ -24,10 +24,10 @@ export function encode(value: unknown, what: string): string | undefined {
 
 /** Throws if a value would not survive a JSON round trip, or is clearly too large. */
 export function checkCarried(value: unknown, what: string): void {
-  const look = { hasNegativeZero: false, length: 0 };
-  const loss = jsonLoss(value, look, false);
+  const scan = { hasNegativeZero: false, length: 0 };
+  const loss = jsonLoss(value, scan, false);
   if (loss !== undefined) throw new TypeError(`Cannot store ${what}: ${loss}, which JSON cannot carry`);
-  checkLength(look, what);
+  checkLength(scan, what);
 }
 
 /** Throws where a text is too long for a row of the store. */

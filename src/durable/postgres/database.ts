@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
-import { Limit } from "../limit.ts";
+import { Semaphore } from "../semaphore.ts";
 import type { Client, Parameter, Row, RunOptions } from "./client.ts";
 import { type Fault, faultOf, type StatementOutcome, storeError } from "./store_error.ts";
 
@@ -51,7 +51,7 @@ export class Database {
   /** The name for error messages. */
   name = "PostgreSQL";
   readonly #options: DatabaseOptions;
-  readonly #asks: Limit = new Limit(ASKS_MAX);
+  readonly #asks: Semaphore = new Semaphore(ASKS_MAX);
   /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
   /** Set while the server is unreachable: the fault that all callers get, and the running probe loop. */

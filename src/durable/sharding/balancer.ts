@@ -7,7 +7,7 @@ import type { ClockTimer } from "../../clock.ts";
 import { ShardLostError } from "../gate.ts";
 import type { HomeContext } from "../home.ts";
 import { KeyedKind } from "../keyed_actors.ts";
-import { Limit } from "../limit.ts";
+import { Semaphore } from "../semaphore.ts";
 import { BEAT_MS, BEATS_PER_SEARCH, LEASE_MS, MOVING_SHARE, TAKES_MAX } from "../limits.ts";
 import type { Hosting } from "../open_shard.ts";
 import type { Stored } from "./claims.ts";
@@ -35,7 +35,7 @@ export interface BalancerOptions {
 /** Takes and gives up this node's shards to match the placement. */
 export class Balancer {
   readonly #options: BalancerOptions;
-  readonly #takes: Limit = new Limit(TAKES_MAX);
+  readonly #takes: Semaphore = new Semaphore(TAKES_MAX);
   #timer: ClockTimer | undefined;
   #beats = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
@@ -101,7 +101,7 @@ export class Balancer {
     this.#timer?.cancel();
     this.updatePlaces();
     const { kinds, shards } = this.#options;
-    const few = new Limit(Math.ceil(shards * MOVING_SHARE));
+    const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
     await Promise.all([...kinds].flatMap(([name, { own }]) => {
       const moves = own.held.map((index) =>
         few.run(async () => {

@@ -19,7 +19,7 @@ export function checkPlatform(): void {
 }
 
 /** A message channel to another thread. */
-export interface Line {
+export interface Channel {
   postMessage(message: unknown, transfer: Transferable[]): void;
   close(): void;
 }
@@ -28,11 +28,11 @@ export interface Line {
  * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
  * module `node:sqlite`. Closing the channel terminates the thread.
  */
-export function startThread<T>(main: string, heard: (message: T) => void, failed: (why: string) => void): Line {
+export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   if (typeof Deno !== "undefined") {
     const text = `import * as sqlite from "node:sqlite"; (${main})(self, sqlite)`;
     const worker = new Worker(`data:text/javascript,${encodeURIComponent(text)}`, { type: "module" });
-    worker.onmessage = ({ data }) => heard(data);
+    worker.onmessage = ({ data }) => onMessage(data);
     worker.onerror = (event) => {
       event.preventDefault();
       failed(event.message);
@@ -46,7 +46,7 @@ export function startThread<T>(main: string, heard: (message: T) => void, failed
   const text = `const load = process.getBuiltinModule;
     (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;
   const worker = new threads.Worker(text, { eval: true });
-  worker.on("message", heard).on("error", (error: Error) => failed(error.message));
+  worker.on("message", onMessage).on("error", (error: Error) => failed(error.message));
   worker.on("exit", () => failed("it has ended"));
   return {
     postMessage: (message, transfer) => worker.postMessage(message, transfer as ArrayBuffer[]),

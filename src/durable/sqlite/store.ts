@@ -312,10 +312,10 @@ export class SqliteStore implements Store {
 
 /** Initializes an empty file. Rejects a file of another program or with an unknown format version. */
 async function prepare(file: string, thread: SqliteThread, durability: "power-cut" | "crash"): Promise<void> {
-  const look =
+  const header =
     "select (select application_id from pragma_application_id), (select user_version from pragma_user_version), " +
     "(select count(*) from sqlite_schema)";
-  const [application, version, tables] = (await thread.ask("query", look)).split("\0").map(Number);
+  const [application, version, tables] = (await thread.ask("query", header)).split("\0").map(Number);
   if (tables === 0) await thread.ask("run", TABLES);
   else if (application !== APPLICATION_ID) {
     throw new StoreError("foreign", `Cannot open ${file}: it is a SQLite file of another program`);

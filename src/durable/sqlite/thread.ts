@@ -8,9 +8,9 @@ import { newLineReader } from "../exported_lines.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import { CommitSlot, serveSlot, type SlotMemory } from "./commit_slot.ts";
 import {
+  type Channel,
   checkPlatform,
   type Files,
-  type Line,
   platformFiles,
   startThread,
   tryLock,
@@ -124,7 +124,7 @@ function serve(
   /** Rows that are in memory at a time: a page of a thousand large ones may not fit. */
   const ROWS_AT_A_TIME = 100;
   /** The minimum time between two calls of `checkFiles` before writes. */
-  const LOOK_MS = 50;
+  const CHECK_INTERVAL_MS = 50;
   /** The coarsest resolution of timestamps in file systems. */
   const TIMESTAMP_STEP_MS = 2_000;
   // deno-lint-ignore cinema/pure-core -- No clock can be passed to this thread.
@@ -138,7 +138,7 @@ function serve(
   let [begin, beginReading, commit, rollback]: (StatementSync | undefined)[] = [];
   /** Handles for detecting deletion. Closing the file's handle releases SQLite's locks, so it is closed last. */
   let watched: readonly [file: WatchedFile, log: WatchedFile] | undefined;
-  let lookedAt = -Infinity;
+  let checkedAt = -Infinity;
   let folderPath: string;
   let folder = { changedAt: NaN, seenAt: 0, isSettled: false };
   let slot: SlotMemory | undefined;
@@ -182,12 +182,12 @@ function serve(
   }
 
   /** Called before each write. The check is throttled, because it takes longer than a statement. */
-  function lookNowAndThen(): void {
+  function checkFilesIfDue(): void {
     if (gone !== undefined) throw gone;
     const now = nowMs();
-    if (now - lookedAt < LOOK_MS) return;
-    lookedAt = now;
-    look(SQLITE_BUSY);
+    if (now - checkedAt < CHECK_INTERVAL_MS) return;
+    checkedAt = now;
+    checkFiles(SQLITE_BUSY);
   }
 
   /**
@@ -195,7 +195,7 @@ function serve(
    * released. SQLite in another process may then assume that it is the last user, and delete the log. This connection
    * still has the log open, so it checkpoints it and starts a new one. Throws `code` if a reader blocks the checkpoint.
    */
-  function look(code: number): void {
+  function checkFiles(code: number): void {
     if (watched === undefined) {
       watched = [files.watch(file), files.watch(`${file}-wal`)];
       return;
@@ -215,7 +215,7 @@ function serve(
     prepare(setup);
     // A first write makes the new log.
     run(["begin immediate", "commit"]);
-    look(code);
+    checkFiles(code);
   }
 
   /**
@@ -226,7 +226,7 @@ function serve(
     const [changedAt, now] = [folderChangedAt(), nowMs()];
     if (changedAt !== folder.changedAt) folder = { changedAt, seenAt: now, isSettled: false };
     if (folder.isSettled) return;
-    if (watched![1].isDeleted()) look(SQLITE_IOERR);
+    if (watched![1].isDeleted()) checkFiles(SQLITE_IOERR);
     // Until then a further change could get the same timestamp.
     folder.isSettled = now - folder.seenAt > TIMESTAMP_STEP_MS;
   }
@@ -287,7 +287,7 @@ function serve(
     prepare,
     write(steps) {
       const parts = steps.split("\0");
-      lookNowAndThen();
+      checkFilesIfDue();
       begin!.run();
       try {
         for (let at = 0, step = 0; at < parts.length; step++) {
@@ -343,7 +343,7 @@ function serve(
           rate: 100,
           progress({ totalPages, remainingPages }) {
             if (Atomics.load(stop, 0) !== 0) throw new Error("The copy was ended");
-            asker.postMessage([0, totalPages - remainingPages]);
+            replyPort.postMessage([0, totalPages - remainingPages]);
           },
         });
         // Renamed last, so that a partial copy never has the final name.
@@ -359,7 +359,7 @@ function serve(
     export: () => (exported ??= lines(database)).next(),
     import: (chunks) => (imported ??= startImport(database)).take(chunks),
     endImport(id) {
-      lookNowAndThen();
+      checkFilesIfDue();
       const row = (imported ??= startImport(database)).end(id);
       imported = undefined;
       checkLog();
@@ -371,7 +371,7 @@ function serve(
     },
     async start({ program, port }) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
-      const other: Line = start<Reply>(
+      const other: Channel = start<Reply>(
         program,
         ([id]) => id === 0 ? other.postMessage(port, [port]) : resolve(),
         (why) => reject(new Error(why)),
@@ -410,31 +410,31 @@ function serve(
   }
 
   /** Where replies go: to the parent thread, or to the port that the parent has handed over. */
-  let asker = thread;
+  let replyPort = thread;
 
-  async function hear({ data }: MessageEvent): Promise<void> {
+  async function handleMessage({ data }: MessageEvent): Promise<void> {
     if (data instanceof MessagePort) {
-      asker = data;
-      data.onmessage = hear;
-      return asker.postMessage([0]);
+      replyPort = data;
+      data.onmessage = handleMessage;
+      return replyPort.postMessage([0]);
     }
     const [id, name, argument] = data;
     try {
       const answer = requests[name as keyof Requests](argument as never);
       const result = answer instanceof Promise ? await answer : answer;
-      asker.postMessage([id, result], result instanceof Uint8Array ? [result.buffer as ArrayBuffer] : []);
+      replyPort.postMessage([id, result], result instanceof Uint8Array ? [result.buffer as ArrayBuffer] : []);
     } catch (error) {
       replyWithError(id, error);
     }
     if (name === "write" && slot !== undefined) commitFromSlot(slot, id, writeFromSlot);
-    if (name === "close" && asker !== thread) thread.postMessage([id]);
+    if (name === "close" && replyPort !== thread) thread.postMessage([id]);
   }
 
   function writeFromSlot(id: number, steps: string): boolean {
     try {
       const stopped = requests.write(steps);
       if (stopped === undefined) return true;
-      asker.postMessage([id, stopped]);
+      replyPort.postMessage([id, stopped]);
     } catch (error) {
       replyWithError(id, error);
     }
@@ -446,10 +446,10 @@ function serve(
       readonly errcode?: number;
       readonly code?: string;
     };
-    asker.postMessage([id, undefined, { message, code: errcode, name: name === "Error" ? code ?? name : name }]);
+    replyPort.postMessage([id, undefined, { message, code: errcode, name: name === "Error" ? code ?? name : name }]);
   }
 
-  thread.onmessage = hear;
+  thread.onmessage = handleMessage;
   thread.postMessage([0]);
 }
 
@@ -484,14 +484,14 @@ function program(): string {
 
 /** See the module. Requests are answered in the order in which they were made. */
 export class SqliteThread {
-  readonly #line: Line;
+  readonly #channel: Channel;
   readonly #asked: Map<number, PromiseWithResolvers<unknown>> = new Map();
   #slot: CommitSlot | undefined;
   #lastId = 0;
   #failure: { readonly cause: unknown } | undefined;
 
-  private constructor(connect: (heard: (reply: Reply) => void) => Line, copied?: (pages: number) => void) {
-    this.#line = connect((reply) => {
+  private constructor(connect: (onMessage: (reply: Reply) => void) => Channel, copied?: (pages: number) => void) {
+    this.#channel = connect((reply) => {
       this.#slot?.poll();
       if (reply[0] === 0 && !this.#asked.has(0)) copied?.(reply[1] as number);
       else this.#settle(reply);
@@ -502,7 +502,7 @@ export class SqliteThread {
   static start(): SqliteThread {
     checkPlatform();
     const failed = (why: string): void => thread.end(new Error(`The thread of the store has failed: ${why}`));
-    const thread: SqliteThread = new SqliteThread((heard) => startThread(program(), heard, failed));
+    const thread: SqliteThread = new SqliteThread((onMessage) => startThread(program(), onMessage, failed));
     return thread;
   }
 
@@ -510,8 +510,8 @@ export class SqliteThread {
   startOther(copied?: (pages: number) => void): SqliteThread {
     // deno-lint-ignore cinema/pure-core -- It carries requests, and is no timer.
     const { port1, port2 } = new MessageChannel();
-    const other = new SqliteThread((heard) => {
-      port1.onmessage = ({ data }) => heard(data);
+    const other = new SqliteThread((onMessage) => {
+      port1.onmessage = ({ data }) => onMessage(data);
       return port1;
     }, copied);
     this.#ask("start", { program: program(), port: port2 }, [port2]).then(
@@ -556,7 +556,7 @@ export class SqliteThread {
   /** Closes the channel, and rejects all pending requests. */
   end(cause: unknown): void {
     this.#failure ??= { cause };
-    this.#line.close();
+    this.#channel.close();
     this.#slot?.close();
     for (const { reject } of this.#asked.values()) reject(this.#failure.cause);
     this.#asked.clear();
@@ -567,7 +567,7 @@ export class SqliteThread {
     const id = this.#lastId + 1;
     if (name !== "write" || this.#asked.size > 0 || !this.#slot?.offer(id, argument as string)) {
       this.#slot?.interrupt(id);
-      this.#line.postMessage([id, name, argument], transfer);
+      this.#channel.postMessage([id, name, argument], transfer);
     }
     // Only now, because `postMessage` may throw and the slot relies on ids without gaps.
     this.#lastId = id;

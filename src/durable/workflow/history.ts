@@ -13,7 +13,7 @@ import type { TurnContext } from "../turn_context.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** An operation that the workflow code requests. */
-export type Wish =
+export type Command =
   /** `id` is a UUID: the idempotency key of each try. */
   | { readonly kind: "step"; readonly name: string; readonly id: string }
   | { readonly kind: "sleep"; readonly name: string; readonly ms: number }
@@ -31,12 +31,12 @@ export interface Settlement extends Answer {
 }
 
 /** An entry of the history: a command was issued, or has completed. */
-export type Entry = { readonly asked: Wish } | { readonly settled: Settlement };
+export type Entry = { readonly asked: Command } | { readonly settled: Settlement };
 
 /** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
 interface Open {
   readonly name: string;
-  readonly kind: Wish["kind"];
+  readonly kind: Command["kind"];
   readonly type?: string | undefined;
   readonly dueAt?: number | undefined;
 }
@@ -128,7 +128,7 @@ function addEntries(history: History, entries: readonly Entry[], now: number): v
     history.entries.push(entry);
     if ("asked" in entry) {
       const { kind, name } = entry.asked;
-      const { type, ms } = entry.asked as Partial<Extract<Wish, { kind: "receive" }>>;
+      const { type, ms } = entry.asked as Partial<Extract<Command, { kind: "receive" }>>;
       history.open.push({ name, kind, type, dueAt: ms === undefined ? undefined : Math.ceil(now + ms) });
       if (kind === "step") history.step = name;
       continue;
@@ -293,14 +293,14 @@ const ENTRY_LENGTH = 100;
 const HISTORY_KEPT_MS = 30 * 86_400_000;
 
 /** The journal's interface to the process that runs the workflow. */
-export interface JournalHome {
+export interface JournalHost {
   /** The version of the current code. */
   readonly version: number;
   /**
    * Reports a change that did not come from the workflow's `Run`. `firstPage` returns the first page of the history,
    * whose latest entries may still be lost until the journal has answered its next message.
    */
-  happened(key: string, look: () => Progress): void;
+  happened(key: string, firstPage: () => Progress): void;
   /** Reports a start. Returns the trace context to store, if tracing is enabled. */
   began(key: string, starter: string | undefined): string | undefined;
 }
@@ -309,21 +309,21 @@ export interface JournalHome {
 export class Journal extends DurableActor<JournalMessage, History> {
   /** The class name shown by the observer. */
   static override readonly name: string = "Workflow";
-  readonly #home: JournalHome;
+  readonly #host: JournalHost;
 
   /** Creates the journal of a workflow that nobody has started. */
-  constructor(home: JournalHome) {
+  constructor(host: JournalHost) {
     // The types of the contents were checked by `workflow()`.
     super(new History() as never);
-    this.#home = home;
+    this.#host = host;
   }
 
   // ------------------------------------------------------------------------------------------ what others ask for
 
   start({ input, trace: starter }: Start, ctx: DurableContext<JournalMessage>): boolean {
     if (this.#history.isStarted) return false;
-    const { version } = this.#home;
-    const trace = this.#home.began(ctx.key, starter);
+    const { version } = this.#host;
+    const trace = this.#host.began(ctx.key, starter);
     this.#change(ctx, () => this.persist({ type: "started", version, input, trace }));
     this.#happened(ctx);
     return true;
@@ -397,7 +397,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   repeat({ round, after, input }: Repeat, ctx: DurableContext<JournalMessage>): Progress {
     if (!this.#isUpToDate(round, after)) return this.#progress(ctx, after, false);
-    this.#change(ctx, () => this.persist({ type: "repeated", version: this.#home.version, input }));
+    this.#change(ctx, () => this.persist({ type: "repeated", version: this.#host.version, input }));
     return this.#progress(ctx, 0, true);
   }
 
@@ -415,7 +415,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   #happened(ctx: DurableContext<JournalMessage>): void {
-    this.#home.happened(ctx.key, () => this.#progress(ctx, 0, true));
+    this.#host.happened(ctx.key, () => this.#progress(ctx, 0, true));
   }
 
   get #history(): History {
@@ -475,15 +475,15 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #change(ctx: DurableContext<JournalMessage>, change: () => void, spent: readonly AnsweredId[] = []): void {
     const { isOver } = this.#history;
     const wokenAt = wakeAt(this.#history);
-    const wasStanding = isStanding(this.#history);
+    const neededResume = needsResume(this.#history);
     change();
     const dueAt = wakeAt(this.#history);
     if (dueAt !== wokenAt) {
       if (dueAt === Infinity) ctx.cancelLater("wake");
       else ctx.runLater(Math.max(0, dueAt - ctx.now), { type: "wake" });
     }
-    if (isStanding(this.#history) !== wasStanding) {
-      if (wasStanding) ctx.cancelLater("resume");
+    if (needsResume(this.#history) !== neededResume) {
+      if (neededResume) ctx.cancelLater("resume");
       else (ctx as TurnContext).runAtStart({ type: "resume" });
     }
     if (!isOver && this.#history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
@@ -499,7 +499,7 @@ function wakeAt({ open, end, isOver }: History): number {
 }
 
 /** Whether the workflow has work other than waiting, so that the next process must resume it after a crash. */
-function isStanding({ isStarted, isOver, end, heard, entries, open }: History): boolean {
+function needsResume({ isStarted, isOver, end, heard, entries, open }: History): boolean {
   if (!isStarted || isOver) return false;
   // With no pending command the code is stuck, and the next deployment may fix it.
   return end !== undefined || heard < entries.length || open.length === 0 || open.some(({ kind }) => kind === "step");

@@ -26,7 +26,7 @@ export type Operation =
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
 
 /** What an address needs. */
-export interface WorkflowHome {
+export interface WorkflowHost {
   /** Routes messages to the journals. */
   readonly routes: Routes;
   readonly clock: Clock;
@@ -35,10 +35,10 @@ export interface WorkflowHome {
 }
 
 /** The workflow of a kind with a key. */
-export function workflowRef(home: WorkflowHome, kind: string, key: string): WorkflowRef<unknown, unknown, AnyMessage> {
+export function workflowRef(host: WorkflowHost, kind: string, key: string): WorkflowRef<unknown, unknown, AnyMessage> {
   const stream = streamOf(kind, key);
   const ask = (message: object, options?: SendOptions): Promise<unknown> =>
-    home.routes.send(stream, message as AnyMessage, options);
+    host.routes.send(stream, message as AnyMessage, options);
   return {
     id: `/${stream}`,
     key,
@@ -49,15 +49,15 @@ export function workflowRef(home: WorkflowHome, kind: string, key: string): Work
       typeIn(msg);
       await ask({ type: "deliver", message: JSON.parse(encodeGiven(msg, "the message")!) }, options);
     },
-    result: (options) => resultOf(home, stream, options),
-    status: async (options) => await home.operate(stream, { name: "status" }, options) as WorkflowStatus,
+    result: (options) => resultOf(host, stream, options),
+    status: async (options) => await host.operate(stream, { name: "status" }, options) as WorkflowStatus,
     cancel: async (reason, options) => {
       await ask({ type: "cancel", reason: reason ?? "The workflow was cancelled" }, options);
     },
-    retry: async () => void await home.operate(stream, { name: "retry" }),
+    retry: async () => void await host.operate(stream, { name: "retry" }),
     skip: async (step, result) => {
       const operation = { name: "skip", step, result: encode(result, "the result") } as const;
-      return await home.operate(stream, operation) as boolean;
+      return await host.operate(stream, operation) as boolean;
     },
   };
 }
@@ -67,7 +67,7 @@ const IS_OVER = "The wait is over";
 
 /** Waits for the result. */
 async function resultOf(
-  { operate, clock }: WorkflowHome,
+  { operate, clock }: WorkflowHost,
   stream: string,
   { timeout = Infinity, signal }: SendOptions = {},
 ): Promise<unknown> {

@@ -8,13 +8,13 @@ import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS } from "../limits.ts";
 import { encode } from "../state.ts";
-import type { Answer, Entry, Settlement, Wish } from "./history.ts";
+import type { Answer, Command, Entry, Settlement } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
 import { refusalOf, rejectionFrom } from "./refusal.ts";
 
 /** A step with its functions and options, which are not stored. */
 export interface Step {
-  readonly wish: Extract<Wish, { kind: "step" }>;
+  readonly command: Extract<Command, { kind: "step" }>;
   readonly run: (ctx: StepContext) => unknown;
   readonly undo: ((result: unknown, ctx: StepContext) => unknown) | undefined;
   readonly tries: number;
@@ -42,10 +42,10 @@ export class Replay {
   next: { readonly input: string | undefined } | undefined;
   readonly #pause: () => Promise<void>;
   /** The commands in the history, in order. `#at` is the index of the next one expected. */
-  readonly #known: readonly Wish[];
+  readonly #known: readonly Command[];
   #at = 0;
   /** New commands that are not in the history yet. */
-  #fresh: Wish[] = [];
+  #fresh: Command[] = [];
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
   /** The promises of pending commands, by name. */
@@ -53,7 +53,7 @@ export class Replay {
   #isOpen = true;
   #held: HeldError | undefined;
 
-  private constructor(pause: () => Promise<void>, known: readonly Wish[]) {
+  private constructor(pause: () => Promise<void>, known: readonly Command[]) {
     this.#pause = pause;
     this.#known = known;
   }
@@ -75,8 +75,8 @@ export class Replay {
   ): Promise<Replay> {
     const replay = new Replay(pause, entries.flatMap((entry) => "asked" in entry ? [entry.asked] : []));
     replay.#begin(code, key, input);
-    await replay.#goOn();
-    for (const entry of entries) if ("settled" in entry) await replay.hear(entry.settled);
+    await replay.#runUntilBlocked();
+    for (const entry of entries) if ("settled" in entry) await replay.deliver(entry.settled);
     const missing = replay.#known[replay.#at];
     if (missing !== undefined) throw new HeldError(`its code does not ask for "${missing.name}" any more`);
     return replay;
@@ -93,7 +93,7 @@ export class Replay {
   }
 
   /** Returns the new commands issued since the last call. */
-  takeFresh(): Wish[] {
+  takeFresh(): Command[] {
     const fresh = this.#fresh;
     this.#fresh = [];
     return fresh;
@@ -104,18 +104,18 @@ export class Replay {
    *
    * @throws {HeldError} If the code fails or deviates from its history.
    */
-  async hear({ name, value, refusal }: Settlement): Promise<void> {
+  async deliver({ name, value, refusal }: Settlement): Promise<void> {
     if (this.isOver) return;
     const waiting = this.#waiting.get(name);
     if (waiting === undefined) throw new HeldError(`its code does not ask for "${name}" any more`);
     this.#waiting.delete(name);
     if (refusal !== undefined) waiting.reject(rejectionFrom(refusal));
     else waiting.resolve(value === undefined ? undefined : JSON.parse(value));
-    await this.#goOn();
+    await this.#runUntilBlocked();
   }
 
   /** Lets the code run until it blocks, which takes only microtasks. */
-  async #goOn(): Promise<void> {
+  async #runUntilBlocked(): Promise<void> {
     this.#isOpen = true;
     await this.#pause();
     this.#isOpen = false;
@@ -132,14 +132,8 @@ export class Replay {
         if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
         const unique = this.#unique(`${name}`);
         const functions = { run, undo: undo as Step["undo"], tries, timeout };
-        return this.#ask(
-          "step",
-          unique,
-          () => ({ kind: "step", name: unique, id: randomUuid() }),
-          functions,
-        ) as Promise<
-          never
-        >;
+        const make = (): Command => ({ kind: "step", name: unique, id: randomUuid() });
+        return this.#ask("step", unique, make, functions) as Promise<never>;
       },
       sleep: (ms) => {
         if (!(ms >= 0 && ms < Infinity)) throw new RangeError(`Cannot sleep for ${ms} ms: it must be finite and >= 0`);
@@ -150,9 +144,7 @@ export class Replay {
         if (!(timeout >= 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${type}": timeout must be >= 0`);
         const ms = timeout === Infinity ? undefined : timeout;
         const name = this.#unique(`~receive ${type}`);
-        return this.#ask("receive", name, () => ({ kind: "receive", name, type, ms })) as Promise<
-          never
-        >;
+        return this.#ask("receive", name, () => ({ kind: "receive", name, type, ms })) as Promise<never>;
       },
       again: (next) => {
         if (!this.isOver) this.next = { input: encode(next, "the input") };
@@ -194,20 +186,20 @@ export class Replay {
   }
 
   /** Matches a command against the history, or creates it with `make` if it is new. */
-  #ask(kind: Wish["kind"], name: string, make: () => Wish, step?: Omit<Step, "wish">): Promise<unknown> {
+  #ask(kind: Command["kind"], name: string, make: () => Command, step?: Omit<Step, "command">): Promise<unknown> {
     // A concurrent branch may still be running after the end.
     if (this.isOver || this.#held !== undefined) return never();
     if (!this.#isOpen) {
       return this.#hold(`"${name}" is asked for within another step, or after something that is no step`);
     }
-    let wish = this.#known[this.#at];
-    if (wish === undefined) this.#fresh.push(wish = make());
-    else if (wish.name !== name || wish.kind !== kind) {
-      return this.#hold(`its code asks for "${name}", where it asked for "${wish.name}" before`);
+    let command = this.#known[this.#at];
+    if (command === undefined) this.#fresh.push(command = make());
+    else if (command.name !== name || command.kind !== kind) {
+      return this.#hold(`its code asks for "${name}", where it asked for "${command.name}" before`);
     } else this.#at++;
-    if (step !== undefined) this.steps.set(name, { ...step, wish: wish as Step["wish"] });
+    if (step !== undefined) this.steps.set(name, { ...step, command: command as Step["command"] });
     const answer = Promise.withResolvers<unknown>();
-    answer.promise.catch(isHeardLater);
+    answer.promise.catch(isAwaitedLater);
     this.#waiting.set(name, answer);
     return answer.promise;
   }
@@ -219,4 +211,4 @@ export class Replay {
 }
 
 /** The code may await a step later, so its rejection must not count as unhandled meanwhile. */
-function isHeardLater(): void {}
+function isAwaitedLater(): void {}

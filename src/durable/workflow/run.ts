@@ -14,10 +14,10 @@ import { type AnsweredId, streamOf } from "../turn.ts";
 import type { Answer, Beginning, Entry, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
 import { HeldError, never, Replay, type Step } from "./replay.ts";
-import { Task, type TaskHome, type TaskOptions, type Trouble } from "./task.ts";
+import { type StepFailure, Task, type TaskHost, type TaskOptions } from "./task.ts";
 
 /** What the runs of a kind of workflow share. */
-export interface RunHome {
+export interface RunHost {
   readonly name: string;
   readonly shard: Shard;
   readonly clock: Clock;
@@ -30,11 +30,11 @@ export interface RunHome {
   /** Runs a step within the limit on concurrent steps. */
   limit<T>(run: () => Promise<T>): Promise<T>;
   /** Runs workflow code within the limit on concurrent replays. */
-  goOn<T>(run: () => Promise<T>): Promise<T>;
+  limitReplay<T>(run: () => Promise<T>): Promise<T>;
   /** Resolves in a later macrotask. */
   pause(): Promise<void>;
   /** The run has ended, because the workflow is over or only waits for a timer or a message. */
-  rested(key: string, run: Run): void;
+  runEnded(key: string, run: Run): void;
   /** Reports that a workflow is held. */
   held(key: string, error: HeldError): void;
 }
@@ -50,23 +50,23 @@ interface Ended {
 const RERUNS_MIN = 100;
 
 /** See the module. */
-export class Run implements TaskHome {
+export class Run implements TaskHost {
   /** Why the workflow is held. */
   held: HeldError | undefined;
   /** Whether this run has failed, so that a new one is needed to continue. */
   hasFailed = false;
   /** The latest failure of a step that is being retried. */
-  trouble: Trouble | undefined;
+  failure: StepFailure | undefined;
   /** The latest summary from the journal. */
   summary: Summary = { isStarted: true, isOver: false, done: 0 };
   readonly shard: Shard;
   readonly clock: Clock;
-  readonly #home: RunHome;
+  readonly #host: RunHost;
   readonly #key: string;
   #trace: string | undefined;
   #isStopped = false;
   /** Whether the history may have changes that this run has not read. */
-  #hasNews = true;
+  #hasUnread = true;
   #first: Progress | undefined;
   #wake: (() => void) | undefined;
 
@@ -76,7 +76,7 @@ export class Run implements TaskHome {
   /** How many entries of the history are known here. */
   #position = 0;
   /** Stored outcomes that have not been delivered to the code. */
-  #unheard: Settlement[] = [];
+  #undelivered: Settlement[] = [];
   /** Commands past their deadline. Their outcome is stored with the code's reaction. */
   #expired: readonly string[] = [];
   /** Names of steps that are in the history, and may have to begin. */
@@ -96,11 +96,11 @@ export class Run implements TaskHome {
   #caughtUp: PromiseWithResolvers<void> | undefined;
 
   /** Starts the run. `known` is the first page of the history, if the caller has it. */
-  constructor(home: RunHome, key: string, known?: Progress) {
-    this.#home = home;
+  constructor(host: RunHost, key: string, known?: Progress) {
+    this.#host = host;
     this.#key = key;
-    this.shard = home.shard;
-    this.clock = home.clock;
+    this.shard = host.shard;
+    this.clock = host.clock;
     this.#first = known;
     // The code and its steps must not inherit the async context of the sender that woke the workflow.
     queueInRootContext(() => {
@@ -110,7 +110,7 @@ export class Run implements TaskHome {
 
   /** Something has happened to the workflow. */
   wake(): void {
-    this.#hasNews = true;
+    this.#hasUnread = true;
     this.#wake?.();
   }
 
@@ -140,20 +140,20 @@ export class Run implements TaskHome {
   /** Loops until the workflow is over, or only waits for a timer or a message. */
   async #run(): Promise<void> {
     while (!this.#isStopped && !this.hasFailed) {
-      if (this.#hasNews) await this.#read();
+      if (this.#hasUnread) await this.#read();
       const { isStarted, isOver, end } = this.summary;
       if (isStarted && !isOver) {
-        if (await this.#goOn()) continue;
+        if (await this.#resumeCode()) continue;
         this.#beginSteps();
         if (end?.refusal !== undefined && !this.#isUndoing && !this.#undoNext() && this.#tasks.size === 0) {
           await this.#tell({ type: "finish" });
-          this.#hasNews = true;
+          this.#hasUnread = true;
         }
       }
-      if (this.#hasNews || this.#ended.length > 0) continue;
+      if (this.#hasUnread || this.#ended.length > 0) continue;
       this.#caughtUp?.resolve();
       this.#caughtUp = undefined;
-      if (this.#tasks.size === 0) return this.#home.rested(this.#key, this);
+      if (this.#tasks.size === 0) return this.#host.runEnded(this.#key, this);
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
   }
@@ -162,7 +162,7 @@ export class Run implements TaskHome {
 
   /** Reads new entries from the journal, and replays the code if it is not running. */
   async #read(): Promise<void> {
-    this.#hasNews = false;
+    this.#hasUnread = false;
     const entries: Entry[] = [];
     let beginning: Beginning | undefined;
     let progress: Progress;
@@ -171,7 +171,7 @@ export class Run implements TaskHome {
       progress = this.#first ?? await this.#tell<Progress>(question);
       this.#first = undefined;
       if (progress.round !== this.#round) {
-        this.#forget(progress.round);
+        this.#resetReplay(progress.round);
         entries.length = 0;
       }
       if (progress.beginning !== undefined) beginning = progress.beginning;
@@ -181,68 +181,68 @@ export class Run implements TaskHome {
     this.summary = progress.summary;
     this.#expired = progress.expired;
     if (!this.summary.isStarted || this.summary.isOver) return;
-    if (this.#replay !== undefined) return this.#learn(entries, entries);
+    if (this.#replay !== undefined) return this.#index(entries, entries);
     const { version, input, trace, heard, givenUp, undone } = beginning!;
     this.#trace = trace;
     this.#givenUp = new Set(givenUp);
     this.#undone = new Set(undone);
-    const options = { key: this.#key, input, entries: entries.slice(0, heard), pause: () => this.#home.pause() };
-    this.#replay = await this.#home.goOn(() => Replay.run(this.#home.codeOf(version), options));
-    this.#learn(entries, entries.slice(heard));
+    const options = { key: this.#key, input, entries: entries.slice(0, heard), pause: () => this.#host.pause() };
+    this.#replay = await this.#host.limitReplay(() => Replay.run(this.#host.codeOf(version), options));
+    this.#index(entries, entries.slice(heard));
   }
 
   /** Indexes stored entries. `undelivered` is the subset that the code has not seen. */
-  #learn(entries: readonly Entry[], unheard: readonly Entry[]): void {
+  #index(entries: readonly Entry[], undelivered: readonly Entry[]): void {
     for (const entry of entries) {
       if ("settled" in entry) this.#settled.set(entry.settled.name, entry.settled);
       else if (entry.asked.kind === "step") this.#asked.push(entry.asked.name);
     }
-    for (const entry of unheard) if ("settled" in entry) this.#unheard.push(entry.settled);
+    for (const entry of undelivered) if ("settled" in entry) this.#undelivered.push(entry.settled);
   }
 
   /** Discards the cached history, so that it is read and replayed from the start. */
-  #forget(round: number = this.#round): void {
+  #resetReplay(round: number = this.#round): void {
     this.#round = round;
     this.#position = 0;
     this.#replay = undefined;
-    this.#unheard = [];
+    this.#undelivered = [];
     this.#asked = [];
     this.#settled = new Map();
-    this.#hasNews = true;
+    this.#hasUnread = true;
   }
 
   /** Delivers outcomes to the code, and stores its new commands. Returns whether anything was stored. */
-  async #goOn(): Promise<boolean> {
+  async #resumeCode(): Promise<boolean> {
     const replay = this.#replay!;
     if (this.summary.end !== undefined) return await this.#settle();
     const entries: Entry[] = [];
-    const heard: Ended[] = [];
-    const hear = async (outcome: Settlement) => {
-      await replay.hear(outcome);
+    const delivered: Ended[] = [];
+    const deliver = async (outcome: Settlement) => {
+      await replay.deliver(outcome);
       for (const asked of replay.takeFresh()) entries.push({ asked });
     };
     try {
       for (const asked of replay.takeFresh()) entries.push({ asked });
       const hasEnded = this.#ended.length > 0 || this.#expired.length > 0;
-      if (this.#unheard.length > 0 || (hasEnded && !replay.isOver)) {
-        await this.#home.goOn(async () => {
-          for (const outcome of this.#unheard.splice(0)) await hear(outcome);
+      if (this.#undelivered.length > 0 || (hasEnded && !replay.isOver)) {
+        await this.#host.limitReplay(async () => {
+          for (const outcome of this.#undelivered.splice(0)) await deliver(outcome);
           if (replay.isOver) return;
-          heard.push(...this.#takeExpired(), ...this.#takeEnded());
-          for (const ended of heard) {
+          delivered.push(...this.#takeExpired(), ...this.#takeEnded());
+          for (const ended of delivered) {
             entries.push({ settled: ended.outcome });
-            await hear(ended.outcome);
+            await deliver(ended.outcome);
           }
         });
       }
     } catch (error) {
       // The steps have completed, so their outcomes are stored even though the code failed.
-      this.#ended.unshift(...heard);
+      this.#ended.unshift(...delivered);
       while (await this.#settle());
       throw error;
     }
     if (entries.length > 0 || replay.end !== undefined) {
-      await this.#advance(entries, heard);
+      await this.#advance(entries, delivered);
       return true;
     }
     if (replay.next !== undefined) {
@@ -250,7 +250,7 @@ export class Run implements TaskHome {
       if (this.#tasks.size > 0) return false;
       const { input } = replay.next;
       await this.#tell({ type: "repeat", round: this.#round, after: this.#position, input });
-      this.#forget();
+      this.#resetReplay();
       return true;
     }
     if (!replay.isWaiting) throw new HeldError("its code waits for something that is no step");
@@ -258,33 +258,33 @@ export class Run implements TaskHome {
   }
 
   /** Stores how far the code has come. */
-  async #advance(entries: readonly Entry[], heard: readonly Ended[]): Promise<void> {
+  async #advance(entries: readonly Entry[], delivered: readonly Ended[]): Promise<void> {
     const progress = await this.#tell<Progress>({
       type: "advance",
       round: this.#round,
       after: this.#position,
       entries,
-      spent: heard.flatMap(({ kept }) => kept),
+      spent: delivered.flatMap(({ kept }) => kept),
       end: this.#replay!.end,
     });
     if (!progress.isTaken) {
       // The history changed meanwhile, so the code is replayed. The journal reports expired commands again.
-      this.#ended.unshift(...heard.filter(({ outcome: { name } }) => this.#tasks.has(name)));
-      return this.#forget();
+      this.#ended.unshift(...delivered.filter(({ outcome: { name } }) => this.#tasks.has(name)));
+      return this.#resetReplay();
     }
     this.summary = progress.summary;
     this.#expired = progress.expired;
     const others = progress.entries;
     this.#position += entries.length + others.length;
-    this.#hasNews ||= !progress.isLast;
-    this.#learn(entries, []);
-    this.#learn(others, others);
-    for (const { outcome: { name } } of heard) this.#tasks.delete(name);
+    this.#hasUnread ||= !progress.isLast;
+    this.#index(entries, []);
+    this.#index(others, others);
+    for (const { outcome: { name } } of delivered) this.#tasks.delete(name);
     // With the test store, the code is replayed after each turn to expose nondeterminism. A long history is replayed
     // only each time it has grown by one percent.
     if (!this.shard.store.forgets || this.#position < this.#rerunAt) return;
     this.#rerunAt = this.#position + Math.floor(this.#position / RERUNS_MIN);
-    this.#forget();
+    this.#resetReplay();
   }
 
   /** Stores outcomes of steps without delivering them to the code. Returns whether there were any. */
@@ -294,7 +294,7 @@ export class Run implements TaskHome {
     const outcomes = ended.map(({ outcome }) => outcome);
     await this.#tell({ type: "settle", round: this.#round, outcomes, spent: ended.flatMap(({ kept }) => kept) });
     for (const { name } of outcomes) this.#tasks.delete(name);
-    this.#hasNews = true;
+    this.#hasUnread = true;
     return true;
   }
 
@@ -324,7 +324,7 @@ export class Run implements TaskHome {
   }
 
   /** Does a step until it has an answer, or all its tries are over. */
-  async #doStep({ wish: { name, id }, run, undo, tries, timeout }: Step): Promise<void> {
+  async #doStep({ command: { name, id }, run, undo, tries, timeout }: Step): Promise<void> {
     const kept: AnsweredId[] = [];
     const step = { step: name, isUndo: false, idempotencyKey: id, run, tries, timeout };
     const isGivenUp = this.#givenUp.has(name);
@@ -342,7 +342,7 @@ export class Run implements TaskHome {
 
   /** Starts undoing the last completed step that is not undone yet. Returns whether there is one. */
   #undoNext(): boolean {
-    const last = [...this.#replay!.steps.values()].findLast(({ undo, wish: { name } }) => {
+    const last = [...this.#replay!.steps.values()].findLast(({ undo, command: { name } }) => {
       const outcome = this.#settled.get(name);
       return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone.has(name);
     });
@@ -352,7 +352,7 @@ export class Run implements TaskHome {
     return true;
   }
 
-  async #undo({ wish: { name, id }, undo, timeout }: Step): Promise<void> {
+  async #undo({ command: { name, id }, undo, timeout }: Step): Promise<void> {
     const { value } = this.#settled.get(name)!;
     const kept: AnsweredId[] = [];
     await this.#do({
@@ -376,31 +376,31 @@ export class Run implements TaskHome {
     const task = new Task(this, options, resolve);
     this.#tasks.set(options.step, task);
     const answer = await promise;
-    if (this.trouble?.step === options.step) this.trouble = undefined;
+    if (this.failure?.step === options.step) this.failure = undefined;
     if (task.kept !== undefined) { for (const one of task.kept.values()) kept.push(one); }
     return answer;
   }
 
-  /** See {@linkcode TaskHome.limit}. */
+  /** See {@linkcode TaskHost.limit}. */
   limit<T>(run: () => Promise<T>): Promise<T> {
-    return this.#home.limit(run);
+    return this.#host.limit(run);
   }
 
-  /** See {@linkcode TaskHome.trying}. */
+  /** See {@linkcode TaskHost.trying}. */
   trying(step: string, isUndo: boolean, attempt: number): Handling | undefined {
-    const { name: workflow } = this.#home;
+    const { name: workflow } = this.#host;
     return this.shard.probe?.step({ workflow, key: this.#key, step, isUndo, attempt, trace: this.#trace });
   }
 
-  /** See {@linkcode TaskHome.troubled}. */
-  troubled(trouble: Trouble): void {
-    this.trouble = trouble;
+  /** See {@linkcode TaskHost.troubled}. */
+  tryFailed(failure: StepFailure): void {
+    this.failure = failure;
   }
 
-  /** See {@linkcode TaskHome.holds}. */
+  /** See {@linkcode TaskHost.holds}. */
   holds(error: HeldError): void {
     this.held = error;
-    this.#home.held(this.#key, error);
+    this.#host.held(this.#key, error);
   }
 
   /** Holds the workflow. Running steps still finish, and their outcomes are stored. */
@@ -408,10 +408,10 @@ export class Run implements TaskHome {
     if (this.#isStopped) return;
     this.hasFailed = true;
     this.holds(error instanceof HeldError ? error : new HeldError(error instanceof Error ? error.message : `${error}`));
-    this.#settleRest().catch(isHeldAlready);
+    this.#settleRemaining().catch(isHeldAlready);
   }
 
-  async #settleRest(): Promise<void> {
+  async #settleRemaining(): Promise<void> {
     // Expired commands are settled too, or their timers would keep firing.
     this.#ended.push(...this.#takeExpired());
     while (this.#ended.length > 0 || this.#tasks.size > 0) {
@@ -424,7 +424,7 @@ export class Run implements TaskHome {
 
   /** Sends a message to the journal, retrying until it is stored. Never settles once the run is stopped. */
   async #tell<R>(message: JournalMessage): Promise<R> {
-    const stream = streamOf(this.#home.name, this.#key);
+    const stream = streamOf(this.#host.name, this.#key);
     while (!this.#isStopped) {
       try {
         const reply = await this.shard.send(stream, message, { timeout: Infinity }) as R;

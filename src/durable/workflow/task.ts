@@ -20,14 +20,14 @@ import { refusalOf } from "./refusal.ts";
 import { HeldError } from "./replay.ts";
 
 /** Why a step has no answer yet, and how often it was tried. */
-export interface Trouble {
+export interface StepFailure {
   readonly step: string;
   readonly error: string;
   readonly tries: number;
 }
 
 /** What a task needs. */
-export interface TaskHome {
+export interface TaskHost {
   readonly shard: Shard;
   readonly clock: Clock;
   /** Runs a try within the limit on concurrent steps. */
@@ -35,7 +35,7 @@ export interface TaskHome {
   /** Reports the start of a try to telemetry. */
   trying(step: string, isUndo: boolean, attempt: number): Handling | undefined;
   /** Reports a failed try. */
-  troubled(trouble: Trouble): void;
+  tryFailed(failure: StepFailure): void;
   /** Reports that the task has stopped until it is settled manually. */
   holds(error: HeldError): void;
 }
@@ -55,7 +55,7 @@ export interface TaskOptions {
 export class Task {
   /** The idempotency records that durable actors keep in case this task is retried. */
   kept: Map<string, AnsweredId> | undefined;
-  readonly #home: TaskHome;
+  readonly #host: TaskHost;
   readonly #options: TaskOptions;
   readonly #ended: (answer: Answer | undefined) => void;
   /** Interrupts the current try or backoff. */
@@ -63,8 +63,8 @@ export class Task {
   #isOver = false;
 
   /** Starts at once. `ended` receives the outcome, or `undefined` if the task runs out of tries. */
-  constructor(home: TaskHome, options: TaskOptions, ended: (answer: Answer | undefined) => void) {
-    this.#home = home;
+  constructor(host: TaskHost, options: TaskOptions, ended: (answer: Answer | undefined) => void) {
+    this.#host = host;
     this.#options = options;
     this.#ended = ended;
     this.#run();
@@ -86,13 +86,13 @@ export class Task {
     const { step, isUndo, tries } = this.#options;
     let pauseMs = RETRY_MIN_MS;
     for (let count = 1;; count++) {
-      const result = await this.#home.limit(() => this.#try(count));
+      const result = await this.#host.limit(() => this.#try(count));
       if (this.#isOver) return;
       if (!("error" in result)) return this.#end(result);
       const { error } = result;
       // The task stays pending until it is settled manually.
-      if (error instanceof HeldError) return this.#home.holds(error);
-      this.#home.troubled({ step, error: error instanceof Error ? error.message : String(error), tries: count });
+      if (error instanceof HeldError) return this.#host.holds(error);
+      this.#host.tryFailed({ step, error: error instanceof Error ? error.message : String(error), tries: count });
       if (count >= tries && !isUndo) return this.#end(undefined);
       await this.#pause(pauseMs);
       if (this.#isOver) return;
@@ -109,10 +109,10 @@ export class Task {
   async #try(count: number): Promise<Answer | { readonly error: unknown }> {
     const { step, isUndo, run } = this.#options;
     if (this.#isOver) return { error: undefined };
-    const context = new TryContext(this.#home.shard.routes, this.#options, this);
+    const context = new TryContext(this.#host.shard.routes, this.#options, this);
     let handling: Handling | undefined;
     try {
-      handling = this.#home.trying(step, isUndo, count);
+      handling = this.#host.trying(step, isUndo, count);
       const call = () => run(context.forUser);
       const result = await this.#waitFor(handling === undefined ? call() : handling.run(call), context);
       // What an undo returns is of no interest.
@@ -141,7 +141,7 @@ export class Task {
       };
       const timer = timeout === Infinity
         ? undefined
-        : this.#home.clock.schedule(timeout, () => stop(new Error(`There was no answer within ${timeout} ms`)));
+        : this.#host.clock.schedule(timeout, () => stop(new Error(`There was no answer within ${timeout} ms`)));
       this.#interrupt = stop;
       (result as PromiseLike<unknown>).then((value) => {
         timer?.cancel();
@@ -155,7 +155,7 @@ export class Task {
 
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#home.clock.schedule(ms, resolve);
+      const timer = this.#host.clock.schedule(ms, resolve);
       this.#interrupt = () => {
         timer.cancel();
         resolve();

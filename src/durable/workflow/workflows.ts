@@ -10,15 +10,15 @@ import type { DurableEvent } from "../events.ts";
 import { checkIdleTimeout, HostedKind } from "../hosted_kind.ts";
 import type { WorkflowView } from "../inspection.ts";
 import { closedError } from "../living_actors.ts";
-import { Limit } from "../limit.ts";
+import { Semaphore } from "../semaphore.ts";
 import { IDLE_TIMEOUT_MS, REPLAYS_MAX, STEPS_MAX, WAITING_SHOWN_MAX } from "../limits.ts";
 import type { Shard } from "../shard.ts";
 import { keyOf, streamOf } from "../turn.ts";
-import { Journal, type JournalHome, type Progress, type Summary } from "./history.ts";
+import { Journal, type JournalHost, type Progress, type Summary } from "./history.ts";
 import type { WorkflowCode, WorkflowOptions, WorkflowStatus } from "./kind.ts";
 import type { Operation } from "./ref.ts";
 import { HeldError } from "./replay.ts";
-import { Run, type RunHome } from "./run.ts";
+import { Run, type RunHost } from "./run.ts";
 
 /** The configuration of a kind of workflow, shared by all shards of this process. */
 export interface WorkflowPlan {
@@ -26,9 +26,9 @@ export interface WorkflowPlan {
   /** The code of each version; undefined for a removed version. */
   readonly codes: readonly (WorkflowCode<unknown, unknown, AnyMessage> | undefined)[];
   /** Limits concurrent steps. */
-  readonly steps: Limit;
+  readonly steps: Semaphore;
   /** Limits concurrent replays. */
-  readonly replays: Limit;
+  readonly replays: Semaphore;
   readonly idleTimeout: number;
 }
 
@@ -43,12 +43,12 @@ export function planOf(
     throw new RangeError(`Cannot run ${maxSteps} steps of "${name}" at a time: maxSteps must be >= 1`);
   }
   const codes = [...older.toReversed(), code];
-  const limits = { steps: new Limit(maxSteps), replays: new Limit(REPLAYS_MAX) };
+  const limits = { steps: new Semaphore(maxSteps), replays: new Semaphore(REPLAYS_MAX) };
   return { name, codes, ...limits, idleTimeout: checkIdleTimeout(name, idleTimeout) };
 }
 
 /** See the module. */
-export class Workflows implements RunHome {
+export class Workflows implements RunHost {
   readonly name: string;
   readonly shard: Shard;
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class Workflows implements RunHome {
   readonly #emit: (event: DurableEvent) => void;
   readonly #runs: Map<string, Run> = new Map();
   /** The most recently suspended workflows, for the observer. They are unloaded, or soon will be. */
-  readonly #resting: Map<string, WorkflowView> = new Map();
+  readonly #suspended: Map<string, WorkflowView> = new Map();
   /** Callers that wait for the end of a workflow, by key. */
   readonly #waiting: Map<string, Set<(summary?: Summary) => void>> = new Map();
   #pausing: Promise<void> | undefined;
@@ -72,12 +72,12 @@ export class Workflows implements RunHome {
     this.clock = clock;
     this.#plan = plan;
     this.#emit = emit;
-    const home: JournalHome = {
+    const host: JournalHost = {
       version: codes.length - 1,
-      happened: (key, look) => this.#look(key, look),
+      happened: (key, firstPage) => this.#wake(key, firstPage),
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
-    this.kind = new HostedKind(name, () => new Journal(home), { idleTimeout });
+    this.kind = new HostedKind(name, () => new Journal(host), { idleTimeout });
     this.kind.hasImmutableReplies = true;
     this.kind.timerPassed = (stream) => this.#runs.get(keyOf(stream))?.caughtUp();
   }
@@ -94,7 +94,7 @@ export class Workflows implements RunHome {
     return this.#plan.steps.run(step);
   }
 
-  goOn<T>(run: () => Promise<T>): Promise<T> {
+  limitReplay<T>(run: () => Promise<T>): Promise<T> {
     return this.#plan.replays.run(run);
   }
 
@@ -103,10 +103,10 @@ export class Workflows implements RunHome {
     return this.#pausing ??= this.clock.yield().then(() => void (this.#pausing = undefined));
   }
 
-  rested(key: string, run: Run): void {
+  runEnded(key: string, run: Run): void {
     if (this.#runs.get(key) === run) this.#runs.delete(key);
     const { isStarted, isOver } = run.summary;
-    if (isStarted && !isOver) this.#rest(key, run);
+    if (isStarted && !isOver) this.#noteSuspended(key, run);
     else for (const wake of this.#waiting.get(key) ?? []) wake(run.summary);
   }
 
@@ -128,22 +128,22 @@ export class Workflows implements RunHome {
 
   /** The number of unfinished workflows that this process knows of. */
   get underWayCount(): number {
-    return this.#runs.size + this.#resting.size;
+    return this.#runs.size + this.#suspended.size;
   }
 
   /** A sample of unfinished workflows. `urgency` is 0 for held, 1 for failing, 2 for running and 3 for waiting. */
-  underWay(count: number): { readonly urgency: number; readonly look: () => WorkflowView }[] {
+  underWay(count: number): { readonly urgency: number; readonly view: () => WorkflowView }[] {
     const working: [key: string, run: Run][][] = [[], [], []];
     for (const entry of this.#runs) {
-      const [, { held, trouble }] = entry;
-      const alike = working[held !== undefined ? 0 : trouble !== undefined ? 1 : 2]!;
+      const [, { held, failure }] = entry;
+      const alike = working[held !== undefined ? 0 : failure !== undefined ? 1 : 2]!;
       if (alike.length < count) alike.push(entry);
     }
     return [
       ...working.flatMap((runs, urgency) =>
-        runs.map(([key, run]) => ({ urgency, look: () => this.#viewOf(key, run) }))
+        runs.map(([key, run]) => ({ urgency, view: () => this.#viewOf(key, run) }))
       ),
-      ...[...this.#resting.values()].reverse().map((view) => ({ urgency: 3, look: () => view })),
+      ...[...this.#suspended.values()].reverse().map((view) => ({ urgency: 3, view: () => view })),
     ];
   }
 
@@ -169,7 +169,7 @@ export class Workflows implements RunHome {
       case "retry":
         run?.stop();
         this.#runs.delete(key);
-        this.#look(key);
+        this.#wake(key);
         return undefined;
       case "skip":
         return run?.skip(operation.step, operation.result) ?? false;
@@ -177,21 +177,21 @@ export class Workflows implements RunHome {
   }
 
   /** Wakes the run of a workflow, or starts one. */
-  #look(key: string, look?: () => Progress): void {
+  #wake(key: string, firstPage?: () => Progress): void {
     if (this.#isClosed) return;
     const run = this.#runs.get(key);
     if (run !== undefined && !run.hasFailed) return run.wake();
     run?.stop();
-    this.#resting.delete(key);
-    const known = look?.();
+    this.#suspended.delete(key);
+    const known = firstPage?.();
     // Undoing must not start before the end is stored, so in that case the run reads from the journal.
     this.#runs.set(key, new Run(this, key, known?.summary.end === undefined ? known : undefined));
   }
 
   /** Records what a suspended workflow waits for. */
-  #rest(key: string, run: Run): void {
-    this.#resting.set(key, { ...this.#viewOf(key, run), status: "waiting", ...optional("step", run.summary.waits) });
-    if (this.#resting.size > WAITING_SHOWN_MAX) this.#resting.delete(this.#resting.keys().next().value!);
+  #noteSuspended(key: string, run: Run): void {
+    this.#suspended.set(key, { ...this.#viewOf(key, run), status: "waiting", ...optional("step", run.summary.waits) });
+    if (this.#suspended.size > WAITING_SHOWN_MAX) this.#suspended.delete(this.#suspended.keys().next().value!);
   }
 
   #viewOf(key: string, run: Run): WorkflowView {
@@ -244,9 +244,9 @@ function statusOf({ isStarted, isOver, end, done, step, refusal }: Summary, run:
     : isFailed
     ? "undoing"
     : "running";
-  const trouble = isOver ? undefined : run?.trouble;
-  const error = (isOver ? undefined : run?.held?.message) ?? trouble?.error ?? end?.refusal?.text ?? refusal;
-  return { kind, done, ...optional("step", step), ...optional("error", error), ...optional("tries", trouble?.tries) };
+  const failure = isOver ? undefined : run?.failure;
+  const error = (isOver ? undefined : run?.held?.message) ?? failure?.error ?? end?.refusal?.text ?? refusal;
+  return { kind, done, ...optional("step", step), ...optional("error", error), ...optional("tries", failure?.tries) };
 }
 
 /** An object with this field, or an empty one if the value is undefined. */

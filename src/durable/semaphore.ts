@@ -6,14 +6,14 @@
 import { Queue } from "../internal/queue.ts";
 
 /** See the module. */
-export class Limit {
-  readonly #most: number;
+export class Semaphore {
+  readonly #permits: number;
   readonly #waiting: Queue<() => void> = new Queue();
   #running = 0;
 
-  /** Allows up to `most` concurrent calls. */
-  constructor(most: number) {
-    this.#most = most;
+  /** Allows up to `permits` concurrent calls. */
+  constructor(permits: number) {
+    this.#permits = permits;
   }
 
   /** The number of running and waiting calls. */
@@ -23,7 +23,7 @@ export class Limit {
 
   /** Runs `act` once a permit is free. */
   async run<T>(act: () => Promise<T>): Promise<T> {
-    if (this.#running === this.#most) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.#running === this.#permits) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     else this.#running++;
     try {
       return await act();
