@@ -242,6 +242,7 @@ long("an older runtime is told which version it needs", async () => {
       [{ ...NODE, package: "node@22.13.1" }, opens],
       [{ ...BUN, package: "bun@1.2.0" }, opens],
       [{ ...DENO, package: "deno@2.5.0" }, opens],
+      [{ ...DENO, package: "deno@2.7.1" }, opens],
     ] as const
   ) {
     const project = await Project.create(old, { "package.json": "{}", "old.mjs": text });

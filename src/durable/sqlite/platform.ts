@@ -12,8 +12,9 @@ import { RUNTIMES } from "../../internal/requirements.ts";
 
 /** Throws if the runtime is too old for the store. */
 export function checkPlatform(): void {
+  // On Deno 2.7 `Atomics.waitAsync` exists but does not wake the event loop, so commits would hang.
   const isRecent = typeof Deno !== "undefined"
-    ? "tryLockSync" in Deno.FsFile.prototype
+    ? !/^(1|2\.[0-7])\./.test(Deno.version.deno)
     : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
   if (!isRecent) throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
 }
