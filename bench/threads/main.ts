@@ -151,12 +151,21 @@ async function queens(): Promise<void> {
   await using one = await Threads.start(Solvers, { count: 1 });
   await using two = await Threads.start(Solvers, { count: 2 });
   const solve = (threads: Threads) => msOf(async () => expectHandled(await solutionsIn(threads, 13), 73_712));
-  for (let round = 0; round < ROUNDS; round++) {
-    const [oneMs, twoMs] = [await solve(one), await solve(two)];
+  const bare = [1, 2].map(() => new Worker(new URL("./bare_queens.ts", import.meta.url)));
+  const solveBare = async () => {
+    const job = { size: 13, next: new Int32Array(new SharedArrayBuffer(4)) };
+    const [a, b] = bare.map((worker) => new Promise<number>((done) => worker.once("message", done).postMessage(job)));
+    expectHandled(await a! + await b!, 73_712);
+  };
+  for (let round = -1; round < ROUNDS; round++) {
+    const [twoMs, oneMs, bareMs] = [await solve(two), await solve(one), await msOf(solveBare)];
+    if (round < 0) continue;
     note("13 queens: ms on one thread", oneMs);
     note("13 queens: ms on two", twoMs);
     note("13 queens: speed-up", oneMs / twoMs);
+    note("13 queens: speed-up of two bare workers", oneMs / bareMs);
   }
+  await Promise.all(bare.map((worker) => worker.terminate()));
 }
 
 for (const part of [starts, messages, queens]) {

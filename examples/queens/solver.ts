@@ -27,14 +27,19 @@ export const Solvers: ThreadModule = threadModule(import.meta.url, ({ system, no
   node.register("solvers", system.spawn(() => new Solver()), SolveProtocol, { group: true });
 });
 
-/** Counts in the threads: one job for each way to fill the first two rows. */
+/** One job for each way to fill the first two rows. */
+export function jobsOf(size: number): number[][] {
+  const all = Array.from({ length: size }, (_, column) => column);
+  return all.flatMap((first) => all.filter((next) => isSafe([first], next)).map((next) => [first, next]));
+}
+
+/** Counts in the threads. */
 export async function solutionsIn(threads: Threads, size: number): Promise<number> {
   const solvers = threads.client.pool("solvers", SolveProtocol, { routing: "least-busy" });
-  const all = Array.from({ length: size }, (_, column) => column);
-  const jobs = all.flatMap((first) => all.filter((next) => isSafe([first], next)).map((next) => [first, next]));
+  const jobs = jobsOf(size);
   let total = 0;
-  // A few jobs at a time for each thread: none runs out of work, and one that is quick gets more.
-  await Promise.all(Array.from({ length: 4 * threads.count }, async () => {
+  // Two jobs at a time for each thread: none runs out of work, and one that is quick gets more.
+  await Promise.all(Array.from({ length: 2 * threads.count }, async () => {
     for (let columns = jobs.pop(); columns !== undefined; columns = jobs.pop()) {
       const found = await solvers.send({ type: "solve", size, columns }, { timeout: 60_000 });
       total += found;
