@@ -145,8 +145,8 @@ export class RunningProjection implements Projection {
         isOpen = true;
         const { events, lastId, isLast } = await store.history(kind.name, this.#toldId);
         this.#behindSince = events[0]?.at;
-        await this.#tellPage(events);
-        if (lastId > this.#toldId) await this.#move(lastId);
+        const isDelivered = await this.#tellPage(events);
+        if (isDelivered && lastId > this.#toldId) await this.#move(lastId);
         isAtEnd = isLast;
         if (isLast) this.#behindSince = undefined;
         pauseMs = RETRY_MIN_MS;
@@ -163,18 +163,20 @@ export class RunningProjection implements Projection {
     }
   }
 
-  async #tellPage(page: readonly RecordedEvent[]): Promise<void> {
-    if (page.length === 0) return;
+  /** Returns false if the projection was closed before all events were delivered. */
+  async #tellPage(page: readonly RecordedEvent[]): Promise<boolean> {
+    if (page.length === 0) return true;
     if (this.#failing === undefined) {
       try {
-        return await this.#tell(page);
+        await this.#tell(page);
+        return true;
       } catch (error) {
         if (page.length === 1) throw this.#failed(page[0]!, error);
       }
     }
     // Delivers one event at a time, to find the failing one and move the cursor past those before it.
     for (const event of page) {
-      if (this.#isClosed) return;
+      if (this.#isClosed) return false;
       try {
         if (event.id !== this.#skippedId) await this.#tell([event]);
       } catch (error) {
@@ -182,6 +184,7 @@ export class RunningProjection implements Projection {
       }
       await this.#move(event.id);
     }
+    return true;
   }
 
   async #tell(rows: readonly RecordedEvent[]): Promise<void> {

@@ -34,7 +34,7 @@ test("a projection is told that an actor was deleted, and what its successor doe
     await entities.at(Kept, "ada").send({ type: "close", to: "bob" });
     await entities.at(Kept, "ada").send(add(2));
     await told.caughtUp();
-    assertEquals(types.filter((type) => type !== "added" || true).slice(0, 2), ["added", "~deleted"]);
+    assertEquals(types.slice(0, 2), ["added", "~deleted"]);
     assertEquals(types.filter((type) => type === "added").length, 3);
   });
 });
@@ -79,3 +79,25 @@ test("a projection needs a kind that is hosted, its state, and a name of its own
     await assertRejects(() => entities.at(Kept, "ada").send(add(1)), Error, "are closed");
   });
 });
+
+for (
+  const [when, closingCall, left] of [["its batch fails", 1, [1, 2, 3]], ["it retries one by one", 2, [2, 3]]] as const
+) {
+  test(`a projection that is closed while ${when} gets the remaining events the next time`, async () => {
+    await live(new MemoryStore(), async (entities) => {
+      for (const n of [1, 2, 3]) await entities.at(Kept, "ada").send(add(n));
+      const closed = Promise.withResolvers<void>();
+      let calls = 0;
+      const first = entities.project("totals", Kept, Balance, () => {
+        if (++calls === closingCall) closed.resolve(first[Symbol.asyncDispose]());
+        if (calls === 1) throw new Error("The database is down");
+      });
+      await closed.promise;
+      const told: number[] = [];
+      await entities.project("totals", Kept, Balance, (events) => {
+        for (const { event } of events) if (event.type === "added") told.push(event.n);
+      }).caughtUp();
+      assertEquals(told, [...left]);
+    });
+  });
+}
