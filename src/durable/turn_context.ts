@@ -14,13 +14,15 @@ import { type AnsweredId, AT_START, keyOf, streamOf, Turn } from "./turn.ts";
 export class TurnContext implements DurableContext<AnyMessage> {
   readonly #stream: string;
   readonly #clock: { now(): number };
+  readonly #dueAtMin: number;
   #now: number | undefined;
   #turn: Turn | undefined;
   #isOver = false;
   #isTimerLeft = false;
 
-  /** Creates the context of one turn. */
-  constructor(stream: string, clock: { now(): number }) {
+  /** Timers are due at `dueAtMin` at the earliest: a test's clock begins at 0, which a store reads as `AT_START`. */
+  constructor(stream: string, clock: { now(): number }, dueAtMin: number = AT_START + 1) {
+    this.#dueAtMin = dueAtMin;
     this.#stream = stream;
     this.#clock = clock;
   }
@@ -49,7 +51,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
       throw new RangeError(`Cannot run "${msg?.type}" after ${ms} ms: it must be a finite number >= 0`);
     }
     const name = typeIn(msg);
-    const timer = { name, dueAt: Math.ceil(this.now + ms), text: encode(msg, `the message "${name}"`)! };
+    const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + ms));
+    const timer = { name, dueAt, text: encode(msg, `the message "${name}"`)! };
     (this.open("start a timer").timers ??= new Map()).set(name, timer);
   }
 

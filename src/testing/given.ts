@@ -143,7 +143,7 @@ function handle(
   if (!isHandled(actor, message)) {
     throw new TypeError(`Cannot handle "${message.type}": the actor has no method for it`);
   }
-  const context = new TurnContext(`given/${key}`, { now: () => now });
+  const context = new TurnContext(`given/${key}`, { now: () => now }, now);
   const events: PersistedEvent[] = [];
   const state = stateOf(actor);
   const before = copyOf(state);

@@ -2,6 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem, type Clock, type Message } from "../../../mod.ts";
 import { DurableActor, type DurableContext, Entities, entity, MemoryStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { add, live, Plain } from "./accounts.ts";
 
 interface Arm extends Message {
   type: "arm";
@@ -40,5 +41,18 @@ Deno.test("a timer goes off that becomes due while the store is asked for those 
     await entities.at(Alarms, "first").send({ type: "arm", at: 1_000 });
     await manual.advance(10_000);
     assertEquals(rung, ["first", "second"], `${gapMs} ms apart`);
+  }
+});
+
+Deno.test("a timer without delay goes off once, also at time 0 of a test's clock", async () => {
+  const store = new MemoryStore();
+  for (const isFirst of [true, false]) {
+    await live(store, async (entities, clock) => {
+      await clock.advance(0);
+      const ada = entities.at(Plain, "ada");
+      if (isFirst) await ada.send({ type: "later", ms: 0, n: 5 });
+      await clock.advance(1);
+      assertEquals(await ada.send(add(0)), 5);
+    });
   }
 });
