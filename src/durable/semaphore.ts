@@ -13,7 +13,7 @@ export class Semaphore {
 
   /** Allows up to `permits` concurrent calls. */
   constructor(permits: number) {
-    this.#permits = permits;
+    this.#permits = Math.floor(permits);
   }
 
   /** The number of running and waiting calls. */

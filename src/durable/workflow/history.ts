@@ -25,6 +25,11 @@ export interface Answer {
   readonly refusal?: Refusal | undefined;
 }
 
+/** The number of characters in an answer. */
+export function lengthOf({ value = "", refusal }: Answer): number {
+  return refusal === undefined ? value.length : refusal.text.length + (refusal.detail?.length ?? 0);
+}
+
 /** The outcome of a command. */
 export interface Settlement extends Answer {
   readonly name: string;
@@ -208,11 +213,16 @@ export interface Read extends Message<Progress> {
   readonly round: number;
   readonly after: number;
 }
-/** Appends entries after the code has processed the first `after`. Has no effect if the history has changed since. */
-export interface Advance extends Message<Progress> {
-  readonly type: "advance";
+/** The history on which a request of the code is based. */
+interface Basis {
   readonly round: number;
   readonly after: number;
+  /** The page that the code was replayed from, if its start or its latest messages were not yet stored then. */
+  readonly unconfirmed: Progress | undefined;
+}
+/** Appends entries after the code has processed the first `after`. Has no effect if the history has changed since. */
+export interface Advance extends Message<Progress>, Basis {
+  readonly type: "advance";
   readonly entries: readonly Entry[];
   readonly end?: Answer | undefined;
   /** Idempotency records of the completed steps, which can now be deleted. */
@@ -226,10 +236,8 @@ export interface Settle extends Message {
   readonly spent: readonly AnsweredId[];
 }
 /** The code called `again`. */
-export interface Repeat extends Message<Progress> {
+export interface Repeat extends Message<Progress>, Basis {
   readonly type: "repeat";
-  readonly round: number;
-  readonly after: number;
   readonly input?: string | undefined;
 }
 /** A step ran out of tries. It is undone before the code gets the error. */
@@ -378,8 +386,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return this.#progress(ctx, round === this.#history.round ? after : 0, true);
   }
 
-  advance({ round, after, entries, end, spent }: Advance, ctx: DurableContext<JournalMessage>): Progress {
-    if (!this.#isUpToDate(round, after)) return this.#progress(ctx, after, false);
+  advance(request: Advance, ctx: DurableContext<JournalMessage>): Progress {
+    const { after, entries, end, spent } = request;
+    if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
     const expired = this.#expired(ctx);
     this.#change(ctx, () => {
       this.persist({ type: "advanced", entries: [...entries], end, now: ctx.now });
@@ -395,8 +404,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#change(ctx, () => this.persist({ type: "settled", outcomes: fresh }), spent);
   }
 
-  repeat({ round, after, input }: Repeat, ctx: DurableContext<JournalMessage>): Progress {
-    if (!this.#isUpToDate(round, after)) return this.#progress(ctx, after, false);
+  repeat(request: Repeat, ctx: DurableContext<JournalMessage>): Progress {
+    const { after, input } = request;
+    if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
     this.#change(ctx, () => this.persist({ type: "repeated", version: this.#host.version, input }));
     return this.#progress(ctx, 0, true);
   }
@@ -406,7 +416,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   undo({ name, spent }: Undo, ctx: DurableContext<JournalMessage>): void {
-    if (this.#history.undone.includes(name)) return;
+    // Steps are undone one at a time, so only the latest can be reported twice.
+    if (this.#history.undone.at(-1) === name) return;
     this.#change(ctx, () => this.persist({ type: "wasUndone", name }), spent);
   }
 
@@ -428,7 +439,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     let to = after;
     for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) {
       const entry = entries[to]!;
-      length += ENTRY_LENGTH + ("settled" in entry ? entry.settled.value?.length ?? 0 : 0);
+      length += ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
     }
     return {
       summary: this.look(),
@@ -442,9 +453,15 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   /** Whether the code has seen the whole history, and so may append to it. */
-  #isUpToDate(round: number, after: number): boolean {
-    const { round: current, entries, end } = this.#history;
-    return current === round && entries.length === after && end === undefined;
+  #isUpToDate({ round, after, unconfirmed }: Basis): boolean {
+    const { isStarted, round: current, input, entries, heard, end } = this.#history;
+    if (!isStarted || current !== round || entries.length !== after || end !== undefined) return false;
+    if (unconfirmed === undefined) return true;
+    // The store may have refused a start or a message, and then accepted another in the same position.
+    return unconfirmed.beginning!.input === input && entries.slice(heard).every((entry, at) => {
+      const seen = unconfirmed.entries[heard + at];
+      return entry === seen || JSON.stringify(entry) === JSON.stringify(seen);
+    });
   }
 
   /** The names of pending commands past their deadline. */

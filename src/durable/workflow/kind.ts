@@ -184,11 +184,11 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * has already ended.
    */
   cancel(reason?: string, options?: SendOptions): Promise<void>;
-  /** Retries a held workflow now, instead of at the next start of the process. */
+  /** Retries a held workflow now, instead of at the next start of the process. Running steps abort and start again. */
   retry(): Promise<void>;
   /**
    * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
-   * `undo` was running. Returns whether the workflow was at that step.
+   * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step.
    */
   skip(step: string, result?: unknown): Promise<boolean>;
 }

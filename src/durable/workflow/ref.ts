@@ -56,7 +56,7 @@ export function workflowRef(host: WorkflowHost, kind: string, key: string): Work
     },
     retry: async () => void await host.operate(stream, { name: "retry" }),
     skip: async (step, result) => {
-      const operation = { name: "skip", step, result: encode(result, "the result") } as const;
+      const operation = { name: "skip", step, result: encodeGiven(result, "the result") } as const;
       return await host.operate(stream, operation) as boolean;
     },
   };
@@ -71,12 +71,12 @@ async function resultOf(
   stream: string,
   { timeout = Infinity, signal }: SendOptions = {},
 ): Promise<unknown> {
+  signal?.throwIfAborted();
   const given = Promise.withResolvers<never>();
   const timer = timeout === Infinity ? undefined : clock.schedule(timeout, () => {
     const options = { target: `/${stream}`, messageType: "result", timeoutMs: timeout };
     given.reject(new AskTimeoutError({ ...options, started: true, queued: 0, busyMs: undefined }));
   });
-  signal?.throwIfAborted();
   const forget = signal && onAbort(signal, () => given.reject(signal.reason));
   const over = new AbortController();
   try {
@@ -94,8 +94,8 @@ async function resultOf(
   }
 }
 
-/** Encodes an input or a message as JSON, and checks its length. */
-function encodeGiven(value: unknown, what: string): string | undefined {
+/** Encodes an input, a message or the result of a skipped step as JSON, and checks its length. */
+export function encodeGiven(value: unknown, what: string): string | undefined {
   const text = encode(value, what);
   if (text === undefined || text.length <= RESULT_LENGTH_MAX) return text;
   throw new RangeError(`Cannot take ${what} of ${text.length} characters: the limit is ${RESULT_LENGTH_MAX}`);

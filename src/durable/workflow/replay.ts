@@ -4,13 +4,15 @@
  */
 
 import { isRejection } from "../../errors.ts";
+import { refuseText } from "../../internal/check_number.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS } from "../limits.ts";
 import { encode } from "../state.ts";
 import type { Answer, Command, Entry, Settlement } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
-import { refusalOf, rejectionFrom } from "./refusal.ts";
+import { encodeGiven } from "./ref.ts";
+import { messageOf, refusalOf, rejectionFrom } from "./refusal.ts";
 
 /** A step with its functions and options, which are not stored. */
 export interface Step {
@@ -41,6 +43,7 @@ export class Replay {
   /** The input of the next round, if the code called `again`. */
   next: { readonly input: string | undefined } | undefined;
   readonly #pause: () => Promise<void>;
+  readonly #misplaced: (error: HeldError) => void;
   /** The commands in the history, in order. `#at` is the index of the next one expected. */
   readonly #known: readonly Command[];
   #at = 0;
@@ -53,7 +56,8 @@ export class Replay {
   #isOpen = true;
   #held: HeldError | undefined;
 
-  private constructor(pause: () => Promise<void>, known: readonly Command[]) {
+  private constructor(pause: () => Promise<void>, misplaced: (error: HeldError) => void, known: readonly Command[]) {
+    this.#misplaced = misplaced;
     this.#pause = pause;
     this.#known = known;
   }
@@ -65,15 +69,17 @@ export class Replay {
    */
   static async run(
     code: WorkflowCode<unknown, unknown, AnyMessage>,
-    { key, input, entries, pause }: {
+    { key, input, entries, pause, misplaced }: {
       readonly key: string;
       readonly input: string | undefined;
       readonly entries: readonly Entry[];
       /** Resolves in a later macrotask. */
       readonly pause: () => Promise<void>;
+      /** Reports a command that was issued while the code should be waiting, such as a step within a step. */
+      readonly misplaced: (error: HeldError) => void;
     },
   ): Promise<Replay> {
-    const replay = new Replay(pause, entries.flatMap((entry) => "asked" in entry ? [entry.asked] : []));
+    const replay = new Replay(pause, misplaced, entries.flatMap((entry) => "asked" in entry ? [entry.asked] : []));
     replay.#begin(code, key, input);
     await replay.#runUntilBlocked();
     for (const entry of entries) if ("settled" in entry) await replay.deliver(entry.settled);
@@ -129,6 +135,7 @@ export class Replay {
         const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS } = options;
         if (typeof run !== "function") throw new TypeError(`Cannot do "${name}": the second argument is no function`);
         if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
+        refuseText("timeout", timeout);
         if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
         const unique = this.#unique(`${name}`);
         const functions = { run, undo: undo as Step["undo"], tries, timeout };
@@ -136,18 +143,20 @@ export class Replay {
         return this.#ask("step", unique, make, functions) as Promise<never>;
       },
       sleep: (ms) => {
+        refuseText("the time to sleep", ms);
         if (!(ms >= 0 && ms < Infinity)) throw new RangeError(`Cannot sleep for ${ms} ms: it must be finite and >= 0`);
         const name = this.#unique("~sleep");
         return this.#ask("sleep", name, () => ({ kind: "sleep", name, ms })) as Promise<void>;
       },
       receive: (type: string, { timeout = Infinity }: { readonly timeout?: number } = {}) => {
+        refuseText("timeout", timeout);
         if (!(timeout >= 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${type}": timeout must be >= 0`);
         const ms = timeout === Infinity ? undefined : timeout;
         const name = this.#unique(`~receive ${type}`);
         return this.#ask("receive", name, () => ({ kind: "receive", name, type, ms })) as Promise<never>;
       },
       again: (next) => {
-        if (!this.isOver) this.next = { input: encode(next, "the input") };
+        if (!this.isOver) this.next = { input: encodeGiven(next, "the input") };
         return never();
       },
     };
@@ -164,7 +173,7 @@ export class Replay {
       if (!isRejection(error)) throw error;
       this.#endWith({ refusal: refusalOf(error) });
     }).catch((error) => {
-      this.#hold(`its code has failed: ${error instanceof Error ? error.message : String(error)}`);
+      this.#hold(`its code has failed: ${messageOf(error)}`);
     });
   }
 
@@ -187,11 +196,12 @@ export class Replay {
 
   /** Matches a command against the history, or creates it with `make` if it is new. */
   #ask(kind: Command["kind"], name: string, make: () => Command, step?: Omit<Step, "command">): Promise<unknown> {
+    if (!this.#isOpen) {
+      this.#held ??= new HeldError(`"${name}" is asked for within another step, or after something that is no step`);
+      this.#misplaced(this.#held);
+    }
     // A concurrent branch may still be running after the end.
     if (this.isOver || this.#held !== undefined) return never();
-    if (!this.#isOpen) {
-      return this.#hold(`"${name}" is asked for within another step, or after something that is no step`);
-    }
     let command = this.#known[this.#at];
     if (command === undefined) this.#fresh.push(command = make());
     else if (command.name !== name || command.kind !== kind) {

@@ -11,8 +11,18 @@ import { NotStoredError, StoreLostError } from "../errors.ts";
 import { PAGE_LENGTH, RETRY_MIN_MS } from "../limits.ts";
 import type { Shard } from "../shard.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
-import type { Answer, Beginning, Entry, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
+import {
+  type Answer,
+  type Beginning,
+  type Entry,
+  type JournalMessage,
+  lengthOf,
+  type Progress,
+  type Settlement,
+  type Summary,
+} from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
+import { messageOf } from "./refusal.ts";
 import { HeldError, never, Replay, type Step } from "./replay.ts";
 import { type StepFailure, Task, type TaskHost, type TaskOptions } from "./task.ts";
 
@@ -35,6 +45,8 @@ export interface RunHost {
   pause(): Promise<void>;
   /** The run has ended, because the workflow is over or only waits for a timer or a message. */
   runEnded(key: string, run: Run): void;
+  /** Reports the latest summary, which may have the result while steps are still running. */
+  progressed(key: string, summary: Summary): void;
   /** Reports that a workflow is held. */
   held(key: string, error: HeldError): void;
 }
@@ -51,8 +63,6 @@ const RERUNS_MIN = 100;
 
 /** See the module. */
 export class Run implements TaskHost {
-  /** Why the workflow is held. */
-  held: HeldError | undefined;
   /** Whether this run has failed, so that a new one is needed to continue. */
   hasFailed = false;
   /** The latest failure of a step that is being retried. */
@@ -67,7 +77,19 @@ export class Run implements TaskHost {
   #isStopped = false;
   /** Whether the history may have changes that this run has not read. */
   #hasUnread = true;
+  /** Whether a message, a timer or a cancel has arrived since the last read. */
+  #isWoken = false;
+  /** The history that came with the wake-up, which saves the first read. Its latest change may yet be refused. */
   #first: Progress | undefined;
+  /** `#first` once the code has been replayed from it, until the journal has confirmed it. */
+  #unconfirmed: Progress | undefined;
+  /** Whether the next read must replay the code from the start. */
+  #mustReplay = false;
+  #codeError: HeldError | undefined;
+  /** Why steps are held, by name. */
+  #heldSteps: Map<string, HeldError> | undefined;
+  /** Callers of `skip` that wait for the outcome to be stored, by step name. */
+  #skips: Map<string, PromiseWithResolvers<boolean>> | undefined;
   #wake: (() => void) | undefined;
 
   /** The suspended code; undefined if it must be replayed from the start. */
@@ -84,7 +106,9 @@ export class Run implements TaskHost {
   /** Stored outcomes, by name. */
   #settled: Map<string, Settlement> = new Map();
   #givenUp: ReadonlySet<string> = new Set();
-  #undone: Set<string> = new Set();
+  readonly #undone: Set<string> = new Set();
+  /** The steps left to undo, with the next one last. Computed again when the history grows. */
+  #toUndo: Step[] | undefined;
   #rerunAt = 0;
 
   /** Tasks by step name. Each stays until its outcome is stored. */
@@ -95,21 +119,27 @@ export class Run implements TaskHost {
   /** See {@linkcode Run.caughtUp}. */
   #caughtUp: PromiseWithResolvers<void> | undefined;
 
-  /** Starts the run. `known` is the first page of the history, if the caller has it. */
+  /** Starts the run. `known` is the whole history, if the caller has it. */
   constructor(host: RunHost, key: string, known?: Progress) {
     this.#host = host;
     this.#key = key;
     this.shard = host.shard;
     this.clock = host.clock;
     this.#first = known;
+    this.#round = known?.round ?? 0;
     // The code and its steps must not inherit the async context of the sender that woke the workflow.
-    queueInRootContext(() => {
-      this.#run().catch((error) => this.#fail(error));
-    });
+    queueInRootContext(() => this.#start());
+  }
+
+  /** Why the workflow is held. */
+  get held(): HeldError | undefined {
+    return this.#codeError ?? this.#heldSteps?.values().next().value;
   }
 
   /** Something has happened to the workflow. */
   wake(): void {
+    this.#first = undefined;
+    this.#isWoken = true;
     this.#hasUnread = true;
     this.#wake?.();
   }
@@ -117,6 +147,8 @@ export class Run implements TaskHost {
   /** Resolves when the code has processed all outcomes so far, and its reaction is stored. */
   caughtUp(): Promise<void> | undefined {
     if (this.hasFailed || this.#isStopped) return undefined;
+    // An idle loop would otherwise answer only when a step ends.
+    this.#wake?.();
     return (this.#caughtUp ??= Promise.withResolvers()).promise;
   }
 
@@ -126,15 +158,46 @@ export class Run implements TaskHost {
     this.#caughtUp?.resolve();
     const reason = new Error("This process does not work on the workflow any more");
     for (const task of this.#tasks.values()) task.stop(reason);
+    this.#rejectSkips(reason);
   }
 
-  /** Completes a running step manually. Returns whether there is such a step. */
-  skip(step: string, value: string | undefined): boolean {
-    const task = this.#tasks.get(step);
-    if (task === undefined || this.#ended.some(({ outcome }) => outcome.name === step)) return false;
-    if (!this.hasFailed) this.held = undefined;
-    task.settle(value);
-    return true;
+  /** Completes a running step manually. Resolves once that is stored, or with `false` if there is no such step. */
+  async skip(step: string, value: string | undefined): Promise<boolean> {
+    if (!this.#tasks.get(step)?.settle(value)) return false;
+    this.#heldSteps?.delete(step);
+    if (!this.hasFailed && this.#codeError !== undefined) {
+      // The misplaced command may have come from this step.
+      this.#codeError = undefined;
+      this.#mustReplay = this.#hasUnread = true;
+    }
+    const stored = Promise.withResolvers<boolean>();
+    (this.#skips ??= new Map()).set(step, stored);
+    return await stored.promise;
+  }
+
+  #rejectSkips(cause: unknown): void {
+    for (const [step, { reject }] of this.#skips ?? []) {
+      const target = `/${streamOf(this.#host.name, this.#key)}`;
+      const text = `Cannot tell whether "${step}" of ${target} was skipped: ${messageOf(cause)}`;
+      reject(new StoreLostError(text, { target, messageType: "skip", cause }));
+    }
+  }
+
+  /** The outcome of a task is stored. */
+  #taskStored(name: string): void {
+    this.#tasks.delete(name);
+    this.#skips?.get(name)?.resolve(true);
+    this.#skips?.delete(name);
+  }
+
+  #start(): void {
+    this.#run().catch((error) => {
+      const mayBeOutdated = this.#isWoken || this.#unconfirmed !== undefined;
+      if (!(error instanceof HeldError && mayBeOutdated)) return this.#fail(error);
+      // The workflow may have been cancelled meanwhile, or the code may have failed on a message that was not stored.
+      this.#resetReplay();
+      this.#start();
+    });
   }
 
   /** Loops until the workflow is over, or only waits for a timer or a message. */
@@ -142,6 +205,7 @@ export class Run implements TaskHost {
     while (!this.#isStopped && !this.hasFailed) {
       if (this.#hasUnread) await this.#read();
       const { isStarted, isOver, end } = this.summary;
+      this.#host.progressed(this.#key, this.summary);
       if (isStarted && !isOver) {
         if (await this.#resumeCode()) continue;
         this.#beginSteps();
@@ -153,7 +217,11 @@ export class Run implements TaskHost {
       if (this.#hasUnread || this.#ended.length > 0) continue;
       this.#caughtUp?.resolve();
       this.#caughtUp = undefined;
-      if (this.#tasks.size === 0) return this.#host.runEnded(this.#key, this);
+      if (this.#isStopped) return;
+      if (this.#tasks.size === 0) {
+        this.#isStopped = true;
+        return this.#host.runEnded(this.#key, this);
+      }
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
   }
@@ -162,7 +230,9 @@ export class Run implements TaskHost {
 
   /** Reads new entries from the journal, and replays the code if it is not running. */
   async #read(): Promise<void> {
-    this.#hasUnread = false;
+    if (this.#mustReplay || this.#unconfirmed !== undefined) this.#resetReplay();
+    this.#hasUnread = this.#isWoken = this.#mustReplay = false;
+    this.#unconfirmed = this.#first;
     const entries: Entry[] = [];
     let beginning: Beginning | undefined;
     let progress: Progress;
@@ -185,14 +255,24 @@ export class Run implements TaskHost {
     const { version, input, trace, heard, givenUp, undone } = beginning!;
     this.#trace = trace;
     this.#givenUp = new Set(givenUp);
-    this.#undone = new Set(undone);
-    const options = { key: this.#key, input, entries: entries.slice(0, heard), pause: () => this.#host.pause() };
-    this.#replay = await this.#host.limitReplay(() => Replay.run(this.#host.codeOf(version), options));
+    for (const name of undone) this.#undone.add(name);
+    // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
+    const needsCode = this.summary.end === undefined || this.summary.step !== undefined;
+    const code = needsCode ? this.#host.codeOf(version) : never;
+    const options = {
+      key: this.#key,
+      input,
+      entries: needsCode ? entries.slice(0, heard) : [],
+      pause: () => this.#host.pause(),
+      misplaced: (error: HeldError) => this.#misplaced(error),
+    };
+    this.#replay = await this.#host.limitReplay(() => Replay.run(code, options));
     this.#index(entries, entries.slice(heard));
   }
 
   /** Indexes stored entries. `undelivered` is the subset that the code has not seen. */
   #index(entries: readonly Entry[], undelivered: readonly Entry[]): void {
+    if (entries.length > 0) this.#toUndo = undefined;
     for (const entry of entries) {
       if ("settled" in entry) this.#settled.set(entry.settled.name, entry.settled);
       else if (entry.asked.kind === "step") this.#asked.push(entry.asked.name);
@@ -247,9 +327,16 @@ export class Run implements TaskHost {
     }
     if (replay.next !== undefined) {
       if (await this.#settle()) return true;
+      this.#beginSteps();
       if (this.#tasks.size > 0) return false;
       const { input } = replay.next;
-      await this.#tell({ type: "repeat", round: this.#round, after: this.#position, input });
+      await this.#tell({
+        type: "repeat",
+        round: this.#round,
+        after: this.#position,
+        unconfirmed: this.#unconfirmed,
+        input,
+      });
       this.#resetReplay();
       return true;
     }
@@ -263,10 +350,12 @@ export class Run implements TaskHost {
       type: "advance",
       round: this.#round,
       after: this.#position,
+      unconfirmed: this.#unconfirmed,
       entries,
       spent: delivered.flatMap(({ kept }) => kept),
       end: this.#replay!.end,
     });
+    this.#unconfirmed = undefined;
     if (!progress.isTaken) {
       // The history changed meanwhile, so the code is replayed. The journal reports expired commands again.
       this.#ended.unshift(...delivered.filter(({ outcome: { name } }) => this.#tasks.has(name)));
@@ -279,7 +368,7 @@ export class Run implements TaskHost {
     this.#hasUnread ||= !progress.isLast;
     this.#index(entries, []);
     this.#index(others, others);
-    for (const { outcome: { name } } of delivered) this.#tasks.delete(name);
+    for (const { outcome: { name } } of delivered) this.#taskStored(name);
     // With the test store, the code is replayed after each turn to expose nondeterminism. A long history is replayed
     // only each time it has grown by one percent.
     if (!this.shard.store.forgets || this.#position < this.#rerunAt) return;
@@ -293,7 +382,7 @@ export class Run implements TaskHost {
     if (ended.length === 0) return false;
     const outcomes = ended.map(({ outcome }) => outcome);
     await this.#tell({ type: "settle", round: this.#round, outcomes, spent: ended.flatMap(({ kept }) => kept) });
-    for (const { name } of outcomes) this.#tasks.delete(name);
+    for (const { name } of outcomes) this.#taskStored(name);
     this.#hasUnread = true;
     return true;
   }
@@ -308,7 +397,7 @@ export class Run implements TaskHost {
   #takeEnded(): Ended[] {
     let count = 0;
     for (let length = 0; count < this.#ended.length && length < PAGE_LENGTH; count++) {
-      length += this.#ended[count]!.outcome.value?.length ?? 0;
+      length += lengthOf(this.#ended[count]!.outcome);
     }
     return this.#ended.splice(0, count);
   }
@@ -342,10 +431,11 @@ export class Run implements TaskHost {
 
   /** Starts undoing the last completed step that is not undone yet. Returns whether there is one. */
   #undoNext(): boolean {
-    const last = [...this.#replay!.steps.values()].findLast(({ undo, command: { name } }) => {
+    this.#toUndo ??= [...this.#replay!.steps.values()].filter(({ undo, command: { name } }) => {
       const outcome = this.#settled.get(name);
       return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone.has(name);
     });
+    const last = this.#toUndo.pop();
     if (last === undefined) return false;
     this.#isUndoing = true;
     this.#undo(last).catch((error) => this.#fail(error));
@@ -365,13 +455,15 @@ export class Run implements TaskHost {
     }, kept);
     await this.#tell({ type: "undo", name, spent: kept });
     this.#undone.add(name);
-    this.#tasks.delete(name);
+    this.#taskStored(name);
     this.#isUndoing = false;
     this.#wake?.();
   }
 
   /** Runs a task to its outcome. Returns `undefined` if it runs out of tries. */
   async #do(options: TaskOptions, kept: AnsweredId[]): Promise<Answer | undefined> {
+    // The run may have been stopped during a replay. A task that started now would never be stopped.
+    if (this.#isStopped) return await never();
     const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
     const task = new Task(this, options, resolve);
     this.#tasks.set(options.step, task);
@@ -392,14 +484,21 @@ export class Run implements TaskHost {
     return this.shard.probe?.step({ workflow, key: this.#key, step, isUndo, attempt, trace: this.#trace });
   }
 
-  /** See {@linkcode TaskHost.troubled}. */
+  /** See {@linkcode TaskHost.tryFailed}. */
   tryFailed(failure: StepFailure): void {
     this.failure = failure;
   }
 
   /** See {@linkcode TaskHost.holds}. */
-  holds(error: HeldError): void {
-    this.held = error;
+  holds(step: string, error: HeldError): void {
+    (this.#heldSteps ??= new Map()).set(step, error);
+    this.#host.held(this.#key, error);
+  }
+
+  /** Reports a misplaced command at once, because a step that awaits it never ends. Undoing still works. */
+  #misplaced(error: HeldError): void {
+    if (this.#isStopped || this.#codeError !== undefined) return;
+    this.#codeError = error;
     this.#host.held(this.#key, error);
   }
 
@@ -407,8 +506,11 @@ export class Run implements TaskHost {
   #fail(error: unknown): void {
     if (this.#isStopped) return;
     this.hasFailed = true;
-    this.holds(error instanceof HeldError ? error : new HeldError(error instanceof Error ? error.message : `${error}`));
-    this.#settleRemaining().catch(isHeldAlready);
+    this.#codeError = error instanceof HeldError ? error : new HeldError(messageOf(error));
+    this.#host.held(this.#key, this.#codeError);
+    if (!(error instanceof HeldError)) this.#rejectSkips(error);
+    // If the journal takes no outcomes either, there is no use in running the remaining steps.
+    this.#settleRemaining().catch(() => this.stop());
   }
 
   async #settleRemaining(): Promise<void> {
@@ -440,8 +542,6 @@ export class Run implements TaskHost {
     return await never();
   }
 }
-
-function isHeldAlready(): void {}
 
 /** Derives the idempotency key of an undo, which must differ from the step's. */
 function undoIdOf(id: string): string {

@@ -14,9 +14,9 @@ import type { Routes } from "../routes.ts";
 import type { Shard } from "../shard.ts";
 import { encode } from "../state.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
-import type { Answer } from "./history.ts";
+import { type Answer, lengthOf } from "./history.ts";
 import type { StepContext } from "./kind.ts";
-import { refusalOf } from "./refusal.ts";
+import { messageOf, refusalOf } from "./refusal.ts";
 import { HeldError } from "./replay.ts";
 
 /** Why a step has no answer yet, and how often it was tried. */
@@ -37,7 +37,7 @@ export interface TaskHost {
   /** Reports a failed try. */
   tryFailed(failure: StepFailure): void;
   /** Reports that the task has stopped until it is settled manually. */
-  holds(error: HeldError): void;
+  holds(step: string, error: HeldError): void;
 }
 
 /** What is to be done. */
@@ -70,10 +70,12 @@ export class Task {
     this.#run();
   }
 
-  /** Completes the task manually with this value. */
-  settle(value: string | undefined): void {
+  /** Completes the task manually with this value. Returns `false` if it has already ended. */
+  settle(value: string | undefined): boolean {
+    if (this.#isOver) return false;
     this.stop(new Error("The step was settled by hand"));
     this.#ended({ value });
+    return true;
   }
 
   /** Stops the task without calling `ended`. */
@@ -91,8 +93,8 @@ export class Task {
       if (!("error" in result)) return this.#end(result);
       const { error } = result;
       // The task stays pending until it is settled manually.
-      if (error instanceof HeldError) return this.#host.holds(error);
-      this.#host.tryFailed({ step, error: error instanceof Error ? error.message : String(error), tries: count });
+      if (error instanceof HeldError) return this.#host.holds(step, error);
+      this.#host.tryFailed({ step, error: messageOf(error), tries: count });
       if (count >= tries && !isUndo) return this.#end(undefined);
       await this.#pause(pauseMs);
       if (this.#isOver) return;
@@ -122,7 +124,7 @@ export class Task {
     } catch (error) {
       handling?.failed(error);
       if (!isRejection(error)) return { error };
-      return isUndo ? { error: new HeldError(`"${step}" cannot be undone: ${error.message}`) } : refusedBy(error);
+      return isUndo ? { error: new HeldError(`"${step}" cannot be undone: ${error.message}`) } : refusedBy(step, error);
     } finally {
       context.close();
       this.#interrupt = undefined;
@@ -257,9 +259,13 @@ function answerOf(step: string, result: unknown): Answer {
   return { value };
 }
 
-function refusedBy(error: Parameters<typeof refusalOf>[0]): Answer | { readonly error: HeldError } {
+function refusedBy(step: string, error: Parameters<typeof refusalOf>[0]): Answer | { readonly error: HeldError } {
   try {
-    return { refusal: refusalOf(error) };
+    const refusal = refusalOf(error);
+    const length = lengthOf({ refusal });
+    if (length <= RESULT_LENGTH_MAX) return { refusal };
+    const why = `the rejection of "${step}" has ${length} characters: the limit is ${RESULT_LENGTH_MAX}`;
+    return { error: new HeldError(why) };
   } catch (cause) {
     return { error: new HeldError((cause as Error).message) };
   }

@@ -107,7 +107,10 @@ export class Workflows implements RunHost {
     if (this.#runs.get(key) === run) this.#runs.delete(key);
     const { isStarted, isOver } = run.summary;
     if (isStarted && !isOver) this.#noteSuspended(key, run);
-    else for (const wake of this.#waiting.get(key) ?? []) wake(run.summary);
+  }
+
+  progressed(key: string, summary: Summary): void {
+    if (hasEnded(summary)) this.#waiting.get(key)?.forEach((wake) => wake(summary));
   }
 
   held(key: string, error: HeldError): void {
@@ -172,7 +175,7 @@ export class Workflows implements RunHost {
         this.#wake(key);
         return undefined;
       case "skip":
-        return run?.skip(operation.step, operation.result) ?? false;
+        return await run?.skip(operation.step, operation.result) ?? false;
     }
   }
 
@@ -185,7 +188,7 @@ export class Workflows implements RunHost {
     this.#suspended.delete(key);
     const known = firstPage?.();
     // Undoing must not start before the end is stored, so in that case the run reads from the journal.
-    this.#runs.set(key, new Run(this, key, known?.summary.end === undefined ? known : undefined));
+    this.#runs.set(key, new Run(this, key, known?.isLast && known.summary.end === undefined ? known : undefined));
   }
 
   /** Records what a suspended workflow waits for. */
@@ -204,13 +207,12 @@ export class Workflows implements RunHost {
   }
 
   async #waitForEnd(key: string, signal: AbortSignal | undefined): Promise<Summary> {
-    const waiting = this.#waiting.get(key) ?? new Set();
-    this.#waiting.set(key, waiting);
     for (;;) {
       // Nothing would wake it any more.
       if (this.#isClosed) throw closedError(streamOf(this.name, key), "the entities are closed");
       const { promise, resolve: wake } = Promise.withResolvers<Summary | undefined>();
-      waiting.add(wake);
+      const waiting = this.#waiting.get(key) ?? new Set();
+      this.#waiting.set(key, waiting.add(wake));
       const forget = signal && onAbort(signal, () => wake(undefined));
       try {
         const summary = await this.#summaryOf(key);
@@ -220,7 +222,7 @@ export class Workflows implements RunHost {
       } finally {
         forget?.();
         waiting.delete(wake);
-        if (waiting.size === 0 && this.#waiting.get(key) === waiting) this.#waiting.delete(key);
+        if (waiting.size === 0) this.#waiting.delete(key);
       }
     }
   }

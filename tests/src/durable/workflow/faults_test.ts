@@ -1,62 +1,12 @@
 // Bad input, steps that misbehave, and processes that lose the store: what becomes of the workflow, and of what it did.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, type Message, Rejection } from "../../../../mod.ts";
-import {
-  DurableActor,
-  Entities,
-  type Entity,
-  entity,
-  MemoryStore,
-  type StepContext,
-  type Store,
-  type Workflow,
-  workflow,
-  type WorkflowCode,
-  type WorkflowOptions,
-} from "../../../../src/durable/mod.ts";
+import { Rejection } from "../../../../mod.ts";
+import { MemoryStore, type StepContext } from "../../../../src/durable/mod.ts";
 import { engineOf } from "../../../../src/durable/store.ts";
 import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { FaultyStore } from "../faulty_store.ts";
-
-interface Note extends Message {
-  readonly type: "note";
-  readonly text: string;
-}
-interface Add extends Message<number> {
-  readonly type: "add";
-  readonly n: number;
-}
-const Jobs: Workflow<unknown, unknown, Note> = workflow<unknown, unknown, Note>("job" as never);
-type Code = WorkflowCode<unknown, unknown, Note>;
-const Counters: Entity<Add> = entity<Add>("counter");
-class Counter extends DurableActor<Add, { total: number }> {
-  add({ n }: Add): number {
-    return this.state.total += n;
-  }
-}
-
-interface World {
-  readonly store?: Store;
-  readonly clock?: ManualClock;
-  readonly options?: WorkflowOptions<unknown, unknown, Note>;
-}
-
-/** One life of a process that runs this code; `act` gets the workflow "a". */
-async function live<T>(
-  code: Code,
-  act: (job: ReturnType<typeof at>, clock: ManualClock, entities: Entities) => Promise<T>,
-  { store = new MemoryStore(), clock = new ManualClock(), options = {} }: World = {},
-): Promise<T> {
-  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-  await using entities = await Entities.open(system, { store });
-  entities.host(Counters, () => new Counter({ total: 0 }));
-  entities.host(Jobs, code, options);
-  return await act(at(entities), clock, entities);
-}
-const at = (entities: Entities, key = "a") => entities.at(Jobs, key);
-const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
-const hang = () => new Promise<never>(() => {});
+import { at, type Code, Counters, hang, Jobs, live, type Note, test } from "./jobs.ts";
 
 /** What a promise rejects with, the test looks at later. */
 function isSeenBelow(): void {}
@@ -478,6 +428,7 @@ test("what makes no sense is refused with a reason", async () => {
     [(_, { step }) => step("a", "oops" as never), 'Cannot do "a": the second argument is no function'],
     [(_, { step }) => step("a", () => 1, { tries: 0 }), 'Cannot try "a" 0 times: tries must be >= 1'],
     [(_, { step }) => step("a", () => 1, { timeout: NaN }), 'Cannot wait NaN ms for "a": timeout must be > 0'],
+    [(_, { sleep }) => sleep("5" as never), 'Cannot use "5" as the time to sleep: it must be a number, not text'],
     [(_, { sleep }) => sleep(Infinity), "Cannot sleep for Infinity ms: it must be finite and >= 0"],
     [(_, { receive }) => receive("note", { timeout: -1 }), 'Cannot wait -1 ms for "note": timeout must be >= 0'],
     [
