@@ -24,6 +24,8 @@ export interface ThreadListener {
   relay(message: Relayed): void;
   /** Its node runs. */
   joined(member: MemberRecord): void;
+  /** `startTimeout` has passed. The listener must fail this thread, or the one that it is waiting for. */
+  startTimedOut(): void;
   blocked(blockedMs: number): void;
   /** Without an error it has shut down as it was asked to. */
   ended(error: ThreadError | undefined): void;
@@ -46,13 +48,14 @@ export class Thread {
   #timer: ClockTimer | undefined;
   /** Looks since the ping that has no answer. They are counted, so that a main thread that is late blames nobody. */
   #unanswered = 0;
+  #isReady = false;
 
   /** Starts the thread. */
   constructor(data: ThreadData, limits: ThreadLimits, listener: ThreadListener) {
     this.id = data.id;
     this.#limits = limits;
     this.#listener = listener;
-    this.#failAfter(limits.startTimeout, "start");
+    this.#after(limits.startTimeout, () => listener.startTimedOut());
     try {
       this.#worker = startWorker(data, limits.heapMbMax, {
         received: (message) => this.#receive(message),
@@ -86,12 +89,20 @@ export class Thread {
     return this.#state !== "ended";
   }
 
+  /** Whether the other threads have to wait for this one: its setup has not finished, or its event loop is blocked. */
+  get delaysStart(): boolean {
+    return !this.#isReady || this.#unanswered > 0;
+  }
+
   post(message: ToThread): void {
     if (this.isAlive) this.#worker?.post(message);
   }
 
   /** Tells it of members. The first call resolves when it knows their names; never where it ends before. */
   learn(members: readonly MemberRecord[]): Promise<void> {
+    // The ping distinguishes a blocked thread from one that waits for the names of a blocked thread.
+    this.#unanswered = 1;
+    this.post({ kind: "ping" });
     this.post({ kind: "learn", members });
     return this.#learned.promise;
   }
@@ -108,7 +119,7 @@ export class Thread {
   stop(timeout: number, drain: boolean): void {
     if (this.#state !== "running") return this.#end(undefined);
     this.#state = "stopping";
-    this.#failAfter(timeout, "shut down");
+    this.#after(timeout, () => this.fail("timeout", `did not shut down within ${timeout} ms`));
     this.post({ kind: "stop", timeout, drain });
   }
 
@@ -127,6 +138,7 @@ export class Thread {
         this.#loaded.resolve();
         return this.#listener.joined(this.member = message.member);
       case "ready":
+        this.#isReady = true;
         return this.#ready.resolve(this.member = message.member);
       case "learned":
         return this.#learned.resolve();
@@ -153,10 +165,6 @@ export class Thread {
     if (blockedMs === 0) this.post({ kind: "ping" });
     if (blockedMs === BLOCKED_AFTER_MS) this.#listener.blocked(blockedMs);
     this.#after(PING_MS, () => this.#ping());
-  }
-
-  #failAfter(ms: number, action: string): void {
-    this.#after(ms, () => this.fail("timeout", `did not ${action} within ${ms} ms`));
   }
 
   #after(ms: number, act: () => void): void {

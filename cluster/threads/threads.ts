@@ -181,6 +181,12 @@ export class Threads implements AsyncDisposable {
     const thread: Thread = new Thread(data, limits, {
       relay: (message) => this.#relay(message),
       joined: (member) => this.#main.add([member]),
+      startTimedOut: () => {
+        // During the first start all threads wait for each other, so the first to time out may not be the cause.
+        const awaited = this.#failStart === undefined ? [] : [...this.#threads.values()];
+        const late = awaited.findLast(({ delaysStart }) => delaysStart) ?? thread;
+        late.fail("timeout", `did not start within ${limits.startTimeout} ms`);
+      },
       blocked: (blockedMs) => this.#events.emit({ kind: "blocked", thread: id, blockedMs }),
       ended: (error) => {
         const { member } = thread;

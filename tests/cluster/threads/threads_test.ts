@@ -134,15 +134,16 @@ Deno.test("a setup that throws fails the start with its error, whatever the stra
   assertInstanceOf(error.cause, RangeError);
 });
 
-Deno.test("a start that hangs ends at its time-out, or when its signal aborts", async () => {
+Deno.test("a start that hangs ends at its time-out, naming the thread that hangs, or when its signal aborts", async () => {
   const clock = new ManualClock();
   const flags = new Flags();
-  const options = { count: 1, data: { ...flags, setup: "hangs" }, clock } as const;
-  const late = assertRejects(() => Threads.start(Clerks, options), ThreadError, "did not start within 60000 ms");
+  const options = { count: 2, data: { ...flags, setup: "hangs" }, clock } as const;
+  const says = '"thread-2" did not start within 60000 ms';
+  const late = assertRejects(() => Threads.start(Clerks, options), ThreadError, says);
   await flags.blocked(1);
   await Promise.all([late, clock.advance(60_000)]);
   const stop = new AbortController();
-  const aborted = Threads.start(Clerks, { ...options, signal: stop.signal });
+  const aborted = Threads.start(Clerks, { ...options, count: 1, signal: stop.signal });
   stop.abort(new Error("enough"));
   await assertRejects(() => aborted, Error, "enough");
 });

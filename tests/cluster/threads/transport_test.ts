@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { type Dial, ThreadTransport } from "../../../cluster/threads/transport.ts";
+import { type Dial, hasSharedMemory, ThreadTransport } from "../../../cluster/threads/transport.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
 
 // A wait in shared memory does not keep the event loop alive. In a program, the workers do.
@@ -49,3 +49,8 @@ for (const [name, sharedMemory] of [["shared memory", true], ["ports", false]] a
     listener.close();
   });
 }
+
+Deno.test("shared memory is not used on versions of Deno where it cannot wake a thread", () => {
+  const runtimes = ["Deno/2.5.0", "Deno/2.7.1", "Deno/2.8.0", "Deno/2.10.0", "Deno/3.0.0", "Node.js/24", "Bun/1.5.0"];
+  assertEquals(runtimes.filter((runtime) => !hasSharedMemory(runtime)), ["Deno/2.5.0", "Deno/2.7.1"]);
+});
