@@ -1,14 +1,14 @@
 /**
- * The error of threads.
+ * The error that reports a failed thread.
  * @module
  */
 
 import { brand, CinemaError } from "../../src/spi.ts";
 
 /**
- * What became of a thread:
+ * Why a thread failed:
  *
- * - `"error"`: its module did not load, its setup threw, or nobody caught an error in it; `cause` is a copy of that;
+ * - `"error"`: its module did not load, its setup threw, or an error was uncaught; `cause` is a copy of the error;
  * - `"out-of-memory"`: its heap has reached `heapMbMax`;
  * - `"exited"`: it has ended itself, as with `Deno.exit()`;
  * - `"terminated"`: `threads.terminate()` was called;
@@ -18,7 +18,7 @@ import { brand, CinemaError } from "../../src/spi.ts";
 export type ThreadErrorCode = "error" | "out-of-memory" | "exited" | "terminated" | "blocked" | "timeout";
 
 /**
- * A thread has failed. `Threads.start` rejects with it; later it comes in a `failed` event.
+ * A thread has failed. During startup `Threads.start` rejects with this error; later it arrives in a `failed` event.
  *
  * @example
  * ```ts
@@ -39,10 +39,10 @@ export class ThreadError extends CinemaError {
   override name = "ThreadError";
   /** The id of the thread, which is also that of its node. */
   readonly thread: string;
-  /** What became of it. */
+  /** Why the thread failed. */
   readonly code: ThreadErrorCode;
 
-  /** Creates the error; the threads do. */
+  /** Creates the error. Applications do not need to call this. */
   constructor(message: string, options: ErrorOptions & { readonly thread: string; readonly code: ThreadErrorCode }) {
     super(message, options);
     this.thread = options.thread;

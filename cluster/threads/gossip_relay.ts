@@ -1,6 +1,6 @@
 /**
- * Gossip between threads, which the main thread passes on. Packets are few, and a connection for each pair of threads
- * would cost far more than they do.
+ * Gossip between threads, forwarded by the main thread. There are too few packets to justify a connection for each pair
+ * of threads.
  * @module
  */
 
@@ -19,16 +19,16 @@ export class GossipRelay implements GossipNetwork {
   readonly #id: string;
   readonly #post: (gossip: Gossip) => void;
 
-  /** Creates that of the thread `id`. */
+  /** Creates the relay of the thread `id`. */
   constructor(id: string, post: (gossip: Gossip) => void) {
     this.#id = id;
     this.#post = post;
   }
 
-  /** Another thread. */
+  /** Returns the thread `to` as a gossip peer. */
   peer(to: string): GossipPeer {
     const say = (payload: Uint8Array) => {
-      // A copy: with a view, the whole buffer behind it would be posted.
+      // Copy the bytes, because posting a view would clone its whole buffer.
       this.#post({ kind: "gossip", from: this.#id, to, payload: payload.slice() });
       return true;
     };

@@ -1,9 +1,8 @@
 /**
- * All cores of a machine: an actor system in each of several threads, which are the nodes of a cluster in shared
- * memory.
+ * Runs an actor system on every core. The threads are the nodes of a cluster that communicates in shared memory.
  *
- * {@linkcode threadModule} says what a thread hosts, and {@linkcode Threads} starts and ends them. The guide,
- * `examples/guide/threads.md` in the repository, says when that pays.
+ * {@linkcode threadModule} defines what a thread hosts, and {@linkcode Threads} starts and ends them. The guide,
+ * `examples/guide/threads.md` in the repository, explains when to use threads.
  *
  * @module
  */

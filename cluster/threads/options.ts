@@ -27,7 +27,7 @@ export interface ThreadsOptions {
    */
   readonly strategy?: SupervisorStrategy;
   /**
-   * Ms that an ask between threads, or within one of them, may take where it names no `timeout` of its own.
+   * The default time-out in ms for asks between threads and within a thread.
    *
    * @default {5_000}
    */
@@ -39,31 +39,33 @@ export interface ThreadsOptions {
    */
   readonly startTimeout?: number;
   /**
-   * Ms that a thread may compute without a pause. Up to 2 s later it has failed. `Infinity`: never.
+   * Ms that a thread may block its event loop before it fails. Detection takes up to 2 s more. `Infinity` disables the
+   * limit.
    *
    * @default {60_000}
    */
   readonly blockedTimeout?: number;
   /**
-   * MB of the heap of each thread, at least 32. A thread that needs more fails. `ArrayBuffer`s do not count.
+   * The heap limit of each thread in MB, at least 32. A thread that needs more fails. `ArrayBuffer`s do not count. Bun
+   * ignores the limit, and on Deno a loop that never awaits can outgrow it.
    *
    * @default {2_048}
    */
   readonly heapMbMax?: number;
   /**
-   * Whether messages travel in shared memory, where the runtime has that. Otherwise they go over `MessagePort`s.
+   * Whether messages travel in shared memory, if the runtime supports it. Otherwise they go over `MessagePort`s.
    *
    * @default {true}
    */
   readonly sharedMemory?: boolean;
   /**
-   * The time of back-offs, and of the time-outs for starting, blocking and shutting down. Nodes and actors always run
-   * in real time.
+   * The clock for back-offs and for the start, blocked and shutdown time-outs. Nodes and actors always run in real
+   * time.
    *
    * @default {systemClock}
    */
   readonly clock?: Clock;
-  /** Gives the start up when it aborts: it rejects with the reason. Later it means nothing. */
+  /** Aborts the start, which then rejects with the signal's reason. It has no effect once the threads have started. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A connection between two threads over a `MessagePort`, where there is no shared memory. A port queues without a
- * bound, so the reader reports what it has taken, and the writer waits for that.
+ * A connection between two threads over a `MessagePort`, used without shared memory. A port's queue is unbounded, so
+ * the reader acknowledges the bytes it has read, and the writer waits for those acknowledgements.
  * @module
  */
 
@@ -47,7 +47,7 @@ export class PortConnection implements Connection {
     for (let at = 0; at < bytes.length;) {
       while (this.#room === 0 && !this.#isClosed) await this.#change();
       if (this.#isClosed) throw new CinemaError(`Cannot write to ${this.remote.hostname}: the connection is closed`);
-      // A copy: with a view, the whole buffer behind it would be posted.
+      // Copy the bytes, because posting a view would clone its whole buffer.
       const chunk = bytes.slice(at, at + this.#room);
       at += chunk.length;
       this.#room -= chunk.length;

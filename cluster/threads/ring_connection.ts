@@ -1,6 +1,6 @@
 /**
  * A connection between two threads in shared memory: a ring buffer for each direction, with one writer and one reader.
- * There is no lock, so a thread that dies at any point holds nobody up.
+ * There is no lock, so a thread that dies at any point cannot block the other.
  * @module
  */
 
@@ -25,7 +25,7 @@ const WRITER_SLEEPS = 17;
 const HEADER_BYTES = 128;
 const RING_BYTES = HEADER_BYTES + BUFFER_BYTES;
 
-/** The memory of a new connection, which both of its ends are given. */
+/** Allocates the memory that both ends of a new connection share. */
 export function newRings(): SharedArrayBuffer {
   return new SharedArrayBuffer(2 * RING_BYTES);
 }
@@ -42,7 +42,7 @@ export class RingConnection implements Connection {
   #sleepsBeforePoll = SLEEPS_AFTER_POLL;
   #isClosed = false;
 
-  /** Creates the end of the thread that has connected, or of the other one. */
+  /** Creates one end. `isClient` is true for the thread that dialed. */
   constructor(
     rings: SharedArrayBuffer,
     { remote, isClient, onClose }: { remote: Address; isClient: boolean; onClose: () => void },
@@ -63,7 +63,7 @@ export class RingConnection implements Connection {
       await systemClock.yield();
     }
     while (!this.#isClosed) {
-      // Before the bytes are looked at: the other side may write its last ones and close in between.
+      // Read the flag before `used`: the other side may write its last bytes and close between the two reads.
       const { isClosed } = ring;
       if (ring.used > 0) {
         const bytes = ring.peek(BYTES_PER_TURN - this.#bytesInTurn);
@@ -94,8 +94,8 @@ export class RingConnection implements Connection {
   }
 
   /**
-   * To wake a sleeping thread takes longer than an ask. So it first polls for a moment, with a turn of the event loop
-   * between two looks, unless that was in vain lately.
+   * Waking a sleeping thread takes longer than an ask, so the reader first polls briefly, yielding to the event loop
+   * between checks. It skips polling if a recent poll found nothing.
    */
   async #waitForBytes(): Promise<void> {
     const ring = this.#incoming;
@@ -111,7 +111,7 @@ export class RingConnection implements Connection {
   }
 }
 
-/** One direction. */
+/** The ring buffer for one direction of a connection. */
 class Ring {
   readonly #words: Int32Array;
   readonly #bytes: Uint8Array;
@@ -139,7 +139,7 @@ class Ring {
     return length;
   }
 
-  /** The next bytes, up to `lengthMax` in one piece. They stay until they are freed. */
+  /** Returns a view of up to `lengthMax` contiguous unread bytes, which is valid until they are freed. */
   peek(lengthMax: number): Uint8Array {
     const start = Atomics.load(this.#words, READ) & (BUFFER_BYTES - 1);
     return this.#bytes.subarray(start, start + Math.min(this.used, lengthMax));
@@ -151,8 +151,8 @@ class Ring {
   }
 
   /**
-   * Sleeps while `used` bytes are in the ring; undefined where that is over already. The flag is set before the look,
-   * and the other side clears it after its change, so no change is missed.
+   * Sleeps while the ring holds exactly `used` bytes, or returns undefined if there is no need to wait. The flag is set
+   * before the check, and the other side clears it after each change, so no wake-up is lost.
    */
   sleep(flag: number, used: number): Promise<unknown> | undefined {
     Atomics.store(this.#words, flag, 1);
@@ -163,7 +163,7 @@ class Ring {
 
   close(): void {
     Atomics.store(this.#words, CLOSED, 1);
-    // Whatever the flags say: the other thread may have died after it cleared one, and before it woke this one.
+    // Always notify: the other thread may have died between clearing a flag and waking this thread.
     for (const flag of [READER_SLEEPS, WRITER_SLEEPS]) {
       Atomics.store(this.#words, flag, 0);
       Atomics.notify(this.#words, flag);

@@ -1,5 +1,5 @@
 /**
- * One start of a thread, as the main thread sees it: every way in which it can end leads to one call of `ended`.
+ * The main thread's handle on one worker. However the worker ends, the listener's `ended` is called exactly once.
  * @module
  */
 
@@ -19,19 +19,19 @@ export interface ThreadLimits {
   readonly blockedTimeout: number;
 }
 
-/** Hears of a thread. Nothing is called after `ended`. */
+/** Receives a thread's events. Nothing is called after `ended`. */
 export interface ThreadListener {
   relay(message: Relayed): void;
-  /** Its node runs. */
+  /** The thread's node is running. */
   joined(member: MemberRecord): void;
   /** `startTimeout` has passed. The listener must fail this thread, or the one that it is waiting for. */
   startTimedOut(): void;
   blocked(blockedMs: number): void;
-  /** Without an error it has shut down as it was asked to. */
+  /** `error` is undefined after a requested shutdown. */
   ended(error: ThreadError | undefined): void;
 }
 
-/** See the module. */
+/** One run of a thread. A restart creates a new instance. */
 export class Thread {
   readonly id: string;
   /** The last record that its node has sent. */
@@ -44,9 +44,9 @@ export class Thread {
   readonly #closed: PromiseWithResolvers<unknown> = Promise.withResolvers();
   readonly #worker: WorkerHandle | undefined;
   #state: "starting" | "running" | "stopping" | "ended" = "starting";
-  /** The time-out of its start or its stop; in between, the next ping. */
+  /** The start or shutdown time-out, or the next ping while the thread is running. */
   #timer: ClockTimer | undefined;
-  /** Looks since the ping that has no answer. They are counted, so that a main thread that is late blames nobody. */
+  /** Checks since the last pong. Counting checks, not time, keeps a stalled main thread from failing healthy ones. */
   #unanswered = 0;
   #isReady = false;
 
@@ -70,12 +70,12 @@ export class Thread {
     }
   }
 
-  /** Resolves when its module has loaded; never where it ends before. */
+  /** Resolves when the module has loaded. Stays pending if the thread ends first. */
   get loaded(): Promise<void> {
     return this.#loaded.promise;
   }
 
-  /** Resolves with its record when its setup has finished; never where it ends before. */
+  /** Resolves with the member record when the setup has finished. Stays pending if the thread ends first. */
   get ready(): Promise<MemberRecord> {
     return this.#ready.promise;
   }
@@ -98,7 +98,7 @@ export class Thread {
     if (this.isAlive) this.#worker?.post(message);
   }
 
-  /** Tells it of members. The first call resolves when it knows their names; never where it ends before. */
+  /** Resolves when the thread knows these members' names. Stays pending if it ends first. Call this only once. */
   learn(members: readonly MemberRecord[]): Promise<void> {
     // The ping distinguishes a blocked thread from one that waits for the names of a blocked thread.
     this.#unanswered = 1;
@@ -107,7 +107,7 @@ export class Thread {
     return this.#learned.promise;
   }
 
-  /** Its start is over: from now on its event loop is watched. False where it stops or has ended. */
+  /** Completes the start and begins to monitor the event loop. Returns false if the thread is stopping or has ended. */
   run(): boolean {
     if (this.#state !== "starting") return false;
     this.#state = "running";
@@ -115,7 +115,7 @@ export class Thread {
     return true;
   }
 
-  /** Lets it shut down. One that is still starting is terminated. */
+  /** Asks the thread to shut down, or terminates it if it is still starting. */
   stop(timeout: number, drain: boolean): void {
     if (this.#state !== "running") return this.#end(undefined);
     this.#state = "stopping";
@@ -123,7 +123,7 @@ export class Thread {
     this.post({ kind: "stop", timeout, drain });
   }
 
-  /** Terminates it. */
+  /** Terminates the thread and reports a `ThreadError`. */
   fail(code: ThreadErrorCode, what: string, options?: ErrorOptions): void {
     this.#end(new ThreadError(`The thread "${this.id}" ${what}`, { ...options, thread: this.id, code }));
   }

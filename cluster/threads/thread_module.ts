@@ -1,5 +1,5 @@
 /**
- * A module that says what its threads host, and the life of a thread from the inside: join, set up, shut down.
+ * Thread modules, and the lifecycle inside a worker: join, set up, shut down.
  * @module
  */
 
@@ -12,9 +12,9 @@ import { ThreadNode } from "./thread_node.ts";
 import { type Parent, parentThread, watchHeap } from "./worker.ts";
 
 /**
- * What the setup of a thread is given.
+ * The argument of a thread's setup function.
  *
- * @typeParam D What `Threads.start` was given as `data`.
+ * @typeParam D The type of the `data` option of `Threads.start`.
  */
 export interface ThreadContext<out D = undefined> {
   /** The actors of this thread. It is shut down with the thread. */
@@ -23,23 +23,24 @@ export interface ThreadContext<out D = undefined> {
   readonly node: ClusterNode;
   /** Sends to the actors of all threads, the main one included. */
   readonly client: ClusterClient;
-  /** Which thread this is, from 0. A restart keeps it. */
+  /** This thread's zero-based index, which stays the same after a restart. */
   readonly index: number;
   /** How many threads were started. */
   readonly count: number;
   /** A copy of `data`. */
   readonly data: D;
   /**
-   * Returns a resource, and disposes of it when the thread shuts down: the last one first, before the node and the
-   * system. `await using` would do that at the end of the setup.
+   * Registers a resource for disposal when the thread shuts down, and returns it. Resources are disposed of in reverse
+   * order, before the node and the system. Use this instead of `await using`, which would dispose of the resource at
+   * the end of the setup.
    */
   readonly use: <R extends AsyncDisposable | Disposable>(resource: R) => R;
 }
 
 /**
- * What {@linkcode threadModule} returns, and `Threads.start` takes.
+ * A module that threads can run. Create it with {@linkcode threadModule} and pass it to `Threads.start`.
  *
- * @typeParam D What its threads need as `data`.
+ * @typeParam D The type of the `data` that its threads need.
  */
 export interface ThreadModule<in D = undefined> {
   /** Phantom: never present at run time. */
@@ -51,10 +52,10 @@ export interface ThreadModule<in D = undefined> {
 let isHosting = false;
 
 /**
- * Says what each thread of this module hosts. Call it once, at the top level of a module of its own, with
- * `import.meta.url`. Each thread loads that module and runs `setup`; to import the module starts nothing.
+ * Defines the setup of each thread. Call it once, at the top level of a separate module, with `import.meta.url`. Each
+ * thread loads that module and runs `setup`. Importing the module does not start any threads.
  *
- * @throws {TypeError} When `url` is no absolute URL, or `setup` is no function.
+ * @throws {TypeError} When `url` is not an absolute URL, or `setup` is not a function.
  *
  * @example
  * ```ts
@@ -101,10 +102,10 @@ async function host<D>(parent: Parent, setup: (thread: ThreadContext<D>) => void
   const own = new ThreadNode(id, settings, parent.post);
   const { node } = own;
   await node.join([]);
-  const stop = obey(parent, own);
+  const stop = handleControl(parent, own);
   own.add(members);
   parent.post({ kind: "joined", member: own.self });
-  // Not the names of the other threads: after a restart they may be busy for long.
+  // Wait only for the main thread's names: after a restart, the other threads may be busy for a long time.
   await own.learn(members.filter((member) => member.id === MAIN));
 
   const system = new ActorSystem(settings.askTimeout === undefined ? {} : { askTimeout: settings.askTimeout });
@@ -131,8 +132,8 @@ async function host<D>(parent: Parent, setup: (thread: ThreadContext<D>) => void
   parent.post({ kind: "stopped", member: own.self });
 }
 
-/** Does what the main thread says from now on. Resolves with its request to stop. */
-function obey(parent: Parent, own: ThreadNode): Promise<ToThread & { kind: "stop" }> {
+/** Handles control messages from now on. Resolves with the main thread's request to stop. */
+function handleControl(parent: Parent, own: ThreadNode): Promise<ToThread & { kind: "stop" }> {
   return new Promise((stop) => {
     parent.listen((message) => {
       switch (message.kind) {

@@ -1,9 +1,9 @@
 /**
  * The cluster node of one thread, the main one included.
  *
- * Between machines, silence is the only sign of a failure. A thread that is silent usually computes, and the main
+ * Between machines, silence is the only sign of a failure. A silent thread is usually computing, and the main
  * thread knows for certain when one has ended. So these nodes send no probes and their connections have no time-outs:
- * the main thread tells them who has come and gone.
+ * the main thread tells them which threads have joined or ended.
  * @module
  */
 
@@ -16,7 +16,7 @@ import { GossipRelay } from "./gossip_relay.ts";
 import { FETCH_RETRY_MS } from "./limits.ts";
 import { ThreadTransport } from "./transport.ts";
 
-/** See the module. */
+/** A cluster node together with its transport and gossip relay. */
 export class ThreadNode {
   readonly node: ClusterNode;
   readonly #transport: ThreadTransport;
@@ -41,7 +41,7 @@ export class ThreadNode {
     this.#engine = engineOf(this.node);
   }
 
-  /** The record of this node, which says how far its names have come. */
+  /** This node's member record, which includes the version of its names. */
   get self(): MemberRecord {
     return this.#engine.core.self;
   }
@@ -51,25 +51,25 @@ export class ThreadNode {
     return [this.self, ...this.#engine.core.members];
   }
 
-  /** Takes what another thread has sent. The main node also gets what is for a thread that has ended. */
+  /** Handles a relayed message. The main node also receives those addressed to threads that have ended. */
   receive(message: Relayed): void {
     if (message.kind === "dial") this.#transport.receive(message);
     else if (message.to === this.node.id) this.#engine.receiveGossip(message.payload, this.#gossip.peer(message.from));
   }
 
-  /** Takes the records of members, and begins to fetch their names. */
+  /** Adds members and starts to fetch their names. */
   add(members: readonly MemberRecord[]): void {
     for (const member of members) this.#engine.perform((now) => this.#engine.core.add(member, now));
   }
 
-  /** The same, and resolves when their names are known here, or they have ended. */
+  /** Adds members, and resolves when the names of each are known here or it has ended. */
   learn(members: readonly MemberRecord[]): Promise<void> {
     this.add(members);
     const others = members.filter(({ id }) => id !== this.node.id);
     return this.#engine.until(() => others.every((member) => this.#engine.core.isKnown(member)));
   }
 
-  /** A thread has ended: its names go, its watchers are told, and asks to it fail. */
+  /** Handles the end of a thread: removes its names, notifies its watchers and fails pending asks to it. */
   ended(id: string, member: MemberRecord | undefined): void {
     if (member !== undefined) this.#engine.perform((now) => this.#engine.core.ended(member, now));
     this.#transport.disconnect(id);

@@ -1,5 +1,5 @@
 /**
- * The threads of a program, from the main thread: starts them, tells each of the others, restarts and ends them.
+ * The main thread's side: starts the threads, introduces them to each other, restarts them and shuts them down.
  * @module
  */
 
@@ -19,8 +19,8 @@ import { coreCount, parentThread } from "./worker.ts";
 /**
  * Something that happened to a thread; `kind` says what:
  *
- * - `"blocked"`: its event loop has not run for `blockedMs` ms. It is told once for each such time;
- * - `"failed"`: it has ended for `error`, and its node is down. `willRestart` is what the strategy says;
+ * - `"blocked"`: its event loop has not run for `blockedMs` ms. Emitted once each time it blocks;
+ * - `"failed"`: it has ended with `error`, and its node is down. `willRestart` is the strategy's decision;
  * - `"restarted"`: it runs again, and the main thread knows its names;
  * - `"missed"`: this subscriber was too slow, and `count` events that it had not read are lost.
  */
@@ -64,7 +64,7 @@ export class Threads implements AsyncDisposable {
   readonly #data: unknown;
   readonly #config: Config;
   readonly #main: ThreadNode;
-  /** The latest start of each thread. */
+  /** The latest run of each thread, by id. */
   readonly #threads: Map<string, Thread> = new Map();
   readonly #backoffs: Map<string, ClockTimer> = new Map();
   readonly #events: Events<ThreadEvent> = new Events<ThreadEvent>();
@@ -83,15 +83,15 @@ export class Threads implements AsyncDisposable {
   }
 
   /**
-   * Starts threads that run a module. It resolves when all have finished their setup, and each knows the names that the
-   * others have registered in it. They have the permissions of this thread, which must be allowed to read the module.
+   * Starts threads that run a module. Resolves when every thread has finished its setup and knows the names that the
+   * other setups registered. Threads inherit the caller's permissions, which must allow reading the module.
    *
    * @throws {ThreadError} When a thread cannot start; none is left running then.
    * @throws {TypeError | RangeError} When the module or an option is wrong.
    * @throws {CinemaError} When it is called in one of the threads.
    */
   static start(module: ThreadModule, options?: ThreadsOptions): Promise<Threads>;
-  /** The same for a module that needs `data`. Each thread gets a copy of it, as `structuredClone` makes one. */
+  /** Starts threads whose module needs `data`. Each thread gets a structured clone of it. */
   static start<D>(module: ThreadModule<D>, options: ThreadsOptions & { readonly data: NoInfer<D> }): Promise<Threads>;
   static async start(module: ThreadModule<never>, options: ThreadsOptions & { data?: unknown } = {}): Promise<Threads> {
     if (typeof module?.url !== "string") throw new TypeError("Cannot start threads: pass what threadModule() returns");
@@ -118,16 +118,16 @@ export class Threads implements AsyncDisposable {
   }
 
   /**
-   * What happens from now on; each read of this property is a subscription of its own, which ends with the shutdown.
-   * While there is none, a failure is printed.
+   * A stream of future events. Each access creates a new subscription, which ends at shutdown. While there are no
+   * subscribers, failures are printed to the console.
    */
   get events(): ReadableStream<ThreadEvent> {
     return this.#events.subscribe();
   }
 
   /**
-   * Ends a thread, such as `"thread-1"`, without a shutdown. That is a failure, which the strategy answers. Returns
-   * whether such a thread was running.
+   * Ends a thread, such as `"thread-1"`, without a shutdown. This counts as a failure, so the strategy may restart the
+   * thread. Returns whether it was running.
    */
   terminate(id: string): boolean {
     const thread = this.#threads.get(id);
@@ -137,11 +137,11 @@ export class Threads implements AsyncDisposable {
   }
 
   /**
-   * Ends all threads: each disposes of what it uses, answers the asks that it has for up to half of `timeout`, and
-   * stops its actors. One that has not finished after `timeout` ms is terminated, with a `failed` event. Calling it
-   * again returns the same promise.
+   * Shuts down all threads. Each disposes of its resources, answers the asks it has received for up to half of
+   * `timeout`, and stops its actors. A thread that has not finished after `timeout` ms is terminated, with a `failed`
+   * event. Further calls return the same promise.
    *
-   * @throws {RangeError} At once, when the time-out is no number >= 0.
+   * @throws {RangeError} Synchronously, when the time-out is not a number >= 0.
    */
   shutdown(options?: ShutdownOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -216,14 +216,14 @@ export class Threads implements AsyncDisposable {
     this.#events.emit({ kind: "failed", thread, error, willRestart: backoffMs !== undefined });
   }
 
-  /** Ms until a thread that has failed is restarted; undefined where it is not. */
+  /** Ms until a failed thread restarts, or undefined if it stays down. */
   #backoffMs(history: RestartHistory): number | undefined {
     const { strategy, limits: { clock } } = this.#config;
     try {
       const directive = decide(strategy, { hasStarted: false, now: clock.now() }, history);
       return directive.kind === "restart" ? directive.backoffMs : undefined;
     } catch {
-      // The `backoff` function has thrown, which ends an actor for good, too.
+      // The `backoff` function has thrown. As with an actor, there is no restart.
       return undefined;
     }
   }

@@ -13,7 +13,7 @@ import { newRings, RingConnection } from "./ring_connection.ts";
 /** What carries the bytes of a connection. */
 type Wire = SharedArrayBuffer | MessagePort;
 
-/** What two threads say to make a connection; `attempt` pairs the answer with the request. */
+/** A handshake message between two threads. `attempt` pairs the answer with the request. */
 export type Dial =
   & { readonly kind: "dial"; readonly from: string; readonly to: string; readonly attempt: number }
   & (
@@ -80,7 +80,7 @@ export class ThreadTransport implements Transport {
     return Promise.resolve(listener);
   }
 
-  /** Takes a dial. It answers for a thread that is not there, too: a request for that is refused. */
+  /** Handles a dial. A request addressed to a thread that does not exist is refused on its behalf. */
   receive(dial: Dial): void {
     const { from, to, attempt } = dial;
     const isOwn = to === this.#id;
@@ -94,7 +94,7 @@ export class ThreadTransport implements Transport {
     this.#post({ kind: "dial", step: listener === undefined ? "refused" : "accepted", from: to, to: from, attempt });
   }
 
-  /** A thread has ended, and cannot close its connections any more: closes them from this side. */
+  /** Closes the connections to a thread that has ended and can no longer close them itself. */
   disconnect(thread: string): void {
     for (const { to, settle } of this.#attempts.values()) if (to === thread) settle(false);
     for (const connection of this.#connections) if (connection.remote.hostname === thread) connection.close();

@@ -11,10 +11,10 @@ import type { ThreadData, ToMain, ToThread } from "./control.ts";
 import { HEAP_CHECK_MS } from "./limits.ts";
 import { portsOf } from "./transport.ts";
 
-/** Hears of a worker. */
+/** Receives a worker's events. */
 export interface WorkerListener {
   received(message: ToMain): void;
-  /** Its module did not load, or nobody has caught an error. */
+  /** The module did not load, or an error was uncaught. */
   threw(error: unknown): void;
   exited(code: number): void;
 }
@@ -56,7 +56,7 @@ export function startWorker(data: ThreadData, heapMbMax: number, listener: Worke
   };
 }
 
-/** The main thread, where this is a worker of {@linkcode startWorker}. */
+/** Returns the main thread, or undefined unless {@linkcode startWorker} started this thread. */
 export function parentThread(): Parent | undefined {
   const data: ThreadData | undefined = workerData?.cinemaThread;
   return data && {
@@ -67,8 +67,8 @@ export function parentThread(): Parent | undefined {
 }
 
 /**
- * Tells the main thread when the heap of this worker has been full. Where that happens in a microtask, as in any
- * handler, Deno breaks the running code off, raises the limit, and lets the worker go on without an error.
+ * Notifies the main thread when this worker's heap has reached its limit. If that happens in a microtask, as in any
+ * handler, Deno aborts the running code, raises the limit, and lets the worker continue without an error.
  */
 export function watchHeap(parent: Parent): void {
   if (!("Deno" in globalThis)) return;
@@ -80,7 +80,7 @@ export function watchHeap(parent: Parent): void {
   check();
 }
 
-/** The types of Node.js have a `MessagePort` of their own, which is the same thing at run time. */
+/** The ports to transfer. The cast is needed because Node.js declares its own `MessagePort` type. */
 function transferOf(message: ToMain | ToThread): never[] {
   return message.kind === "dial" ? portsOf(message) as never[] : [];
 }
