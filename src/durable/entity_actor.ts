@@ -162,7 +162,7 @@ class EntityActor extends Actor<AnyMessage> {
     const { timers } = loaded;
     this.#timers = timers.length === 0 ? undefined : new Map(timers.map((timer) => [timer.name, timer]));
     this.#answered?.forgetPending();
-    if (store.forgets) this.#recovered = JSON.stringify(stateOf(this.#actor));
+    if (store.forgets) this.#forget();
     this.#isStale = false;
   }
 

@@ -258,3 +258,13 @@ test("a step whose rejection is too large to store can be skipped", async () => 
     assertEquals(await job.result(), "skipped");
   });
 });
+
+test("a workflow that is loaded again after again() passes the checks of the test store", async () => {
+  const clock = new ManualClock();
+  const slow = () => new Promise<void>((resolve) => clock.schedule(600_000, resolve));
+  await live((round, { step, again }) => round === 1 ? again(2) : step("slow", slow), async (job) => {
+    await job.start(1);
+    await clock.advance(1_000_000);
+    assertEquals((await job.status()).kind, "done");
+  }, { clock });
+});
