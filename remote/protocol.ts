@@ -24,7 +24,7 @@ export interface Codec<in out T> {
    * including `type`, which it need not encode.
    */
   readonly encode: (value: T) => Encoded;
-  /** Decodes a value. The codec may retain `bytes`. */
+  /** Decodes a value. The codec may retain `bytes`, but must not transfer their buffer: other messages share it. */
   readonly decode: (bytes: Uint8Array) => T;
 }
 
