@@ -178,9 +178,21 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     }
     const text = encode(fields, `the event "${typeIn({ type })}"`)!;
     // What is applied is what is stored, so that it has the same effect when the actor is started again.
-    applyEvent(this.#state, type, JSON.parse(text));
+    try {
+      applyEvent(this.#state, type, JSON.parse(text));
+    } catch (error) {
+      withFailedEvent.add(this);
+      throw error;
+    }
     this.#events.push({ name: type, text });
   }
+}
+
+const withFailedEvent: WeakSet<object> = new WeakSet();
+
+/** Whether the method of an event has thrown, which may have left the actor's state partly changed. */
+export function hasFailedEvent(actor: AnyDurable): boolean {
+  return withFailedEvent.has(actor);
 }
 
 /** Changes a state by the method of an event. */

@@ -17,6 +17,7 @@ import {
   type AnyDurable,
   applyEvent,
   handleMessage,
+  hasFailedEvent,
   isHandled,
   type PersistedEvent,
   restoreState,
@@ -118,7 +119,8 @@ class EntityActor extends Actor<AnyMessage> {
     if (this.#timers !== undefined && !(received instanceof Delivery && received.origin.kind === "timer")) {
       // Due timers run before later messages, even if they became due while no process was running.
       for (const timer of this.#dueTimers()) {
-        this.#handleDue(timer);
+        // An earlier timer may have cancelled or replaced this one.
+        if (this.#timers?.get(timer.name) === timer) this.#handleDue(timer);
         if (this.#isStale) return this.#recoverFor(received);
       }
     }
@@ -274,7 +276,10 @@ class EntityActor extends Actor<AnyMessage> {
     if (!isHandled(this.#actor, message)) return this.#unhandled(message, received);
     const { turn, answer, isTimerLeft } = this.#run(message, origin);
     if (isTimerLeft && origin?.kind === "timer") this.#pass(origin.timer);
-    return "failure" in answer ? this.#fail(answer.failure, received) : this.#settle(turn, answer, received);
+    if (!("failure" in answer)) return this.#settle(turn, answer, received);
+    const failed = this.#fail(answer.failure, received);
+    if (origin?.kind !== "key") return failed;
+    return failed.catch((failure) => this.#failUnlessAnswered(failure, origin, received));
   }
 
   /** Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. */
@@ -300,7 +305,7 @@ class EntityActor extends Actor<AnyMessage> {
         this.#isStale = true;
         return { turn: undefined, answer: { failure } };
       }
-      this.#rollBack(events.length > 0);
+      this.#rollBack(events.length > 0 || hasFailedEvent(actor));
       answer = { kind: "rejection", error: failure };
       return { turn: this.#answeredTurn(this.#newContext(origin), origin, answer), answer };
     }
@@ -338,7 +343,7 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** Adds the changed state, the events and, if due, a snapshot to the turn. */
   #gather(context: TurnContext, events: readonly PersistedEvent[]): void {
-    if (context.turn?.isDeleted) return this.#delete(context);
+    if (context.turn?.isDeleted) return this.#delete(context, events);
     const { version, initial } = this.#kind;
     const state = stateOf(this.#actor);
     if (events.length === 0) {
@@ -384,12 +389,13 @@ class EntityActor extends Actor<AnyMessage> {
     else turn.snapshot = row;
   }
 
-  /** Deletes the state. If the actor had events, adds a deletion event for projections. */
-  #delete(context: TurnContext): void {
+  /** Deletes the state. If the actor had events, adds the turn's events and a deletion event for projections. */
+  #delete(context: TurnContext, events: readonly PersistedEvent[]): void {
     const turn = context.open("delete the actor");
     const { version } = this.#kind;
-    if (this.#seq > 0) {
-      turn.events = [{ seq: ++this.#seq, version, name: DELETED, text: "{}", at: Math.floor(context.now) }];
+    if (this.#seq > 0 || events.length > 0) {
+      turn.events = [...events, { name: DELETED, text: "{}" }]
+        .map(({ name, text }) => ({ seq: ++this.#seq, version, name, text, at: Math.floor(context.now) }));
       turn.state = { seq: this.#seq, version, text: "", missing: "" };
     }
     this.#begin();
@@ -453,7 +459,7 @@ class EntityActor extends Actor<AnyMessage> {
    * Handles a failed handler. The error may reveal earlier turns, so it waits until they are stored. It is then thrown,
    * so that supervision reports it and resumes the actor.
    */
-  #fail(failure: unknown, received: AnyMessage | Delivery): unknown {
+  #fail(failure: unknown, received: AnyMessage | Delivery): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#host.gate.push(this.#stream, undefined, (outcome) => {
         if (outcome.kind === "stored") return reject(failure);
@@ -462,6 +468,22 @@ class EntityActor extends Actor<AnyMessage> {
         resolve(late);
       });
     });
+  }
+
+  /** A failed turn is not committed, so the store cannot reject it as a duplicate. Its key is looked up instead. */
+  async #failUnlessAnswered(
+    failure: unknown,
+    origin: Extract<Origin, { kind: "key" }>,
+    received: AnyMessage | Delivery,
+  ): Promise<unknown> {
+    let known: AnsweredRow | undefined;
+    try {
+      known = await this.#host.store.answered(this.#stream, origin.id);
+    } catch (cause) {
+      return this.#answerError(this.#recoveryError(cause, received), received);
+    }
+    if (known === undefined || known.until <= this.#host.now()) throw failure;
+    return this.#settle(undefined, answerAgain(origin, known), received);
   }
 
   /** Rejects or redelivers a message whose turn was not stored. */

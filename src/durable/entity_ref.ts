@@ -34,7 +34,8 @@ export interface EntityRef<in M extends AnyMessage> extends ActorRef<M> {
 export interface AtOptions {
   /**
    * Makes retries safe. Of the messages of one `type` sent to the actor with this key within a day, only one is
-   * handled, and all get its answer. Reusing the key with different content is rejected.
+   * handled, and all get its answer. Reusing the key with different content is rejected. Actors of
+   * {@linkcode Entities.hostInMemory} ignore the key.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -11,7 +11,8 @@
  *   {@linkcode NotStoredError};
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped; otherwise the actor is
  *   held until compatible code is deployed;
- * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried;
+ * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
+ *   the store failed instead, `id` is the last processed event;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;

@@ -219,7 +219,10 @@ export class Gate {
     if ("error" in commit && (commit.kind !== "unknown" || !this.#isShared)) this.#listener.failed(commit);
     this.#queue = [...waiting, ...this.#queue];
     if (commit.kind === "failed") {
-      return this.#refuseStreams(new Set(waiting.map(({ stream }) => stream)), 0, commit.error);
+      const streams = new Set(waiting.map(({ stream }) => stream));
+      // Callers of `idle` keep their place, because turns of other actors may still be ahead of them.
+      streams.delete("");
+      return this.#refuseStreams(streams, 0, commit.error);
     }
     if (commit.kind === "fenced") {
       const other = this.#isShared ? "node has taken the shard" : "process has taken the store";

@@ -13,6 +13,7 @@ import type { AnyMessage } from "../message.ts";
 import { ActorFailedError, MailboxClosedError, MessageError } from "../message_errors.ts";
 import type { ActorSystem } from "../system.ts";
 import type { Terminated } from "../watch.ts";
+import { Delivery } from "./delivery.ts";
 import { keysIn } from "./key_range.ts";
 import { RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { KeyRange } from "./store.ts";
@@ -141,6 +142,25 @@ export class LivingActors {
     }
     await Promise.all(stopped);
   }
+}
+
+/** Ordinary actors by key. They store no answers, so they receive messages without their idempotency keys. */
+export class InMemoryActors extends LivingActors {
+  override send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    return super.send(stream, unwrap(message), options);
+  }
+
+  override tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    return super.tell(stream, unwrap(message), options);
+  }
+
+  override tryTell(stream: string, message: AnyMessage): TrySendResult {
+    return super.tryTell(stream, unwrap(message));
+  }
+}
+
+function unwrap(received: AnyMessage): AnyMessage {
+  return received instanceof Delivery ? received.message : received;
 }
 
 function isNotTold(): void {}

@@ -8,7 +8,7 @@ import { unixMs } from "../clock.ts";
 import type { AnyMessage } from "../message.ts";
 import type { EntitiesHome, HomeContext } from "./home.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
-import { closedError, LivingActors } from "./living_actors.ts";
+import { closedError, InMemoryActors } from "./living_actors.ts";
 import { type Hosting, OpenShard, type ProjectionPlan } from "./open_shard.ts";
 import type { Projection } from "./projection.ts";
 import type { Routes } from "./routes.ts";
@@ -24,7 +24,7 @@ export class LocalHome implements EntitiesHome {
   /** The whole store is a single shard. */
   readonly #open: OpenShard | undefined;
   /** Ordinary actors, by their kind. */
-  readonly #keyed: Map<string, LivingActors> = new Map();
+  readonly #keyed: Map<string, InMemoryActors> = new Map();
 
   private constructor(context: HomeContext, store?: { readonly engine: EngineStore; readonly claim: Claim }) {
     const { system, clock, emit, probe, recoveries } = context;
@@ -64,7 +64,7 @@ export class LocalHome implements EntitiesHome {
 
   hostInMemory(kind: KeyedKind): void {
     const { system, clock } = this.#context;
-    const actors = new LivingActors((stream) => kind.start(system, stream));
+    const actors = new InMemoryActors((stream) => kind.start(system, stream));
     this.#keyed.set(kind.name, actors);
     for (const key of kind.always) actors.keep(streamOf(kind.name, key), clock);
   }

@@ -77,6 +77,7 @@ export class RunningProjection implements Projection {
   #isWoken = false;
   #wake: (() => void) | undefined;
   #isClosed = false;
+  #closing: Promise<void> | undefined;
   readonly #running: Promise<void>;
 
   /** Starts from the stored cursor. */
@@ -124,7 +125,11 @@ export class RunningProjection implements Projection {
     return true;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#closing ??= this.#close();
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true;
     this.#wake?.();
     await this.#running;
@@ -133,15 +138,17 @@ export class RunningProjection implements Projection {
   }
 
   async #run(): Promise<void> {
-    const { store, name, kind } = this.#options;
+    const { store, name, kind, emit } = this.#options;
     let isOpen = false;
     let pauseMs = RETRY_MIN_MS;
     while (!this.#isClosed) {
       this.#isWoken = false;
       const waiting = this.#waiting.splice(0);
+      const failing = this.#failing;
       let isAtEnd = false;
       try {
-        if (!isOpen) this.#toldId = await store.cursor(name);
+        // The cursor is written at once, because the store keeps events only for projections that have one.
+        if (!isOpen) await this.#move(await store.cursor(name));
         isOpen = true;
         const { events, lastId, isLast } = await store.history(kind.name, this.#toldId);
         this.#behindSince = events[0]?.at;
@@ -150,8 +157,10 @@ export class RunningProjection implements Projection {
         isAtEnd = isLast;
         if (isLast) this.#behindSince = undefined;
         pauseMs = RETRY_MIN_MS;
-      } catch {
-        // The status and an event say what has failed. It is tried again.
+      } catch (error) {
+        // `#failed` reports errors of the consumer. Any other error comes from the store.
+        const isReported = this.#failing !== undefined && this.#failing !== failing;
+        if (!isReported) emit({ kind: "projection-failed", name, id: this.#toldId, error });
         await this.#sleep(pauseMs);
         pauseMs = Math.min(2 * pauseMs, RETRY_MAX_MS);
       }

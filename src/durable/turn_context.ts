@@ -53,7 +53,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
     const name = typeIn(msg);
     const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + ms));
     const timer = { name, dueAt, text: encode(msg, `the message "${name}"`)! };
-    (this.open("start a timer").timers ??= new Map()).set(name, timer);
+    const turn = this.open("start a timer");
+    if (!turn.isDeleted) (turn.timers ??= new Map()).set(name, timer);
   }
 
   /**
@@ -105,7 +106,9 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   delete(): void {
-    this.open("delete the actor").isDeleted = true;
+    const turn = this.open("delete the actor");
+    turn.isDeleted = true;
+    turn.timers = undefined;
   }
 
   /** Returns the turn to add a write to. Throws once the handler has returned. */

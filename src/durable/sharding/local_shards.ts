@@ -8,7 +8,7 @@ import type { Clock } from "../../clock.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { KeyedKind } from "../keyed_actors.ts";
-import { type KeyedSendOptions, LivingActors } from "../living_actors.ts";
+import { InMemoryActors, type KeyedSendOptions } from "../living_actors.ts";
 import type { OpenShard } from "../open_shard.ts";
 import type { HistoryStore } from "../projection.ts";
 import type { SharedShard } from "../shared_store.ts";
@@ -58,7 +58,7 @@ export class DurableShard implements LocalShard {
 
 /** A shard of ordinary actors. */
 export class InMemoryShard implements LocalShard {
-  readonly actors: LivingActors;
+  readonly actors: InMemoryActors;
   readonly #system: ActorSystem;
   readonly #release: () => Promise<void>;
 
@@ -71,7 +71,7 @@ export class InMemoryShard implements LocalShard {
   ) {
     this.#system = system;
     this.#release = release;
-    this.actors = new LivingActors((stream) => kind.start(system, stream));
+    this.actors = new InMemoryActors((stream) => kind.start(system, stream));
     for (const key of kind.always) if (isHere(key)) this.actors.keep(streamOf(kind.name, key), clock);
   }
 

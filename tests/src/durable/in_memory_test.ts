@@ -83,3 +83,13 @@ Deno.test("beside durable actors there can be ordinary ones; no name is used twi
   assertEquals(await entities.at(Sums, "a").send(add(2)), "a: 2");
   assertThrows(() => entities.hostInMemory(Sums, (key) => new Sum(key)), TypeError, 'Cannot host "sum" twice');
 });
+
+Deno.test("an ordinary actor gets the fields of a message that has an idempotency key", async () => {
+  await using system = new VirtualSystem();
+  await using entities = await Entities.open(system);
+  entities.hostInMemory(Sums, (key) => new Sum(key));
+  const sum = entities.at(Sums, "a", { idempotencyKey: "1" });
+  sum.trySend(add(1));
+  await sum.doSend(add(2));
+  assertEquals(await sum.send(add(4)), "a: 7");
+});

@@ -1,5 +1,6 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { MemoryStore } from "../../../src/durable/mod.ts";
+import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
+import { engineOf } from "../../../src/durable/store.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Balance, Kept, live, Plain } from "./accounts.ts";
 
@@ -101,3 +102,58 @@ for (
     });
   });
 }
+
+test("disposing of a projection twice does not detach its successor", async () => {
+  await live(new MemoryStore(), async (entities, clock) => {
+    const first = entities.project("totals", Kept, Balance, () => {});
+    await first[Symbol.asyncDispose]();
+    let count = 0;
+    await entities.project("totals", Kept, Balance, (events) => count += events.length).caughtUp();
+    await first[Symbol.asyncDispose]();
+    await entities.at(Kept, "ada").send(add(1));
+    await clock.advance(100);
+    assertEquals(count, 1);
+  });
+});
+
+for (const method of ["cursor", "history", "moveCursor"] as const) {
+  test(`a projection reports that the store's ${method}() fails, and resumes`, async () => {
+    const store = new MemoryStore();
+    await live(store, async (entities, clock) => {
+      await entities.at(Kept, "ada").send(add(1));
+      const events = Array.fromAsync(entities.events);
+      const error = new Error("The disk is broken");
+      engineOf(store)[method] = () => {
+        Reflect.deleteProperty(engineOf(store), method);
+        return Promise.reject<never>(error);
+      };
+      const totals = entities.project("totals", Kept, Balance, () => {});
+      await clock.advance(1_000);
+      assertEquals(totals.status.toldId > 0, true);
+      await entities.close();
+      assertEquals(await events, [{ kind: "projection-failed", name: "totals", id: 0, error }]);
+    });
+  });
+}
+
+Deno.test("compaction keeps the events of a projection that has not processed any yet", async () => {
+  const folder = await Deno.makeTempDir();
+  try {
+    await using store = await SqliteStore.open(`${folder}/store.db`);
+    await live(store, async (entities) => {
+      const failed = Promise.withResolvers<void>();
+      await using _down = entities.project("totals", Kept, Balance, () => {
+        failed.resolve();
+        throw new Error("The database is down");
+      });
+      await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "ada").send(add(1))));
+      await failed.promise;
+      await store.compact();
+    });
+    let count = 0;
+    await live(store, (entities) => entities.project("totals", Kept, Balance, (all) => count += all.length).caughtUp());
+    assertEquals(count, 120);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+});
