@@ -36,14 +36,18 @@ import { TurnContext } from "./turn_context.ts";
 export interface EntityHost {
   readonly store: ShardStore;
   readonly gate: Gate;
+  /** Whether the shard has stopped starting actors. */
+  readonly isClosing: boolean;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** The time of the store, in ms since 1970. */
   now(): number;
   /** Runs `read` within the limit on actors that are loaded concurrently. */
   recover(stream: string, read: () => Promise<void>): Promise<void>;
-  /** Redelivers a message whose turn was not stored, because an earlier turn was rolled back or the shard has moved. */
+  /** Redelivers a message whose turn was not stored, when its actor is stopping or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
+  /** Tells an actor, if it is running. */
+  notify(stream: string, message: AnyMessage): void;
   /** A turn was stored: its messages and timers can go out. */
   stored(turn: Turn, position: number): void;
   /** A part of what is stored cannot be read. */
@@ -58,6 +62,23 @@ type Answer =
 /** The ordinary actor that runs the durable one of a stream. With its first message it reads the store. */
 export function runEntity(host: EntityHost, kind: HostedKind, stream: string): Actor<AnyMessage> {
   return new EntityActor(host, kind, stream);
+}
+
+/** A message whose turn was rolled back, with the reply that its sender waits for. */
+interface RolledBack {
+  readonly received: AnyMessage | Delivery;
+  readonly late: LateReply<unknown>;
+}
+
+/** A message of an actor to itself: it wakes the actor, or has supervision report the failure of a repeated turn. */
+class Reminder {
+  readonly type: string;
+  readonly failure: { readonly error: unknown } | undefined;
+
+  constructor(type: string, failure?: { readonly error: unknown }) {
+    this.type = type;
+    this.failure = failure;
+  }
 }
 
 class EntityActor extends Actor<AnyMessage> {
@@ -91,8 +112,11 @@ class EntityActor extends Actor<AnyMessage> {
   #passedTimers: Map<string, number> | undefined;
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
-  /** Messages that are being handled by the next owner of the shard. */
+  /** Messages that are being handled by the actor's successor. */
   #forwarded: Set<Promise<unknown>> | undefined;
+  /** Messages to handle again before any other, and the one that is being handled again. */
+  #rolledBack: RolledBack[] | undefined;
+  #redoing: RolledBack | undefined;
   /** Only with the test store: the state that a crash would leave. */
   #recovered = "";
 
@@ -105,14 +129,23 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** Waits for pending late replies, which would fail if the actor stopped first. */
   override async stopped(): Promise<void> {
-    if (this.#ahead > 0) await this.#host.gate.idle();
+    const { isClosing, gate } = this.#host;
+    if (this.#ahead > 0) await gate.idle();
+    while (this.#rolledBack !== undefined) {
+      if (isClosing) await this.#redo();
+      // A successor may be running already, and only one instance may write.
+      else for (const { late, received } of this.#takeRolledBack()) this.#again(late, received);
+      await gate.idle();
+    }
     if (this.#forwarded !== undefined) await Promise.allSettled(this.#forwarded);
   }
 
   /** Handles every message, in order of arrival. */
   [ANY_MESSAGE](received: AnyMessage | Delivery): unknown {
+    if (this.#rolledBack !== undefined) return this.#redo().then(() => this[ANY_MESSAGE](received));
+    if (received instanceof Reminder) return received.failure && Promise.reject(received.failure.error);
     const { room, closed } = this.#host.gate;
-    if (closed?.cause instanceof ShardLostError) return this.#forward(new LateReply(), received);
+    if (closed?.cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
     // The store is behind: no more messages are taken, so that the mailbox fills and senders wait.
     if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
     if (this.#isStale || this.#imports !== this.#host.gate.imports) return this.#recoverFor(received);
@@ -136,7 +169,7 @@ class EntityActor extends Actor<AnyMessage> {
       await this.#host.gate.settled(this.#stream);
       await this.#host.recover(this.#stream, () => this.#recover());
     } catch (cause) {
-      if (cause instanceof ShardLostError) return this.#forward(new LateReply(), received);
+      if (cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
       return this.#answerError(this.#recoveryError(cause, received), received);
     }
     return this[ANY_MESSAGE](received);
@@ -433,7 +466,7 @@ class EntityActor extends Actor<AnyMessage> {
     const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
     if (isFree && answer.kind === "reply") return answer.value;
-    const late = new LateReply<unknown>();
+    const late = this.#replyTo(received);
     this.#ahead++;
     const handling = turn?.handled && idOf(turn.handled);
     if (handling !== undefined) (this.#handling ??= new Set()).add(handling);
@@ -463,7 +496,7 @@ class EntityActor extends Actor<AnyMessage> {
     return new Promise((resolve, reject) => {
       this.#host.gate.push(this.#stream, undefined, (outcome) => {
         if (outcome.kind === "stored") return reject(failure);
-        const late = new LateReply<unknown>();
+        const late = this.#replyTo(received);
         this.#notStored(late, outcome, undefined, received);
         resolve(late);
       });
@@ -502,26 +535,54 @@ class EntityActor extends Actor<AnyMessage> {
       if (turn?.answered === undefined) return late.resolve(undefined);
       this.#answered!.doubt();
     }
-    this.#again(late, received);
+    if ((this.#rolledBack ??= []).push({ late, received }) === 1) {
+      this.#host.notify(this.#stream, new Reminder("~redo"));
+    }
   }
 
-  #again(late: LateReply<unknown>, received: AnyMessage | Delivery): Promise<void> {
-    return this.#host.again(this.#stream, received, late.signal).then(
-      (reply) => late.resolve(reply),
-      (error) => late.reject(error),
-    );
+  /** Handles rolled-back messages again. If some are rolled back once more, a nested call handles those first. */
+  async #redo(): Promise<void> {
+    const outer = this.#redoing;
+    for (const next of this.#takeRolledBack()) {
+      const { late, received } = this.#redoing = next;
+      if (late.signal.aborted) continue;
+      try {
+        const reply = await this[ANY_MESSAGE](received);
+        if (reply !== late) late.resolve(reply);
+      } catch (error) {
+        if (!late.isWanted) this.#host.notify(this.#stream, new Reminder(received.type, { error }));
+        late.reject(error);
+      }
+    }
+    this.#redoing = outer;
+  }
+
+  #takeRolledBack(): RolledBack[] {
+    const taken = this.#rolledBack ?? [];
+    this.#rolledBack = undefined;
+    return taken;
+  }
+
+  /** A message that is handled again keeps the reply of its first turn. */
+  #replyTo(received: AnyMessage | Delivery | undefined): LateReply<unknown> {
+    return (received && this.#redoing?.late) ?? new LateReply();
   }
 
   /** Forwards a message whose turn was not stored to the shard's new owner. */
   #forward(late: LateReply<unknown>, received: AnyMessage | Delivery): LateReply<unknown> {
     // The row of a timer is still in the store, where the next owner finds it.
     if (received instanceof Delivery && received.origin.kind === "timer") late.resolve(undefined);
-    else {
-      const forwarded = this.#forwarded ??= new Set();
-      const again = this.#again(late, received).finally(() => forwarded.delete(again));
-      forwarded.add(again);
-    }
+    else this.#again(late, received);
     return late;
+  }
+
+  /** Sends a message to the actor's successor, on this node or another. */
+  #again(late: LateReply<unknown>, received: AnyMessage | Delivery): void {
+    const forwarded = this.#forwarded ??= new Set();
+    const again = this.#host.again(this.#stream, received, late.signal)
+      .then((reply) => late.resolve(reply), (error) => late.reject(error))
+      .finally(() => forwarded.delete(again));
+    forwarded.add(again);
   }
 
   /** Why a message cannot be handled: the actor cannot be read, or the store has gone. */
@@ -558,7 +619,7 @@ class EntityActor extends Actor<AnyMessage> {
   /** Replies with an error. Timers and tells have no caller to see it, so for them it is thrown to supervision. */
   #answerError(error: MessageError, received: AnyMessage | Delivery): LateReply<unknown> {
     if (received instanceof Delivery && received.origin.kind !== "key") throw error;
-    const late = new LateReply<unknown>();
+    const late = this.#replyTo(received);
     late.reject(error);
     return late;
   }

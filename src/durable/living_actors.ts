@@ -86,13 +86,19 @@ export class LivingActors {
 
   /** Returns the address of an actor, starting it if necessary. */
   find(stream: string): Addr<AnyMessage> {
-    const known = this.#living.get(stream);
-    if (known?.isAlive) return known;
+    const known = this.running(stream);
+    if (known !== undefined) return known;
     if (this.#isClosed) throw closedError(stream, "the entities are closed");
     const addr = this.#start(stream);
     this.#living.set(stream, addr);
     cellOf(addr)!.onClosed(this.#forget);
     return addr;
+  }
+
+  /** The address of an actor, if it is running. */
+  running(stream: string): Addr<AnyMessage> | undefined {
+    const known = this.#living.get(stream);
+    return known?.isAlive ? known : undefined;
   }
 
   /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */

@@ -184,6 +184,16 @@ export class Shard implements EntityHost, Routes {
     return this.routes.send(stream, received, { timeout: Infinity, signal });
   }
 
+  /** See {@linkcode EntityHost.isClosing}. */
+  get isClosing(): boolean {
+    return this.#actors.isClosed;
+  }
+
+  /** See {@linkcode EntityHost.notify}. */
+  notify(stream: string, message: AnyMessage): void {
+    this.#actors.running(stream)?.doSend(message);
+  }
+
   /** See {@linkcode EntityHost.stored}. */
   stored({ tells, timers }: Turn, position: number): void {
     if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ ...tell, position, n })));

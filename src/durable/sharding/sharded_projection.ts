@@ -48,8 +48,10 @@ export class ShardedProjection implements Projection {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    const wasClosed = this.#isClosed;
     this.#isClosed = true;
     await Promise.all([...this.#parts].map((part) => part[Symbol.asyncDispose]()));
-    this.#plan.closed();
+    // By a second call, the name may belong to another projection.
+    if (!wasClosed) this.#plan.closed();
   }
 }

@@ -174,3 +174,36 @@ test("the failure of a message with a key does not reveal an earlier change that
     await Promise.all([assertRejects(() => ada.send(add(666)), NotStoredError), clock.advance(100)]);
   }, clock);
 });
+
+for (const isClosing of [false, true]) {
+  Deno.test(`tells behind a duplicate key are all handled in order${isClosing ? ", also during close()" : ""}`, async () => {
+    const store = new MemoryStore();
+    const numbers = Array.from({ length: 200 }, (_, n) => 1_000 + n);
+    await live(store, (entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1)));
+    await live(store, async (entities, clock) => {
+      const ada = entities.at(Plain, "ada");
+      await ada.send({ type: "list" });
+      const repeated = entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1));
+      for (const n of numbers) {
+        ada.trySend(add(n));
+        if (!isClosing) await undefined;
+      }
+      await (isClosing ? entities.close() : clock.advance(1));
+      assertEquals(await repeated, 1);
+    });
+    assertEquals(await live(store, (entities) => entities.at(Plain, "ada").send({ type: "list" })), [1, ...numbers]);
+  });
+}
+
+Deno.test("replies, rejections and failures behind a duplicate key are those of their second turn", async () => {
+  const store = new MemoryStore();
+  const keyed = (entities: Entities) => entities.at(Plain, "ada", { idempotencyKey: "k" }).send(add(1));
+  await live(store, keyed);
+  await live(store, async (entities) => {
+    const ada = entities.at(Plain, "ada");
+    await ada.send(add(0));
+    const asks = [keyed(entities), ...[2, 0, 13, 666, 4].map((n) => ada.send(add(n)))];
+    const outcomes = await Promise.all(asks.map((ask) => ask.catch((error) => (error.cause ?? error).message)));
+    assertEquals(outcomes, [1, 3, 3, "Bad luck after 2", "A bug after 2", 7]);
+  });
+});
