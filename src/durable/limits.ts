@@ -109,6 +109,18 @@ export const STEP_TIMEOUT_MS = 3_600_000;
 /** Workflows of a kind whose code runs between two yields to the event loop. Together they take about 1 ms. */
 export const REPLAYS_MAX = 32;
 
+/**
+ * Calls of `sleep` and `receive` between two `again`. A workflow that was unloaded during a wait reads and replays its
+ * whole history, so a loop without a limit would get slower for ever.
+ */
+export const WAITS_MAX = 10_000;
+
+/** The history length from which a waiting workflow keeps its suspended code. Shorter ones are cheap to replay. */
+export const KEPT_ENTRIES_MIN = 32;
+
+/** The number of pending commands of a workflow from which an index is cheaper than a search. */
+export const INDEXED_COMMANDS_MIN = 32;
+
 /** Unreceived messages per workflow. More than this indicates a bug in the sender. */
 export const INBOX_MAX = 1_000;
 

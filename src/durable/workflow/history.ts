@@ -10,6 +10,7 @@ import { DurableActor, type DurableContext } from "../durable_actor.ts";
 import { INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { AnsweredId } from "../turn.ts";
 import type { TurnContext } from "../turn_context.ts";
+import { addOpen, isOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import type { Refusal } from "./refusal.ts";
 
 /** An operation that the workflow code requests. */
@@ -37,14 +38,6 @@ export interface Settlement extends Answer {
 
 /** An entry of the history: a command was issued, or has completed. */
 export type Entry = { readonly asked: Command } | { readonly settled: Settlement };
-
-/** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
-interface Open {
-  readonly name: string;
-  readonly kind: Command["kind"];
-  readonly type?: string | undefined;
-  readonly dueAt?: number | undefined;
-}
 
 /** The state of a workflow. Its methods are its events. Field and method names are stored: do not rename them. */
 export class History {
@@ -134,17 +127,17 @@ function addEntries(history: History, entries: readonly Entry[], now: number): v
     if ("asked" in entry) {
       const { kind, name } = entry.asked;
       const { type, ms } = entry.asked as Partial<Extract<Command, { kind: "receive" }>>;
-      history.open.push({ name, kind, type, dueAt: ms === undefined ? undefined : Math.ceil(now + ms) });
+      addOpen(history.open, { name, kind, type, dueAt: ms === undefined ? undefined : Math.ceil(now + ms) });
       if (kind === "step") history.step = name;
       continue;
     }
     const { name, refusal } = entry.settled;
     settled.add(name);
+    const open = removeOpen(history.open, name);
     if (refusal !== undefined) history.refusal = refusal.text;
-    else if (history.open.some((open) => open.kind === "step" && open.name === name)) history.done++;
+    else if (open?.kind === "step") history.done++;
   }
   if (settled.size === 0) return;
-  history.open = history.open.filter(({ name }) => !settled.has(name));
   if (history.givenUp.length > 0) history.givenUp = history.givenUp.filter((name) => !settled.has(name));
 }
 
@@ -295,7 +288,7 @@ export type JournalMessage =
   | Forget;
 
 /** The approximate length of an entry without its value. */
-const ENTRY_LENGTH = 100;
+export const ENTRY_LENGTH = 100;
 
 /** Ms for which the history of a workflow that has ended is kept; its key and its result stay. */
 const HISTORY_KEPT_MS = 30 * 86_400_000;
@@ -308,7 +301,7 @@ export interface JournalHost {
    * Reports a change that did not come from the workflow's `Run`. `firstPage` returns the first page of the history,
    * whose latest entries may still be lost until the journal has answered its next message.
    */
-  happened(key: string, firstPage: () => Progress): void;
+  happened(key: string, history: History, firstPage: () => Progress): void;
   /** Reports a start. Returns the trace context to store, if tracing is enabled. */
   began(key: string, starter: string | undefined): string | undefined;
 }
@@ -339,7 +332,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   look(): Summary {
     const { isStarted, isOver, end, done, step, open, refusal } = this.#history;
-    const waits = open.findLast(({ kind }) => kind !== "step")?.name.slice(1);
+    const waits = withWaits(open).findLast(({ kind }) => kind !== "step")?.name.slice(1);
     return { isStarted, isOver, end, done, step, waits, refusal };
   }
 
@@ -398,8 +391,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   settle({ round, outcomes, spent }: Settle, ctx: DurableContext<JournalMessage>): void {
-    const open = new Set(this.#history.open.map(({ name }) => name));
-    const fresh = outcomes.filter(({ name }) => open.has(name));
+    const fresh = outcomes.filter(({ name }) => isOpen(this.#history.open, name));
     if (round !== this.#history.round || fresh.length === 0) return;
     this.#change(ctx, () => this.persist({ type: "settled", outcomes: fresh }), spent);
   }
@@ -426,7 +418,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   #happened(ctx: DurableContext<JournalMessage>): void {
-    this.#host.happened(ctx.key, () => this.#progress(ctx, 0, true));
+    this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
   }
 
   get #history(): History {
@@ -468,7 +460,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #expired({ now }: DurableContext<JournalMessage>): string[] {
     const { open, end, isOver } = this.#history;
     if (end !== undefined || isOver) return [];
-    return open.filter(({ dueAt = Infinity }) => dueAt <= now).map(({ name }) => name);
+    return withWaits(open).filter(({ dueAt = Infinity }) => dueAt <= now).map(({ name }) => name);
   }
 
   /** Matches inbox messages to pending `receive` calls in order, skipping expired ones. Returns whether any matched. */
@@ -477,7 +469,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (inbox.length === 0) return false;
     const taken = new Set<number>();
     const places: { name: string; at: number }[] = [];
-    for (const { name, kind, type } of open) {
+    for (const { name, kind, type } of withWaits(open)) {
       if (kind !== "receive" || expired.includes(name)) continue;
       const at = inbox.findIndex((message, at) => message.type === type && !taken.has(at));
       if (at < 0) continue;
@@ -511,7 +503,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
 /** The earliest deadline of the pending commands, in ms since 1970. */
 function wakeAt({ open, end, isOver }: History): number {
   let at = Infinity;
-  if (end === undefined && !isOver) { for (const { dueAt = Infinity } of open) at = Math.min(at, dueAt); }
+  if (end !== undefined || isOver) return at;
+  for (const { dueAt = Infinity } of withWaits(open)) at = Math.min(at, dueAt);
   return at;
 }
 

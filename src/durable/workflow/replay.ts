@@ -7,7 +7,7 @@ import { isRejection } from "../../errors.ts";
 import { refuseText } from "../../internal/check_number.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
-import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS } from "../limits.ts";
+import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS, WAITS_MAX } from "../limits.ts";
 import { encode } from "../state.ts";
 import type { Answer, Command, Entry, Settlement } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
@@ -17,6 +17,8 @@ import { messageOf, refusalOf, rejectionFrom } from "./refusal.ts";
 /** A step with its functions and options, which are not stored. */
 export interface Step {
   readonly command: Extract<Command, { kind: "step" }>;
+  /** How many steps the code requested before this one. */
+  readonly order: number;
   readonly run: (ctx: StepContext) => unknown;
   readonly undo: ((result: unknown, ctx: StepContext) => unknown) | undefined;
   readonly tries: number;
@@ -53,6 +55,8 @@ export class Replay {
   readonly #counts: Map<string, number> = new Map();
   /** The promises of pending commands, by name. */
   readonly #waiting: Map<string, PromiseWithResolvers<unknown>> = new Map();
+  /** How often the code has called `sleep` or `receive`. */
+  #waits = 0;
   #isOpen = true;
   #held: HeldError | undefined;
 
@@ -138,7 +142,7 @@ export class Replay {
         refuseText("timeout", timeout);
         if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
         const unique = this.#unique(`${name}`);
-        const functions = { run, undo: undo as Step["undo"], tries, timeout };
+        const functions = { order: this.steps.size, run, undo: undo as Step["undo"], tries, timeout };
         const make = (): Command => ({ kind: "step", name: unique, id: randomUuid() });
         return this.#ask("step", unique, make, functions) as Promise<never>;
       },
@@ -203,6 +207,9 @@ export class Replay {
     // A concurrent branch may still be running after the end.
     if (this.isOver || this.#held !== undefined) return never();
     let command = this.#known[this.#at];
+    if (kind !== "step" && ++this.#waits > WAITS_MAX && command === undefined) {
+      return this.#hold(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
+    }
     if (command === undefined) this.#fresh.push(command = make());
     else if (command.name !== name || command.kind !== kind) {
       return this.#hold(`its code asks for "${name}", where it asked for "${command.name}" before`);

@@ -3,18 +3,26 @@
  * @module
  */
 
-import type { Clock } from "../../clock.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import type { AnyMessage } from "../../message.ts";
+import { NotStoredError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import { checkIdleTimeout, HostedKind } from "../hosted_kind.ts";
 import type { WorkflowView } from "../inspection.ts";
 import { closedError } from "../living_actors.ts";
 import { Semaphore } from "../semaphore.ts";
-import { IDLE_TIMEOUT_MS, REPLAYS_MAX, STEPS_MAX, WAITING_SHOWN_MAX } from "../limits.ts";
+import {
+  IDLE_TIMEOUT_MS,
+  KEPT_ENTRIES_MIN,
+  REPLAYS_MAX,
+  RETRY_MIN_MS,
+  STEPS_MAX,
+  WAITING_SHOWN_MAX,
+} from "../limits.ts";
 import type { Shard } from "../shard.ts";
 import { keyOf, streamOf } from "../turn.ts";
-import { Journal, type JournalHost, type Progress, type Summary } from "./history.ts";
+import { type History, Journal, type JournalHost, type Progress, type Summary } from "./history.ts";
 import type { WorkflowCode, WorkflowOptions, WorkflowStatus } from "./kind.ts";
 import type { Operation } from "./ref.ts";
 import { HeldError } from "./replay.ts";
@@ -57,6 +65,11 @@ export class Workflows implements RunHost {
   readonly #plan: WorkflowPlan;
   readonly #emit: (event: DurableEvent) => void;
   readonly #runs: Map<string, Run> = new Map();
+  /**
+   * The runs of long histories, which continue after a wait without a replay. An entry goes when its journal is
+   * unloaded or reloaded, so this cache has the same bounds as the loaded actors.
+   */
+  readonly #kept: WeakMap<History, Run> = new WeakMap();
   /** The most recently suspended workflows, for the observer. They are unloaded, or soon will be. */
   readonly #suspended: Map<string, WorkflowView> = new Map();
   /** Callers that wait for the end of a workflow, by key. */
@@ -74,7 +87,7 @@ export class Workflows implements RunHost {
     this.#emit = emit;
     const host: JournalHost = {
       version: codes.length - 1,
-      happened: (key, firstPage) => this.#wake(key, firstPage),
+      happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
     this.kind = new HostedKind(name, () => new Journal(host), { idleTimeout });
@@ -180,12 +193,18 @@ export class Workflows implements RunHost {
   }
 
   /** Wakes the run of a workflow, or starts one. */
-  #wake(key: string, firstPage?: () => Progress): void {
+  #wake(key: string, history?: History, firstPage?: () => Progress): void {
     if (this.#isClosed) return;
     const run = this.#runs.get(key);
     if (run !== undefined && !run.hasFailed) return run.wake();
     run?.stop();
     this.#suspended.delete(key);
+    if (history !== undefined && history.entries.length >= KEPT_ENTRIES_MIN) {
+      const kept = this.#kept.get(history);
+      const next = kept?.resume(history) ? kept : new Run(this, key);
+      this.#kept.set(history, next);
+      return void this.#runs.set(key, next);
+    }
     const known = firstPage?.();
     // Undoing must not start before the end is stored, so in that case the run reads from the journal.
     this.#runs.set(key, new Run(this, key, known?.isLast && known.summary.end === undefined ? known : undefined));
@@ -214,12 +233,19 @@ export class Workflows implements RunHost {
       const waiting = this.#waiting.get(key) ?? new Set();
       this.#waiting.set(key, waiting.add(wake));
       const forget = signal && onAbort(signal, () => wake(undefined));
+      let retry: ClockTimer | undefined;
       try {
         const summary = await this.#summaryOf(key);
         if (hasEnded(summary) || signal?.aborted) return summary;
         const last = await promise;
         if (last !== undefined && hasEnded(last)) return last;
+      } catch (error) {
+        if (!(error instanceof NotStoredError) || this.#isClosed || signal?.aborted) throw error;
+        // The read was queued behind a commit that the store refused. The workflow continues, and so does the wait.
+        retry = this.clock.schedule(RETRY_MIN_MS, () => wake(undefined));
+        await promise;
       } finally {
+        retry?.cancel();
         forget?.();
         waiting.delete(wake);
         if (waiting.size === 0) this.#waiting.delete(key);

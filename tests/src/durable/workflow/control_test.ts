@@ -268,3 +268,36 @@ test("a workflow that is loaded again after again() passes the checks of the tes
     assertEquals((await job.status()).kind, "done");
   }, { clock });
 });
+
+test("result() keeps waiting when the store refuses another request", async () => {
+  const world = newWorld();
+  await live(async (_, { receive }) => (await receive("note")).text, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    world.store.fault = () => "full";
+    const refused = assertRejects(() => job.send(note("refused")));
+    const result = job.result().catch(String);
+    await refused;
+    world.store.fault = () => undefined;
+    await job.send(note("stored"));
+    await clock.advance(5_000);
+    assertEquals(await result, "stored");
+  }, world);
+});
+
+test("a step that was given up just before a restart does not fail the next round", async () => {
+  const world = newWorld();
+  const code: Code = async (round, { step, again }) => {
+    if (round === 2) return await step("a", () => "done");
+    step("a", () => {
+      // Giving up is stored, but the outcome is not.
+      let commits = 0;
+      world.store.fault = () => commits++ > 0 ? "full" : undefined;
+      throw new Error("No answer");
+    }, { tries: 1 });
+    return await again(2);
+  };
+  await live(code, (job, clock) => job.start(1).then(() => clock.advance(1)), world);
+  world.store.fault = () => undefined;
+  await live(code, async (job) => assertEquals(await job.result(), "done"), world);
+});

@@ -1,0 +1,75 @@
+/**
+ * The pending commands of a workflow. They are stored as one list, in which only the order of the waits (`sleep` and
+ * `receive`) matters. A long list gets an index, so that a step of a wide fan-out costs as much as a single step.
+ * @module
+ */
+
+import { INDEXED_COMMANDS_MIN } from "../limits.ts";
+
+/** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
+export interface Open {
+  readonly name: string;
+  readonly kind: "step" | "sleep" | "receive";
+  readonly type?: string | undefined;
+  readonly dueAt?: number | undefined;
+}
+
+/** The positions of the steps in long lists, by name. An indexed list has its waits first. */
+const indexes = new WeakMap<readonly Open[], Map<string, number>>();
+
+function indexOf(list: readonly Open[]): Map<string, number> | undefined {
+  return list.length < INDEXED_COMMANDS_MIN ? undefined : indexes.get(list);
+}
+
+/** Like `indexOf`, but builds a missing index. That reorders the list, so only events may call this. */
+function ensureIndex(list: Open[]): Map<string, number> | undefined {
+  let index = indexOf(list);
+  if (index !== undefined || list.length < INDEXED_COMMANDS_MIN) return index;
+  indexes.set(list, index = new Map());
+  list.sort((a, b) => Number(a.kind === "step") - Number(b.kind === "step"));
+  for (const [at, { name, kind }] of list.entries()) if (kind === "step") index.set(name, at);
+  return index;
+}
+
+/** A part of the list that contains all waits, in order. It may contain steps too. */
+export function withWaits(list: readonly Open[]): readonly Open[] {
+  const steps = indexOf(list)?.size ?? 0;
+  return steps === 0 ? list : list.slice(0, -steps);
+}
+
+/** Whether the named command is pending. */
+export function isOpen(list: readonly Open[], name: string): boolean {
+  return indexOf(list)?.has(name) || list.some((open) => open.name === name);
+}
+
+/** Adds a command to the list. */
+export function addOpen(list: Open[], open: Open): void {
+  const index = ensureIndex(list);
+  if (index === undefined) return void list.push(open);
+  // A wait takes the place of the first step, which moves to the end.
+  const at = open.kind === "step" ? list.length : list.length - index.size;
+  const last = list[at] ?? open;
+  if (last.kind === "step") index.set(last.name, list.length);
+  list.push(last);
+  list[at] = open;
+}
+
+/** Removes the named command from the list, and returns it. */
+export function removeOpen(list: Open[], name: string): Open | undefined {
+  const index = ensureIndex(list);
+  let at = index?.get(name) ?? list.findIndex((open) => open.name === name);
+  if (at < 0) return undefined;
+  const removed = list[at];
+  // Later waits move up, and the last step fills the remaining gap.
+  const ordered = list.length - (index?.size ?? 0);
+  for (; at + 1 < ordered; at++) list[at] = list[at + 1]!;
+  const last = list.pop()!;
+  if (index === undefined) return removed;
+  index.delete(name);
+  if (at < list.length) {
+    list[at] = last;
+    index.set(last.name, at);
+  }
+  if (list.length < INDEXED_COMMANDS_MIN) indexes.delete(list);
+  return removed;
+}
