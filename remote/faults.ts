@@ -15,7 +15,7 @@ import {
   type SendResult,
   UnhandledMessageError,
 } from "../mod.ts";
-import { keepStart } from "../src/spi.ts";
+import { keepStart, textOf } from "../src/spi.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "./errors.ts";
 import type { Fault } from "./wire/frame.ts";
 import { FAULT_TEXT_MAX, type FaultReason } from "./wire/server_session.ts";
@@ -107,14 +107,7 @@ function rejection({ message, detail }: Fault): Rejection<unknown> {
   }
 }
 
-/** The message of an error, or any other thrown value as a string. */
-export function textOf(error: unknown): string {
-  try {
-    return String(error instanceof Error ? error.message : error);
-  } catch {
-    return "(unreadable)";
-  }
-}
+export { textOf };
 
 /**
  * Joins the messages of an error and its causes. Only text crosses the wire, and the top-level message of an error that

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { textOf } from "../internal/error_text.ts";
 import { Actor } from "../actor.ts";
 import { Rejection } from "../errors.ts";
 import { ANY_MESSAGE } from "../internal/dispatch.ts";
@@ -633,10 +634,6 @@ class HeldBy extends Error {
     super(`Cannot read ${what}`, { cause });
     this.what = what;
   }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** The reply to a stale timer or a duplicate tell. */

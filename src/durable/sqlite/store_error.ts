@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../internal/error_text.ts";
 import { StoreError, type StoreErrorReason } from "../errors.ts";
 import { SqliteError } from "./thread.ts";
 
@@ -35,8 +36,4 @@ export function storeError(action: string, cause: unknown): StoreError {
   if (!(cause instanceof SqliteError)) return new StoreError("unreadable", `${action}: ${textOf(cause)}`, { cause });
   const [reason, text] = BY_CODE[cause.code & 0xff] ?? [BY_NAME[cause.kind] ?? "unreadable", cause.message];
   return new StoreError(reason, `${action}: ${text}`, { cause });
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

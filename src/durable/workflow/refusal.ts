@@ -50,12 +50,3 @@ export function refusalOf(error: Rejection<unknown>): Refusal {
 export function rejectionFrom({ text, detail, isGivenUp }: Refusal): Rejection<unknown> {
   return isGivenUp ? new StepGivenUpError(text) : new Rejection<unknown>(text, decode(detail));
 }
-
-/** The message of anything that user code has thrown. */
-export function messageOf(error: unknown): string {
-  try {
-    return String(error instanceof Error ? error.message : error);
-  } catch {
-    return "(unreadable)";
-  }
-}

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../internal/error_text.ts";
 import { isRejection } from "../../errors.ts";
 import { refuseText } from "../../internal/check_number.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -12,7 +13,7 @@ import { encode } from "../state.ts";
 import type { Answer, Command, Entry, Settlement } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
 import { encodeGiven } from "./ref.ts";
-import { messageOf, refusalOf, rejectionFrom } from "./refusal.ts";
+import { refusalOf, rejectionFrom } from "./refusal.ts";
 
 /** A step with its functions and options, which are not stored. */
 export interface Step {
@@ -177,7 +178,7 @@ export class Replay {
       if (!isRejection(error)) throw error;
       this.#endWith({ refusal: refusalOf(error) });
     }).catch((error) => {
-      this.#hold(`its code has failed: ${messageOf(error)}`);
+      this.#hold(`its code has failed: ${textOf(error)}`);
     });
   }
 

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../internal/error_text.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
@@ -10,7 +11,6 @@ import { RETRY_MIN_MS } from "../limits.ts";
 import { streamOf } from "../turn.ts";
 import type { Beginning, Entry, History, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
-import { messageOf } from "./refusal.ts";
 import { HeldError, never, Replay } from "./replay.ts";
 import { type Ended, Steps, type StepsHost, type StepsOwner } from "./steps.ts";
 import type { StepFailure } from "./task.ts";
@@ -356,7 +356,7 @@ export class Run implements StepsOwner {
   fail(error: unknown): void {
     if (this.#isStopped) return;
     this.hasFailed = true;
-    this.#codeError = error instanceof HeldError ? error : new HeldError(messageOf(error));
+    this.#codeError = error instanceof HeldError ? error : new HeldError(textOf(error));
     this.#host.held(this.#key, this.#codeError);
     if (!(error instanceof HeldError)) this.#steps.rejectSkips(error);
     // If the journal takes no outcomes either, there is no use in running the remaining steps.

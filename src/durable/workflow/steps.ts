@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../internal/error_text.ts";
 import type { Clock } from "../../clock.ts";
 import type { Handling } from "../../internal/instrument.ts";
 import { StoreLostError } from "../errors.ts";
@@ -18,7 +19,6 @@ import {
   lengthOf,
   type Settlement,
 } from "./history.ts";
-import { messageOf } from "./refusal.ts";
 import { type HeldError, never, type Step } from "./replay.ts";
 import { type StepFailure, Task, type TaskHost, type TaskOptions } from "./task.ts";
 
@@ -166,7 +166,7 @@ export class Steps implements TaskHost {
   rejectSkips(cause: unknown): void {
     for (const [step, { reject }] of this.#skips ?? []) {
       const target = `/${streamOf(this.#host.name, this.#key)}`;
-      const text = `Cannot tell whether "${step}" of ${target} was skipped: ${messageOf(cause)}`;
+      const text = `Cannot tell whether "${step}" of ${target} was skipped: ${textOf(cause)}`;
       reject(new StoreLostError(text, { target, messageType: "skip", cause }));
     }
   }

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { textOf } from "../../internal/error_text.ts";
 import type { Clock } from "../../clock.ts";
 import { isRejection } from "../../errors.ts";
 import type { Handling } from "../../internal/instrument.ts";
@@ -16,7 +17,7 @@ import { encode } from "../state.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
 import { type Answer, lengthOf } from "./history.ts";
 import type { StepContext } from "./kind.ts";
-import { messageOf, refusalOf } from "./refusal.ts";
+import { refusalOf } from "./refusal.ts";
 import { HeldError } from "./replay.ts";
 
 /** Why a step has no answer yet, and how often it was tried. */
@@ -94,7 +95,7 @@ export class Task {
       const { error } = result;
       // The task stays pending until it is settled manually.
       if (error instanceof HeldError) return this.#host.holds(step, error);
-      this.#host.tryFailed({ step, error: messageOf(error), tries: count });
+      this.#host.tryFailed({ step, error: textOf(error), tries: count });
       if (count >= tries && !isUndo) return this.#end(undefined);
       await this.#pause(pauseMs);
       if (this.#isOver) return;
