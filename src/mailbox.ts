@@ -403,8 +403,7 @@ export class Mailbox implements Resumable {
 
   /** Whether a message would be taken now. */
   get hasRoom(): boolean {
-    if (this.#used >= this.#mark) return false;
-    return this.#line === undefined || this.#line.first === undefined || this.#hasRoomForMore();
+    return this.#used < this.#mark && (this.#line === undefined || this.#hasRoomForMore());
   }
 
   /** Whether senders wait although there is room. They are admitted in batches, when half of the mailbox is free. */
@@ -426,10 +425,7 @@ export class Mailbox implements Resumable {
 
   /** Asks the strategy for the size of a message; throws what it throws, or a `RangeError`. */
   measure(message: AnyMessage): number {
-    if (this.#size === undefined) return 1;
-    const size = this.#size(message as never);
-    if (typeof size === "number" && size >= 0 && size < Infinity) return size;
-    throw new RangeError(`Cannot count a message of size ${size}: size() must give a finite number >= 0`);
+    return this.#size === undefined ? 1 : checkSize(this.#size(message as never));
   }
 
   /** Enqueues a message; the caller has checked {@linkcode hasRoom}. */
@@ -591,4 +587,9 @@ export class Mailbox implements Resumable {
     this.#isWanted = this.#isWoken = false;
     this.#stream!.controller.enqueue(this.#queue);
   }
+}
+
+function checkSize(size: unknown): number {
+  if (typeof size === "number" && size >= 0 && size < Infinity) return size;
+  throw new RangeError(`Cannot count a message of size ${size}: size() must give a finite number >= 0`);
 }

@@ -28,24 +28,35 @@ const TYPES_MAX = 10_000;
 /** Caches the types that passed the check and had a handler, so that it is not repeated for each message. */
 const allowed: Set<string> = new Set();
 /** The last two types that were looked up. The next message usually has one of them. */
-let last = "";
-let beforeLast = "";
+const recent = { last: "", beforeLast: "" };
 
 /**
  * Looks up the handler for a message type. Handlers are not cached, because an actor may reassign a field at any time
  * to change its behaviour. An error from a getter propagates.
  */
 export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
-  const isAllowed = type === last || type === beforeLast || lookUp(type);
-  const handler: unknown = isAllowed ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  if (typeof handler === "function") return handler as AnyHandler;
+  const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
+  return typeof handler === "function" ? handler as AnyHandler : catchAllOf(actor);
+}
+
+/**
+ * A copy of {@linkcode handlerOf} for tells. V8 caches a computed property for each place in the source, as long as it
+ * sees only one name there. With a place of its own, a stream of tells of one type stays fast between asks.
+ */
+export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
+  const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
+  return typeof handler === "function" ? handler as AnyHandler : catchAllOf(actor);
+}
+
+function catchAllOf(actor: AnyActor): AnyHandler | undefined {
   return (actor as { [ANY_MESSAGE]?: AnyHandler })[ANY_MESSAGE];
 }
 
-function lookUp(type: string): boolean {
+function isAllowed(type: string): boolean {
+  if (type === recent.last || type === recent.beforeLast) return true;
   if (!allowed.has(type)) return false;
-  beforeLast = last;
-  last = type;
+  recent.beforeLast = recent.last;
+  recent.last = type;
   return true;
 }
 

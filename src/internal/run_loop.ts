@@ -28,6 +28,7 @@ import {
   Suspension,
 } from "./control_lane.ts";
 import { Delay } from "./delay.ts";
+import { tellHandlerOf } from "./dispatch.ts";
 import { IdleTimer } from "./idle_timer.ts";
 import { classNameOf, Incarnation, unhandled } from "./incarnation.ts";
 import { type Handling, observe, probeOf } from "./instrument.ts";
@@ -502,7 +503,7 @@ export class RunLoop implements Resumable, Waiting {
     let result: unknown;
     setRunning(this.#cell);
     try {
-      const handler = incarnation.handlerOf(message);
+      const handler = tellHandlerOf(incarnation.actor, message.type);
       if (handler !== undefined) result = handler.call(incarnation.actor, message, incarnation.context);
       else failUnhandled(this.#cell, workOf(message));
     } catch (error) {

@@ -28,19 +28,26 @@ const NO_CONTEXTS: Contexts = {
   getStore: () => undefined,
 };
 
-let running: Cell | undefined;
+/**
+ * The handler on the stack, and whether it has entered an async context midway. Every message writes this, and V8
+ * reaches the fields of a constant faster than the variables of a module.
+ */
+const running: { cell: Cell | undefined; hasEntered: boolean } = { cell: undefined, hasEntered: false };
 
 /** The cell whose handler is on the stack; undefined after the handler's first `await`. */
 export function runningCell(): Cell | undefined {
-  return running;
+  return running.cell;
 }
 
 /** Says whose handler is on the stack. */
 export function setRunning(cell: Cell | undefined): void {
-  running = cell;
-  if (!hasEntered) return;
-  // The handler that loaded the contexts has returned. The rest of this microtask must not run in its context.
-  hasEntered = false;
+  running.cell = cell;
+  if (cell === undefined && running.hasEntered) leaveContext();
+}
+
+/** The handler that loaded the contexts has returned. The rest of this microtask must not run in its context. */
+function leaveContext(): void {
+  running.hasEntered = false;
   contexts!.enterWith(undefined);
 }
 
@@ -58,7 +65,6 @@ export function ownerOf(signal: AbortSignal & { [OWNER]?: Cell } | undefined): C
 }
 
 let contexts: Contexts | undefined;
-let hasEntered = false;
 
 /** Call before each send. The first send from an async handler loads `AsyncLocalStorage`. */
 export function trackSender(): void {
@@ -68,7 +74,7 @@ export function trackSender(): void {
   contexts = loadContexts();
   // The running handler was started without a context.
   contexts.enterWith(sender);
-  hasEntered = true;
+  running.hasEntered = true;
 }
 
 /** The actor that sends now, as far as that is known; `signal` is the one that it sends with. */

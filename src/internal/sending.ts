@@ -213,12 +213,14 @@ export function writable(cell: Cell): WritableStream<AnyMessage> {
 /** Puts a tell into a mailbox that has room. */
 function accept(cell: Cell, mailbox: Mailbox, message: AnyMessage, size: number): void {
   if (size === 1 && cell.runtime.instrument === undefined) mailbox.accept(message, 1);
-  else {
-    const queued = entryFor(cell, message, size);
-    mailbox.accept(queued, size);
-    if (queued instanceof TracedEnvelope) queued.ticket.admitted();
-  }
+  else acceptWrapped(mailbox, entryFor(cell, message, size), size);
   cell.loop.arrived();
+}
+
+/** Separate from `accept`, which must stay small for V8 to inline it. */
+function acceptWrapped(mailbox: Mailbox, queued: Queued, size: number): void {
+  mailbox.accept(queued, size);
+  if (queued instanceof TracedEnvelope) queued.ticket.admitted();
 }
 
 /** The mailbox entry for a tell, with a ticket if the actor is traced. */
