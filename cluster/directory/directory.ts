@@ -123,6 +123,11 @@ export class Directory {
     return [...applied.values()].filter(({ before, reason }) => before !== undefined || reason === "");
   }
 
+  /** The entry of one node under a name. */
+  entryOf(node: string, name: string): Location | undefined {
+    return this.#owners.get(node)?.entries.get(name);
+  }
+
   /** Removes and returns the entries of a node that is gone. */
   remove(node: string): Location[] {
     const owned = this.#owners.get(node);

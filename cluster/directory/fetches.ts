@@ -47,6 +47,7 @@ export class Fetches {
 
   /** When the next request is to be repeated, or a join stops waiting. */
   get nextAt(): number {
+    if (this.#open.size === 0) return this.#catchUpEndsAt;
     let next = this.#catchUpEndsAt;
     for (const at of this.#open.values()) next = Math.min(next, at);
     return next;
@@ -101,6 +102,7 @@ export class Fetches {
 
   /** The nodes that are to be asked again. */
   due(now: number): string[] {
+    if (this.#open.size === 0) return [];
     return [...this.#open].filter(([, at]) => at <= now).map(([id]) => id);
   }
 

@@ -74,7 +74,7 @@ export class AntiEntropy {
 
   /** Answers a digest that differs, or a join, with all records. */
   answer(sender: MemberRecord, digest: number | undefined): void {
-    if (digest !== this.#options.view.digest) this.#sendState(sender, undefined);
+    if (digest === undefined || digest !== this.#options.view.digest) this.#sendState(sender, undefined);
   }
 
   /** Merges the sender's state. With `wantsReply`, answers with the records that the sender lacks. */

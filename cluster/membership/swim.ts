@@ -49,7 +49,7 @@ export class Swim {
   readonly #view: View;
   readonly #prober: Prober;
   readonly #antiEntropy: AntiEntropy;
-  readonly #effects: Effect[] = [];
+  #effects: Effect[] = [];
   // True from the first join request until a seed answers.
   #isJoining = false;
   readonly #gossip: Gossip;
@@ -244,7 +244,9 @@ export class Swim {
     this.#time.pass(now);
     act();
     this.#gossip.soon();
-    return this.#effects.splice(0);
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
   }
 
   #receive(packet: Packet): void {

@@ -149,8 +149,10 @@ export class View {
       const goneMs = gone === undefined ? 0 : Math.round(this.#options.time.now - gone.at);
       return goneMs === 0 ? record : { ...record, goneMs };
     };
-    const forgotten = [...this.list.forgotten()].map((record) => ({ ...told(record), isForgotten: true }));
-    return [this.#self, ...[...this.list.values()].map(told), ...forgotten];
+    const records = [this.#self];
+    for (const record of this.list.values()) records.push(isAlive(record) ? record : told(record));
+    for (const record of this.list.forgotten()) records.push({ ...told(record), isForgotten: true });
+    return records;
   }
 
   #hear(said: Update, isSpread: boolean): void {
@@ -294,7 +296,7 @@ export class View {
   #checkAddress({ addr }: MemberRecord): void {
     // In a large cluster a few nodes connect to find out, and gossip the result.
     const isOneOfFew = this.#options.random.next() * this.size < ANNOUNCED_MAX;
-    if (this.list.allAliveAt(addr).length > 1 && isOneOfFew) this.#options.contested(addr);
+    if (isOneOfFew && this.list.allAliveAt(addr).length > 1) this.#options.contested(addr);
   }
 
   #setVersion(record: MemberRecord): void {

@@ -171,7 +171,7 @@ export class Core {
     if (body.kind === "page") this.#applyPage(sender.id, body.page, now);
     else {
       const page = this.#pageFor(body);
-      if (page !== undefined) this.#send(sender.addr, { kind: "page", page });
+      if (page !== undefined) this.#sendDirectory(sender.addr, { kind: "page", page });
     }
     return this.#drainEffects(now);
   }
@@ -192,8 +192,9 @@ export class Core {
     const before = this.#ownLocation(name);
     if (!this.#own.set(name, actorType, isGroup)) return this.#drainEffects(now);
     if (before !== undefined) this.#emit({ kind: "gone", location: before, reason: "" });
-    this.#emit({ kind: "appeared", location: this.#ownLocation(name)! });
-    this.#checkIfNameLost(name);
+    const location = this.#ownLocation(name)!;
+    this.#emit({ kind: "appeared", location });
+    this.#checkIfNameLost(name, location);
     return this.#afterSwim(this.#swim.setVersion(this.#own.version, now), now);
   }
 
@@ -236,8 +237,7 @@ export class Core {
   #collectEffects(effects: readonly SwimEffect[], now: number): void {
     for (const effect of effects) {
       if (effect.kind === "send") {
-        const { packet, ...rest } = effect;
-        this.#effects.push({ ...rest, message: { kind: "packet", packet } });
+        this.#send(effect.addr, { kind: "packet", packet: effect.packet }, effect.isBulk, effect.isFresh);
       } else this.#onMemberEvent(effect.event, now);
     }
   }
@@ -272,11 +272,11 @@ export class Core {
     const bytesMax = this.#fetches.bytesMaxOf(id);
     const { uid, addr, version: until } = member;
     const request = { kind: "request", ...this.#directory.requestOf(id, uid) } as const;
-    this.#send(addr, bytesMax === undefined ? request : { ...request, bytesMax }, isRepeated);
+    this.#sendDirectory(addr, bytesMax === undefined ? request : { ...request, bytesMax }, isRepeated);
     // If a member has relayed these entries before, ask it at once: the owner may stay unreachable for a long time.
     const before = isRepeated ? undefined : this.member(this.#fetches.helperOf(id) ?? "");
     const helper = isRepeated ? this.#swim.anyBut(id) : before;
-    if (helper?.status === "up") this.#send(helper.addr, { ...request, node: id, until });
+    if (helper?.status === "up") this.#sendDirectory(helper.addr, { ...request, node: id, until });
   }
 
   /**
@@ -292,7 +292,7 @@ export class Core {
     const known = this.#directory.versionOf(id, page.uid);
     for (const { name, before, reason } of this.#directory.take(id, page)) {
       if (before !== undefined) this.#gone(before, reason);
-      const location = this.#directory.lookup(name).find(({ node }) => node === id);
+      const location = this.#directory.entryOf(id, name);
       if (location === undefined) continue;
       this.#emit({ kind: "appeared", location });
       this.#checkIfNameLost(name);
@@ -321,8 +321,7 @@ export class Core {
   }
 
   /** Emits `name-lost` once when another node wins a name that this node has registered too. */
-  #checkIfNameLost(name: string): void {
-    const own = this.#ownLocation(name);
+  #checkIfNameLost(name: string, own: Location | undefined = this.#ownLocation(name)): void {
     const winner = own && winnerOf(this.#directory.lookup(name));
     if (own !== undefined && this.#lost.isNews(own, winner)) this.#emit({ kind: "name-lost", name, winner: winner! });
   }
@@ -331,9 +330,13 @@ export class Core {
     return this.#own.get(name, this.self.id, this.self.uid);
   }
 
-  #send(addr: string, body: DirectoryMessage["body"], isFresh = false): void {
+  #sendDirectory(addr: string, body: DirectoryMessage["body"], isFresh = false): void {
     const message = { cluster: this.#options.cluster, sender: this.self, body };
-    const effect = { kind: "send", addr, message: { kind: "directory", message }, isBulk: true } as const;
+    this.#send(addr, { kind: "directory", message }, true, isFresh);
+  }
+
+  #send(addr: string, message: ClusterMessage, isBulk: boolean, isFresh = false): void {
+    const effect = { kind: "send", addr, message, isBulk } as const;
     this.#effects.push(isFresh ? { ...effect, isFresh } : effect);
   }
 

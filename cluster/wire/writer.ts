@@ -52,7 +52,7 @@ export class Writer {
     // A UTF-16 unit takes at most three bytes. Most strings are short, so leave one byte for the length.
     this.#reserve(text.length * 3 + 10);
     const start = this.#length;
-    const { written } = UTF8.encodeInto(text, this.#bytes.subarray(start + 1));
+    const written = writeUtf8(text, this.#bytes, start + 1);
     this.#length = start + 1 + written;
     this.#prefix(start, written);
   }
@@ -104,4 +104,14 @@ export class Writer {
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
   }
+}
+
+/** Returns how many bytes it wrote. Names are mostly short ASCII, which a loop copies faster than `encodeInto`. */
+function writeUtf8(text: string, bytes: Uint8Array, start: number): number {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7F) return UTF8.encodeInto(text, bytes.subarray(start)).written;
+    bytes[start + i] = code;
+  }
+  return text.length;
 }
