@@ -123,6 +123,9 @@ interface Side {
   readonly decide?: (hello: Hello) => readonly Effect[];
 }
 
+/** The frames of a handshake carry no names, so all handshakes share one cache. */
+const strings = new StringCache();
+
 /** One handshake under way. */
 class Handshake {
   #connection: Connection;
@@ -131,7 +134,6 @@ class Handshake {
   readonly #side: Side;
   readonly #writer: FrameWriter = new FrameWriter();
   readonly #decoder: FrameDecoder = new FrameDecoder(HANDSHAKE_FRAME_BYTES_MAX);
-  readonly #strings: StringCache = new StringCache();
   #peer: Hello | Welcome | undefined;
 
   constructor(connection: Connection, options: HandshakeOptions, side: Side) {
@@ -218,7 +220,7 @@ class Handshake {
       if (chunk === undefined) return lost();
       this.#decoder.push(chunk);
     }
-    const { handshake } = decodeEnvelope(this.#decoder, this.#strings);
+    const { handshake } = decodeEnvelope(this.#decoder, strings);
     if (handshake === undefined) throw new WireError("malformed", "Cannot shake hands: the frame is no step of it");
     return handshake;
   }

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { textOf } from "../../remote/spi.ts";
+import { type Dialled, textOf } from "../../remote/spi.ts";
 import { type Clock, Delay } from "../../src/spi.ts";
 import type { AskOthers, JoinCheck } from "./driver.ts";
 import type { Dial } from "./gossip_network.ts";
@@ -22,7 +22,12 @@ export interface DialBackOptions {
   readonly dial: Dial;
   /** Asks some members to ping a node. Returns how many were asked. */
   readonly askOthers: AskOthers;
+  /** Takes over the connection of a successful check, and calls `admit`, which lets the node in. */
+  readonly reuse: (addr: string, dialled: Dialled, admit: () => void) => void;
 }
+
+/** A connection to the joining node, or why it is unreachable, or undefined if it is let in without a connection. */
+type Reached = Dialled | string | undefined;
 
 /** A pending round of indirect pings. `silent` counts the members that have not answered. */
 interface PingRound {
@@ -48,21 +53,26 @@ export class DialBack implements JoinCheck {
    */
   check(target: MemberRecord, done: (problem: string | undefined) => void): void {
     // It never rejects.
-    this.#problemOf(target).then(done);
+    const checked = this.#reach(target).then((result) => {
+      if (typeof result === "object") this.#options.reuse(target.addr, result, () => done(undefined));
+      else done(result);
+    });
+    this.#track(checked);
   }
 
-  async #problemOf(target: MemberRecord): Promise<string | undefined> {
+  async #reach(target: MemberRecord): Promise<Reached> {
     const enough = new AbortController();
     const signal = AbortSignal.any([this.#stop.signal, enough.signal]);
     const direct = this.#connect(target, signal);
-    this.#running.add(direct);
-    direct.finally(() => this.#running.delete(direct));
+    this.#track(direct);
     const isSlow = new Delay(this.#options.clock, ASK_OTHERS_MS);
     const first = await Promise.race([direct, isSlow.over.then(() => "it is slow")]);
     isSlow.end();
-    if (first === undefined || this.#stop.signal.aborted) return undefined;
-    if (!await this.#canOthersReach(target)) return await direct;
+    if (typeof first !== "string") return first;
+    if (!this.#stop.signal.aborted && !await this.#canOthersReach(target)) return await direct;
     enough.abort();
+    // The connection may have been made meanwhile.
+    direct.then((late) => typeof late === "object" && late.connection.close());
     return undefined;
   }
 
@@ -79,11 +89,17 @@ export class DialBack implements JoinCheck {
     await Promise.all(this.#running);
   }
 
-  async #connect({ id, addr }: MemberRecord, signal: AbortSignal): Promise<string | undefined> {
+  #track(work: Promise<unknown>): void {
+    this.#running.add(work);
+    work.finally(() => this.#running.delete(work));
+  }
+
+  async #connect({ id, addr }: MemberRecord, signal: AbortSignal): Promise<Reached> {
     try {
-      const { connection, peer } = await this.#options.dial(addr, signal);
-      connection.close();
-      return peer.node === id ? undefined : `its address ${addr} leads to the node "${peer.node}": check \`advertise\``;
+      const dialled = await this.#options.dial(addr, signal);
+      if (dialled.peer.node === id) return dialled;
+      dialled.connection.close();
+      return `its address ${addr} leads to the node "${dialled.peer.node}": check \`advertise\``;
     } catch (error) {
       // This process lacks the permission to connect, which says nothing about whether other nodes can.
       if (isForbidden(error)) return undefined;

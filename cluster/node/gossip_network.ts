@@ -15,6 +15,8 @@ export class MachineNetwork implements GossipNetwork {
   readonly #clock: Clock;
   readonly #dial: Dial;
   readonly #running: Set<Promise<void>> = new Set();
+  /** The connection that `reuse` offers, by its address. */
+  readonly #offered: Map<string, Dialled> = new Map();
 
   constructor(clock: Clock, dial: Dial) {
     this.#clock = clock;
@@ -23,10 +25,25 @@ export class MachineNetwork implements GossipNetwork {
 
   connect(addr: string, _isBulk: boolean, events: GossipEvents): GossipChannel {
     const connection = new MachineChannel(events);
-    const running = connection.run(this.#clock, (signal) => this.#dial(addr, signal));
+    const offered = this.#offered.get(addr);
+    this.#offered.delete(addr);
+    const running = connection.run(this.#clock, async (signal) => offered ?? await this.#dial(addr, signal));
     this.#running.add(running);
     running.finally(() => this.#running.delete(running));
     return connection;
+  }
+
+  /**
+   * Calls `action`. If that connects to `addr`, it gets the open connection `dialled`, which saves a handshake.
+   * Otherwise `dialled` is closed.
+   */
+  reuse(addr: string, dialled: Dialled, action: () => void): void {
+    this.#offered.set(addr, dialled);
+    try {
+      action();
+    } finally {
+      if (this.#offered.delete(addr)) dialled.connection.close();
+    }
   }
 
   async closed(): Promise<void> {

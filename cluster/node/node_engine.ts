@@ -117,12 +117,13 @@ export class NodeEngine implements ClusterHome {
       fetchRetryMs: options.fetchRetryMs,
     }, clock.now());
     const dial: Dial = async (to, signal) => await this.#server.dial(to, signal, this.#seeds?.hostOf(to));
+    const network = new MachineNetwork(clock, dial);
     this.#driver = new Driver({
       core: this.core,
       cluster,
       clock,
-      network: options.gossipNetwork ?? new MachineNetwork(clock, dial),
-      joinCheck: (askOthers) => new DialBack({ clock, dial, askOthers }),
+      network: options.gossipNetwork ?? network,
+      joinCheck: (askOthers) => new DialBack({ clock, dial, askOthers, reuse: network.reuse.bind(network) }),
       failed: (to, error) => this.#joining?.failed(to, error),
       emit: (event) => this.#onClusterChange(event),
       renewed: (to) => this.#connections.check(to),

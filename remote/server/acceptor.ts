@@ -184,8 +184,8 @@ export class Acceptor {
   async #shakeHands(incoming: IncomingConnection): Promise<Connected<ClientPeer>> {
     const { clock, handshakeTimeout = HANDSHAKE_TIMEOUT_MS, maxHandshakes = HANDSHAKES_MAX } = this.#options;
     const { server, keys, random, frameBytesMax = FRAME_BYTES_MAX, keyBlocksMax } = this.#options;
-    const late = new CinemaError(`Cannot shake hands within ${handshakeTimeout} ms`);
-    const timer = clock.schedule(handshakeTimeout, () => incoming.end(late));
+    const late = () => incoming.end(new CinemaError(`Cannot shake hands within ${handshakeTimeout} ms`));
+    const timer = clock.schedule(handshakeTimeout, late);
     this.#handshakes.add(incoming);
     // An honest client is done within milliseconds, so the oldest handshake is the least likely to succeed.
     if (this.#handshakes.size > maxHandshakes) {

@@ -364,7 +364,7 @@ function decodeCredit(reader: Reader, before: Credit = NO_CREDIT): Credit {
 }
 
 /** The initial buffer size, kept small so that idle connections use little memory. */
-const BUFFER_BYTES_MIN = 4_096;
+const BUFFER_BYTES_MIN = 512;
 /** A larger buffer is not used again, so that one large frame does not hold memory for the life of the connection. */
 const BUFFER_BYTES_KEPT = 262_144;
 /** Up to here a loop copies faster than `set()`. */

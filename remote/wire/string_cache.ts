@@ -19,9 +19,9 @@ interface Entry {
 
 /** Decodes UTF-8, and caches short strings in a table of fixed size. */
 export class StringCache {
-  readonly #slots: (Entry | undefined)[] = new Array(SLOTS).fill(undefined);
+  readonly #slots: (Entry | undefined)[] = new Array(SLOTS);
   /** The latest entry of each length. Messages come in runs with the same names, which then need no hash. */
-  readonly #recent: (Entry | undefined)[] = new Array(CACHED_BYTES_MAX + 1).fill(undefined);
+  readonly #recent: (Entry | undefined)[] = new Array(CACHED_BYTES_MAX + 1);
 
   /**
    * Decodes the bytes from `start` to `end`.

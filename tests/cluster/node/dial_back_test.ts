@@ -1,5 +1,7 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, unreachable } from "@std/assert";
 import { DialBack } from "../../../cluster/node/dial_back.ts";
+import { ASK_OTHERS_MS } from "../../../cluster/node/limits.ts";
+import type { Dialled } from "../../../remote/spi.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { memberOf } from "../../support/members.ts";
 
@@ -15,9 +17,29 @@ Deno.test({
         return Promise.reject(new Error("Cannot connect", { cause }));
       },
       askOthers: () => ++asked,
+      reuse: () => unreachable(),
     });
     const problem = await new Promise((resolve) => dialBack.check(memberOf("b"), resolve));
     assertEquals([problem, asked], [undefined, 0]);
     await dialBack.close();
   },
+});
+
+Deno.test("a connection that is made while other members vouch for the node is closed", async () => {
+  const clock = new ManualClock();
+  const slow = Promise.withResolvers<Dialled>();
+  let [sequence, closed] = [0, 0];
+  const dialBack = new DialBack({
+    clock,
+    dial: () => slow.promise,
+    askOthers: (_, asked) => (sequence = asked, 1),
+    reuse: () => unreachable(),
+  });
+  const problem = new Promise((resolve) => dialBack.check(memberOf("b"), resolve));
+  await clock.advance(ASK_OTHERS_MS);
+  slow.resolve({ peer: { node: "b" }, connection: { close: () => void closed++ } } as unknown as Dialled);
+  dialBack.answered(sequence, true);
+  assertEquals(await problem, undefined);
+  await dialBack.close();
+  assertEquals(closed, 1);
 });

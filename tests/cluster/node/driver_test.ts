@@ -21,9 +21,10 @@ const cluster = clusterTag("test");
 
 /** What a driver connects with. */
 function dialling(clock: Clock, dial: Dial): Pick<DriverOptions, "network" | "joinCheck"> {
+  const network = new MachineNetwork(clock, dial);
   return {
-    network: new MachineNetwork(clock, dial),
-    joinCheck: (askOthers) => new DialBack({ clock, dial, askOthers }),
+    network,
+    joinCheck: (askOthers) => new DialBack({ clock, dial, askOthers, reuse: network.reuse.bind(network) }),
   };
 }
 
@@ -359,10 +360,10 @@ Deno.test("a node that wants to join is let in when it can be connected to, and 
   driver.receive(packetOf(memberOf("b"), JOIN), guest);
   assertEquals([log, guest.heard], [[], []]);
   await clock.settle();
-  assertEquals([log.splice(0), guest.heard.map(kindOf), stage.dialled], [["b up"], ["state"], ["b:1", "b:1"]]);
+  assertEquals([log.splice(0), guest.heard.map(kindOf), stage.dialled], [["b up"], ["state"], ["b:1"]]);
   // One that is known need not be looked for again.
   driver.receive(packetOf(memberOf("b"), JOIN), guest);
-  assertEquals([guest.heard.length, stage.dialled.length], [2, 2]);
+  assertEquals([guest.heard.length, stage.dialled.length], [2, 1]);
   // Another node lives at the address that this one names.
   const stranger = new Guest("c");
   driver.receive(packetOf(memberOf("c", { addr: "b:1" }), JOIN), stranger);
@@ -438,4 +439,23 @@ Deno.test("whoever is looked for at a seed is looked for over a new connection e
   const dials = stage.dialled.filter((addr) => addr === "balancer:1").length;
   assert(dials >= 4, `${dials} connections in 30 s`);
   assertEquals(stage.far.get("balancer")!.filter(({ isOver }) => !isOver).length, 1);
+});
+
+Deno.test("the connection that shows a joining node to be reachable then carries its gossip", async () => {
+  await using stage = new Stage();
+  await stage.listen("b");
+  stage.driver.receive(packetOf(memberOf("b"), JOIN), new Guest("b"));
+  await stage.clock.settle();
+  stage.driver.perform((now) => stage.core.leave(now));
+  await stage.clock.settle();
+  assertEquals(stage.said("b"), [["gossip"]]);
+});
+
+Deno.test("in a cluster too large for a full mesh, the connection that checked a joining node is closed", async () => {
+  await using stage = new Stage();
+  await stage.listen("b");
+  for (let n = 0; n <= MESH_MAX; n++) stage.core.add(memberOf(`n${n}`), 0);
+  stage.driver.receive(packetOf(memberOf("b"), JOIN), new Guest("b"));
+  await stage.clock.settle();
+  assertEquals([stage.log, stage.far.get("b")!.map(({ isOver }) => isOver)], [["b up"], [true]]);
 });

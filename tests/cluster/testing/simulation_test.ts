@@ -68,6 +68,7 @@ Deno.test("a cut network makes two sides, a stopped process none, and all are on
   fault.heal();
   const isOne = () => [a!, b!, c!].every((node) => membersOf(node).join() === "a up,b up,c up");
   await sim.until(isOne);
+  await sim.run(a!.waitForActor("c"));
   sim.pause("c", 1_000);
   await sim.advance(200);
   const asked = ask(sim, a!, "c");
