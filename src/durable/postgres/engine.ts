@@ -13,6 +13,7 @@ import { Batcher } from "./batcher.ts";
 import type { Parameter, Row } from "./client.ts";
 import { parametersOf, type ShardCommit } from "./commit.ts";
 import type { Answer, Database } from "./database.ts";
+import { Loader } from "./loader.ts";
 import { PostgresShard } from "./shard.ts";
 import * as sql from "./statements.ts";
 import { storeError } from "./store_error.ts";
@@ -41,6 +42,7 @@ export class PostgresEngine implements SharedStore {
   readonly #texts: Map<string, string> = new Map();
   readonly #writes: Batcher<ShardCommit, Commit>;
   readonly #checks: Batcher<ShardCommit, Commit>;
+  readonly #loader: Loader;
 
   /** The tables must already exist. */
   constructor({ database, clock, schema, shards }: EngineOptions) {
@@ -55,6 +57,7 @@ export class PostgresEngine implements SharedStore {
       act: (commits) => this.#write(commits),
     });
     this.#checks = new Batcher({ ...bounds, sizeOf: () => 1, act: (commits) => this.#check(commits) });
+    this.#loader = new Loader(clock, (text, parameter) => this.#ask("read an actor", text, parameter));
   }
 
   shard(kind: string, index: number): SharedShard {
@@ -87,6 +90,12 @@ export class PostgresEngine implements SharedStore {
     const last = after === undefined ? "" : streamOf(kind, after.split("\0")[0]!);
     const rows = await this.ask("read the keys", sql.KEYS, from, afterPrefix(from), last, limit);
     return rows.map(([stream]) => keyOf(`${stream}`));
+  }
+
+  /** The rows of an actor, with the first page of its events. */
+  load(stream: string): Promise<readonly Row[]> {
+    if (this.#closed !== undefined) return Promise.reject(this.#closed);
+    return this.#track(this.#loader.load(stream));
   }
 
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */

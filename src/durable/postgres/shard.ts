@@ -84,7 +84,7 @@ export class PostgresShard implements SharedShard {
   }
 
   async load(stream: string): Promise<Loaded> {
-    const rows = await this.#engine.ask("read an actor", sql.LOAD, stream);
+    const rows = await this.#engine.load(stream);
     const states = new Map<unknown, StateRow>();
     const timers: TimerRow[] = [];
     const events: PlacedEvent[] = [];

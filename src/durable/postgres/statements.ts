@@ -97,6 +97,25 @@ export const LOAD: string = statement(
     eventsAfter("coalesce((select seq from snapshot), (select seq from state), 0)")
   }) as events`,
 );
+
+/** An actor is small if it has fewer rows to read than this, and fewer bytes in their texts. */
+export const SMALL = { rows: 200, bytes: 65_536 } as const;
+
+/** `LOAD` for a list of actors, with each one's number in front. The texts of an actor that is not small are null. */
+export const LOAD_SMALL: string = statement(
+  // The subquery hides the length of the list. Otherwise PostgreSQL would plan each short list anew.
+  `select actor.number, found.* from unnest((select $1::text::text[])) with ordinality as actor(stream, number),
+  lateral (select coalesce((select seq from cinema.snapshot where stream = actor.stream),
+    (select seq from cinema.state where stream = actor.stream), 0) as seq offset 0) as base,
+  lateral (select what, seq, id, version, name, at,
+    case when count(*) over () < ${SMALL.rows} and sum(octet_length(text)) over () < ${SMALL.bytes} then text end
+    from (select 'event' as what, ${EVENT} from cinema.event
+      where stream = actor.stream and seq > base.seq and seq <= base.seq + ${SMALL.rows}
+    union all select 'state', seq, null, version, missing, null, text from cinema.state where stream = actor.stream
+    union all select 'snapshot', seq, null, version, missing, null, text from cinema.snapshot where stream = actor.stream
+    union all select 'timer', null, null, null, name, due_at, text from cinema.timer where stream = actor.stream
+  ) as stored) as found`,
+);
 export const EVENTS: string = eventsAfter("$2::bigint");
 export const ANSWERED: string = statement(
   "select content, answer, at, until from cinema.answered where stream = $1 and id = $2",
