@@ -6,6 +6,7 @@
 
 import { textOf } from "../internal/error_text.ts";
 import { Actor } from "../actor.ts";
+import type { Clock } from "../clock.ts";
 import { Rejection } from "../errors.ts";
 import { ANY_MESSAGE } from "../internal/dispatch.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
@@ -28,23 +29,34 @@ import { ActorHeldError, NotStoredError, StoreLostError } from "./errors.ts";
 import { type Gate, ShardLostError, type TurnOutcome } from "./gate.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { EVENTS_PER_SNAPSHOT_MIN, VALUE_LENGTH_MAX } from "./limits.ts";
+import type { Semaphore } from "./semaphore.ts";
 import { checkCarried, checkLength, copyOfReply, decode, hasLostValues, stateLike, stateRow } from "./state.ts";
-import { isLastPage, type Loaded, type ShardStore } from "./store.ts";
-import { type AnsweredRow, AT_START, DELETED, idOf, type TimerRow, type Turn } from "./turn.ts";
+import { isLastPage, type ShardStore } from "./store.ts";
+import {
+  type AnsweredRow,
+  AT_START,
+  DELETED,
+  type EventRow,
+  idOf,
+  type StateRow,
+  type TimerRow,
+  type Turn,
+} from "./turn.ts";
 import { TurnContext } from "./turn_context.ts";
 
 /** What the actors of a shard share. */
 export interface EntityHost {
   readonly store: ShardStore;
   readonly gate: Gate;
+  readonly clock: Clock;
+  /** Limits how many actors are loaded concurrently. */
+  readonly recoveries: Semaphore;
   /** Whether the shard has stopped starting actors. */
   readonly isClosing: boolean;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** The time of the store, in ms since 1970. */
   now(): number;
-  /** Runs `read` within the limit on actors that are loaded concurrently. */
-  recover(stream: string, read: () => Promise<void>): Promise<void>;
   /** Redelivers a message whose turn was not stored, when its actor is stopping or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
   /** Tells an actor, if it is running. */
@@ -165,13 +177,20 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** Loads the actor, and then handles the message. */
   async #recoverFor(received: AnyMessage | Delivery): Promise<unknown> {
+    const { gate, recoveries, clock, probe } = this.#host;
+    // Pending commits of this actor must finish first, so that the read includes them.
+    if (gate.hasTurnsOf(this.#stream)) await gate.idle();
+    await recoveries.acquire();
+    const startedAt = probe === undefined ? 0 : clock.now();
     try {
-      // Pending commits of this actor must finish first, so that the read includes them.
-      await this.#host.gate.settled(this.#stream);
-      await this.#host.recover(this.#stream, () => this.#recover());
+      await this.#recover();
+      probe?.recovered(this.#kind.name, clock.now() - startedAt, undefined);
     } catch (cause) {
+      probe?.recovered(this.#kind.name, clock.now() - startedAt, cause);
       if (cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
       return this.#answerError(this.#recoveryError(cause, received), received);
+    } finally {
+      recoveries.release();
     }
     return this[ANY_MESSAGE](received);
   }
@@ -180,56 +199,68 @@ class EntityActor extends Actor<AnyMessage> {
     const { store, gate } = this.#host;
     if (gate.closed !== undefined) throw gate.closed.cause;
     this.#imports = gate.imports;
-    const loaded = await store.load(this.#stream);
+    const { state, snapshot, timers, events: firstEvents } = await store.load(this.#stream);
+    let events = firstEvents;
     this.#begin();
-    this.#seq = 0;
-    let events = await this.#restore(loaded);
+    this.#seq = state?.seq ?? 0;
+    if (state !== undefined && !(snapshot !== undefined && this.#restoreSnapshot(snapshot))) {
+      // The events before an unreadable snapshot are still stored, so they are replayed instead.
+      if (snapshot !== undefined) events = await store.eventsAfter(this.#stream, state.seq);
+      this.#restoreBase(state, events.length > 0);
+    }
     for (;;) {
-      for (const event of events) {
-        this.#hold(`event ${event.seq} ("${event.name}")`, () => this.#kind.replay(stateOf(this.#actor), event));
-        this.#seq = event.seq;
-        this.#text = undefined;
-        this.#eventsSince++;
-        this.#lengthSince += event.text.length;
-      }
+      for (const event of events) this.#replay(event);
       if (isLastPage(events)) break;
       events = await store.eventsAfter(this.#stream, this.#seq);
     }
-    const { timers } = loaded;
-    this.#timers = timers.length === 0 ? undefined : new Map(timers.map((timer) => [timer.name, timer]));
+    this.#timers = undefined;
+    for (const timer of timers) (this.#timers ??= new Map()).set(timer.name, timer);
     this.#answered?.forgetPending();
     if (store.forgets) this.#forget();
     this.#isStale = false;
   }
 
-  /** Restores the snapshot or the base state, and returns the first page of later events. */
-  async #restore({ state, snapshot, events }: Loaded): Promise<Loaded["events"]> {
-    if (state === undefined) return events;
-    this.#seq = state.seq;
-    if (snapshot !== undefined) {
-      try {
-        restoreState(this.#actor, this.#kind.readState(snapshot));
-        this.#seq = snapshot.seq;
-        this.#text = undefined;
-        this.#hasState = true;
-        this.#snapshotLength = snapshot.text.length;
-        return events;
-      } catch (error) {
-        // The events are still stored, so they are replayed instead.
-        this.#host.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
-        events = await this.#host.store.eventsAfter(this.#stream, state.seq);
-      }
+  /** Returns whether the snapshot could be read. */
+  #restoreSnapshot(snapshot: StateRow): boolean {
+    try {
+      restoreState(this.#actor, this.#kind.readState(snapshot));
+    } catch (error) {
+      this.#host.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
+      return false;
     }
+    this.#seq = snapshot.seq;
+    this.#text = undefined;
+    this.#hasState = true;
+    this.#snapshotLength = snapshot.text.length;
+    return true;
+  }
+
+  /** Restores a plain state, or the one that the first events are applied to. */
+  #restoreBase(state: StateRow, hasEvents: boolean): void {
     // The tombstone of a deleted actor only provides the sequence number.
-    if (state.text === "") return events;
+    if (state.text === "") return;
     this.#hasState = true;
     this.#snapshotLength = state.text.length;
     // The base state of an actor with events is usually the initial one, which the actor has already.
-    if (state.text === this.#text && state.version === this.#kind.version) return events;
-    const restored = this.#hold("its state", () => this.#kind.readState(state));
-    restoreState(this.#actor, restored);
-    this.#text = events.length === 0 ? JSON.stringify(restored) : undefined;
-    return events;
+    if (state.text === this.#text && state.version === this.#kind.version) return;
+    try {
+      restoreState(this.#actor, this.#kind.readState(state));
+    } catch (cause) {
+      throw new HeldBy("its state", cause);
+    }
+    this.#text = hasEvents ? undefined : JSON.stringify(stateOf(this.#actor));
+  }
+
+  #replay(event: EventRow): void {
+    try {
+      this.#kind.replay(stateOf(this.#actor), event);
+    } catch (cause) {
+      throw new HeldBy(`event ${event.seq} ("${event.name}")`, cause);
+    }
+    this.#seq = event.seq;
+    this.#text = undefined;
+    this.#eventsSince++;
+    this.#lengthSince += event.text.length;
   }
 
   /** Resets the actor to its initial state, but keeps `#seq`. */
@@ -238,15 +269,6 @@ class EntityActor extends Actor<AnyMessage> {
     this.#text = JSON.stringify(stateOf(this.#actor));
     this.#hasState = false;
     this.#eventsSince = this.#lengthSince = this.#snapshotLength = 0;
-  }
-
-  /** Decodes stored data, and labels an error with the part that is unreadable. */
-  #hold<T>(what: string, read: () => T): T {
-    try {
-      return read();
-    } catch (cause) {
-      throw new HeldBy(what, cause);
-    }
   }
 
   // ------------------------------------------------------------------------------------------------- a message
@@ -285,10 +307,12 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   #dueTimers(): TimerRow[] {
-    const now = this.#host.now();
-    const due = [...this.#timers!.values()].filter((timer) =>
-      timer.dueAt !== AT_START && timer.dueAt <= now && this.#passedTimers?.get(timer.name) !== timer.dueAt
-    );
+    const due: TimerRow[] = [];
+    let now: number | undefined;
+    for (const timer of this.#timers!.values()) {
+      if (timer.dueAt === AT_START || this.#passedTimers?.get(timer.name) === timer.dueAt) continue;
+      if (timer.dueAt <= (now ??= this.#host.now())) due.push(timer);
+    }
     return due.length < 2 ? due : due.sort((a, b) => a.dueAt - b.dueAt);
   }
 
@@ -370,10 +394,11 @@ class EntityActor extends Actor<AnyMessage> {
     }
     const { turn } = context;
     if (turn?.isDeleted) this.#timers = undefined;
-    for (const [name, timer] of turn?.timers ?? []) {
+    turn?.timers?.forEach((timer, name) => {
       if (timer !== undefined) (this.#timers ??= new Map()).set(name, timer);
-      else if (this.#timers?.delete(name) && this.#timers.size === 0) this.#timers = undefined;
-    }
+      else this.#timers?.delete(name);
+    });
+    if (this.#timers?.size === 0) this.#timers = undefined;
     return turn;
   }
 

@@ -153,9 +153,9 @@ export class Gate {
     return this.#isBusy ? new Promise((resolve) => this.push("", undefined, () => resolve())) : Promise.resolve();
   }
 
-  /** Resolves when what an actor has done so far is stored, or never will be. */
-  async settled(stream: string): Promise<void> {
-    if (this.#turnsOf.has(stream)) await this.idle();
+  /** Whether turns of an actor wait to be stored. */
+  hasTurnsOf(stream: string): boolean {
+    return this.#turnsOf.has(stream);
   }
 
   /** Adopts the claim after an import. Queued turns run again, once their actors have reloaded. */

@@ -43,7 +43,7 @@ export const PAGE_ROWS = 1_000;
 export const PAGE_LENGTH = 1_048_576;
 
 /** Actors that are read from the store at a time: thousands that start at once must not keep commits from it. */
-export const RECOVERIES_MAX = 100;
+export const RECOVERIES_MAX = 500;
 
 /** Replies or deliveries between two yields to the event loop. Together they take a few ms. */
 export const ROWS_PER_MACROTASK = 50;
@@ -81,9 +81,10 @@ export const DELIVERIES_MAX = 1_000;
 
 /**
  * Timers that are handled concurrently. Thousands may be due at once, and with more in flight their temporary objects
- * live long enough to make garbage collection several times as expensive.
+ * live long enough to make garbage collection several times as expensive. With fewer, commits get small, and a slow
+ * disk limits the rate.
  */
-export const TIMERS_MAX = 250;
+export const TIMERS_MAX = 500;
 
 /** The first delay before a failed delivery is retried. It doubles with each try, up to `RETRY_MAX_MS`. */
 export const RETRY_MIN_MS = 1_000;

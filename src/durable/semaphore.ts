@@ -9,6 +9,7 @@ import { Queue } from "../internal/queue.ts";
 export class Semaphore {
   readonly #permits: number;
   readonly #waiting: Queue<() => void> = new Queue();
+  readonly #enqueue = (resume: () => void): void => this.#waiting.push(resume);
   #running = 0;
 
   /** Allows up to `permits` concurrent calls. */
@@ -23,14 +24,26 @@ export class Semaphore {
 
   /** Runs `act` once a permit is free. */
   async run<T>(act: () => Promise<T>): Promise<T> {
-    if (this.#running === this.#permits) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    else this.#running++;
+    const permit = this.acquire();
+    if (permit !== undefined) await permit;
     try {
       return await act();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running--;
-      else next();
+      this.release();
     }
+  }
+
+  /** Takes a permit. If none is free, returns a promise to wait for. Cheaper than `run`, but needs `release`. */
+  acquire(): Promise<void> | undefined {
+    if (this.#running === this.#permits) return new Promise(this.#enqueue);
+    this.#running++;
+    return undefined;
+  }
+
+  /** Gives a permit back. */
+  release(): void {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#running--;
+    else next();
   }
 }

@@ -32,8 +32,8 @@ export interface ShardOptions {
   readonly clock: Clock;
   readonly store: ShardStore;
   readonly claim: Claim;
-  /** Only with a shared store: the id of this shard, and the routes to other shards. */
-  readonly shared?: { readonly id: string; readonly routes: Routes };
+  /** Only with a shared store: the id of this shard, the routes to others, and its kind's limit on due timers. */
+  readonly shared?: { readonly id: string; readonly routes: Routes; readonly dueTimers: Semaphore };
   /** Limits how many actors this process loads concurrently. */
   readonly recoveries: Semaphore;
   /** The time of the store, in ms since 1970. */
@@ -58,6 +58,8 @@ const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: ""
 export class Shard implements EntityHost, Routes {
   readonly store: ShardStore;
   readonly gate: Gate;
+  readonly clock: Clock;
+  readonly recoveries: Semaphore;
   readonly now: () => number;
   readonly probe: DurableProbe | undefined;
   readonly #options: ShardOptions;
@@ -69,6 +71,7 @@ export class Shard implements EntityHost, Routes {
   readonly #timers: Backlog<DueTimer>;
   /** The `AT_START` timers, which fire when a process starts hosting their kind. */
   readonly #starts: Backlog<DueTimer>;
+  readonly #dueTimers: Semaphore;
   #nextTimer: { readonly at: number; readonly timer: ClockTimer } | undefined;
 
   /** Creates a shard that this process has claimed. */
@@ -76,6 +79,8 @@ export class Shard implements EntityHost, Routes {
     const { store, clock, now, claim, emit, kinds, probe } = options;
     this.#options = options;
     this.store = store;
+    this.clock = clock;
+    this.recoveries = options.recoveries;
     this.now = now;
     this.probe = probe;
     this.gate = new Gate(store, clock, claim, {
@@ -97,22 +102,14 @@ export class Shard implements EntityHost, Routes {
       read: (after) => store.tells(after),
       idOf,
       isOurs: ({ target }) => options.shared !== undefined || kinds.has(kindOf(target)),
-      deliver: ({ target, text, position, n }) => {
-        const id = options.shared === undefined ? { position, n } : { shard: options.shared.id, position, n };
-        return this.#deliver(this.routes, target, text, { kind: "tell", id });
-      },
+      deliver: (tell) => this.#deliverTell(tell),
     });
-    const due = new Semaphore(TIMERS_MAX);
+    this.#dueTimers = options.shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const timers = {
       clock,
       idOf: ({ stream, name, dueAt }: DueTimer) => `${dueAt} ${name}\0${stream}`,
       isOurs: ({ stream }: DueTimer) => kinds.has(kindOf(stream)),
-      deliver: (timer: DueTimer) =>
-        due.run(async () => {
-          const { stream, text } = timer;
-          await this.#deliver(this, stream, text, { kind: "timer", timer });
-          await kinds.get(kindOf(stream))?.timerPassed?.(stream);
-        }),
+      deliver: (timer: DueTimer) => this.#deliverTimer(timer),
     };
     this.#timers = new Backlog<DueTimer>({ ...timers, read: (after = AFTER_STARTS) => store.dueTimers(now(), after) });
     this.#starts = new Backlog<DueTimer>({ ...timers, read: (after) => store.dueTimers(AT_START, after) });
@@ -160,22 +157,6 @@ export class Shard implements EntityHost, Routes {
   /** Tells an actor without waiting. */
   tryTell(stream: string, message: AnyMessage | Delivery): TrySendResult {
     return this.#actors.tryTell(stream, message);
-  }
-
-  /** See {@linkcode EntityHost.recover}. */
-  recover(stream: string, read: () => Promise<void>): Promise<void> {
-    const { recoveries, clock } = this.#options;
-    return recoveries.run(async () => {
-      const startedAt = clock.now();
-      const told = (error?: unknown) => this.probe?.recovered(kindOf(stream), clock.now() - startedAt, error);
-      try {
-        await read();
-        told();
-      } catch (error) {
-        told(error);
-        throw error;
-      }
-    });
   }
 
   /** See {@linkcode EntityHost.again}. */
@@ -234,24 +215,44 @@ export class Shard implements EntityHost, Routes {
     return addr;
   }
 
-  /** Delivers a stored tell or timer. A `Rejection` counts as handled; other errors cause a retry. */
-  async #deliver(to: Routes, stream: string, text: string, origin: Delivery["origin"]): Promise<void> {
+  async #deliverTell({ target, text, position, n }: TellRow): Promise<void> {
+    const { shared } = this.#options;
+    const id = shared === undefined ? { position, n } : { shard: shared.id, position, n };
+    // A remote delivery times out and is retried, so that it does not block others in the backlog.
+    const timeout = shared === undefined ? Infinity : DELIVERY_TIMEOUT_MS;
     try {
-      // A remote delivery times out and is retried, so that it does not block others in the backlog.
-      const timeout = to === this ? Infinity : DELIVERY_TIMEOUT_MS;
-      await to.send(stream, new Delivery(JSON.parse(text), origin), { timeout });
+      await this.routes.send(target, new Delivery(JSON.parse(text), { kind: "tell", id }), { timeout });
     } catch (error) {
-      if (error instanceof Rejection) return;
-      if (!this.#actors.isClosed) this.probe?.deliveredAgain();
-      throw error;
+      this.#deliveryFailed(error);
     }
+  }
+
+  async #deliverTimer(timer: DueTimer): Promise<void> {
+    const { stream, text } = timer;
+    const permit = this.#dueTimers.acquire();
+    if (permit !== undefined) await permit;
+    try {
+      await this.send(stream, new Delivery(JSON.parse(text), { kind: "timer", timer }), { timeout: Infinity });
+      await this.#options.kinds.get(kindOf(stream))?.timerPassed?.(stream);
+    } catch (error) {
+      this.#deliveryFailed(error);
+    } finally {
+      this.#dueTimers.release();
+    }
+  }
+
+  /** A `Rejection` counts as handled. Other errors are rethrown, so that the backlog retries. */
+  #deliveryFailed(error: unknown): void {
+    if (error instanceof Rejection) return;
+    if (!this.#actors.isClosed) this.probe?.deliveredAgain();
+    throw error;
   }
 
   /** Schedules a scan for due timers, unless an earlier one is scheduled. */
   #wakeAt(at: number): void {
     if (this.#actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
     this.#nextTimer?.timer.cancel();
-    const timer = this.#options.clock.schedule(Math.max(0, at - this.now()), () => {
+    const timer = this.clock.schedule(Math.max(0, at - this.now()), () => {
       this.#nextTimer = undefined;
       this.#scanTimers();
     });

@@ -6,7 +6,9 @@
 import type { HomeContext } from "../home.ts";
 import { ShardLostError } from "../gate.ts";
 import { KeyedKind } from "../keyed_actors.ts";
+import { TIMERS_MAX } from "../limits.ts";
 import { type Hosting, OpenShard } from "../open_shard.ts";
+import { Semaphore } from "../semaphore.ts";
 import type { Routes } from "../routes.ts";
 import type { SharedStore } from "../shared_store.ts";
 import type { Claim } from "../store.ts";
@@ -40,6 +42,8 @@ export interface ClaimsOptions {
 /** Claims shards in the store, and opens them. */
 export class Claims {
   readonly #options: ClaimsOptions;
+  /** By kind. Its shards share one limit, because the timers of all of them may be due at once. */
+  readonly #dueTimers: Map<string, Semaphore> = new Map();
 
   constructor(options: ClaimsOptions) {
     this.#options = options;
@@ -69,12 +73,14 @@ export class Claims {
     const { context, stored, shards, routes, projections, lost } = this.#options;
     const { store, heartbeat } = stored!;
     const shard = store.shard(hosting.name, index);
+    const dueTimers = this.#dueTimers.get(hosting.name) ?? new Semaphore(TIMERS_MAX);
+    this.#dueTimers.set(hosting.name, dueTimers);
     const open = new OpenShard({
       ...context,
       store: shard,
       claim,
       now: () => heartbeat.now(),
-      shared: { id: shard.id, routes },
+      shared: { id: shard.id, routes, dueTimers },
       history: historyOf(shard, index, shards),
       closed: (cause) => {
         if (cause instanceof ShardLostError) lost(hosting.name, index, durable, cause);

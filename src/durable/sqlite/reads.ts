@@ -14,11 +14,17 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** One request is in flight at a time. Reads that arrive meanwhile form the next one. */
+/**
+ * Requests in flight at a time. With only one, further reads would queue behind the next commit, and the main thread
+ * would have nothing to do during it.
+ */
+const REQUESTS_MAX = 8;
+
+/** Reads of the same tick form one request, and so do those that arrive while too many are in flight. */
 export class Reads {
   readonly #thread: SqliteThread;
   #waiting: Waiting[] = [];
-  #isBusy = false;
+  #requests = 0;
 
   /** Asks a thread that has its statements prepared. */
   constructor(thread: SqliteThread) {
@@ -28,9 +34,9 @@ export class Reads {
   /** Runs the queries in one transaction, and returns their results. */
   ask(queries: readonly Query[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ queries, resolve, reject });
-      if (this.#isBusy) return;
-      this.#isBusy = true;
+      const isFirst = this.#waiting.push({ queries, resolve, reject }) === 1;
+      if (!isFirst || this.#requests === REQUESTS_MAX) return;
+      this.#requests++;
       // Deferred, so that other reads of the same tick join the request.
       queueInRootContext(() => void this.#run());
     });
@@ -50,6 +56,6 @@ export class Reads {
       // The remaining reads did not fit into the reply, or came after one that failed.
       if (answered < asked.length) this.#waiting = [...asked.slice(answered), ...this.#waiting];
     }
-    this.#isBusy = false;
+    this.#requests--;
   }
 }

@@ -357,7 +357,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // -------------------------------------------------------------------------------------------------- its timers
 
   wake(_: Wake, ctx: DurableContext<JournalMessage>): void {
-    if (this.#expired(ctx).length === 0) return;
+    if (wakeAt(this.#history) > ctx.now) return;
     // The expiry is stored together with the code's reaction, which saves a turn.
     (ctx as TurnContext).leaveTimer();
     this.#happened(ctx);
@@ -381,7 +381,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   advance(request: Advance, ctx: DurableContext<JournalMessage>): Progress {
     const { after, entries, end, spent } = request;
     if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
-    const expired = this.#expired(ctx);
+    const expired = this.#history.inbox.length === 0 ? [] : this.#expired(ctx);
     this.#change(ctx, () => {
       persistImmutable(this, "advanced", { entries, end, now: ctx.now });
       this.#giveMessages(expired);

@@ -103,6 +103,11 @@ export class Replay {
     return this.#waiting.size > 0;
   }
 
+  /** Whether commands are pending, and the code has neither ended nor issued new ones. */
+  get isOnlyWaiting(): boolean {
+    return this.isWaiting && !this.isOver && this.#fresh.length === 0;
+  }
+
   /** Appends the new commands issued since the last call to `entries`. */
   takeFresh(entries: Entry[]): void {
     for (const asked of this.#fresh) entries.push({ asked });
@@ -119,17 +124,20 @@ export class Replay {
     const waiting = this.#waiting.get(name);
     if (waiting === undefined) throw new HeldError(`its code does not ask for "${name}" any more`);
     this.#waiting.delete(name);
-    if (refusal !== undefined) waiting.reject(rejectionFrom(refusal));
-    else waiting.resolve(value === undefined ? undefined : JSON.parse(value));
+    if (refusal !== undefined) {
+      waiting.promise.catch(isAwaitedLater);
+      waiting.reject(rejectionFrom(refusal));
+    } else waiting.resolve(value === undefined ? undefined : JSON.parse(value));
     return this.#runUntilBlocked();
   }
 
   /** Lets the code run until it blocks, which takes only microtasks. */
-  async #runUntilBlocked(): Promise<void> {
+  #runUntilBlocked(): Promise<void> {
     this.#isOpen = true;
-    await this.#pause();
-    this.#isOpen = false;
-    if (this.#held !== undefined) throw this.#held;
+    return this.#pause().then(() => {
+      this.#isOpen = false;
+      if (this.#held !== undefined) throw this.#held;
+    });
   }
 
   #begin(code: WorkflowCode<unknown, unknown, AnyMessage>, key: string, input: string | undefined): void {
@@ -216,7 +224,6 @@ export class Replay {
     } else this.#at++;
     if (step !== undefined) this.steps.set(name, { command: command as Step["command"], ...step });
     const answer = Promise.withResolvers<unknown>();
-    answer.promise.catch(isAwaitedLater);
     this.#waiting.set(name, answer);
     return answer.promise;
   }

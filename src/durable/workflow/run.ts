@@ -7,7 +7,8 @@ import { textOf } from "../../internal/error_text.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
-import { RETRY_MIN_MS } from "../limits.ts";
+import { KEPT_ENTRIES_MIN, RETRY_MIN_MS } from "../limits.ts";
+import type { Semaphore } from "../semaphore.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
 import type { Beginning, Entry, History, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
@@ -23,8 +24,8 @@ export interface RunHost extends StepsHost {
    * @throws {HeldError} When there is none.
    */
   codeOf(version: number): WorkflowCode<unknown, unknown, AnyMessage>;
-  /** Runs workflow code within the limit on concurrent replays. */
-  limitReplay<T>(run: () => Promise<T>): Promise<T>;
+  /** Limits how many workflows run their code concurrently. */
+  readonly replays: Semaphore;
   /** Resolves in a later macrotask. */
   pause(): Promise<void>;
   /** The run has ended, because the workflow is over or only waits for a timer or a message. */
@@ -33,7 +34,7 @@ export interface RunHost extends StepsHost {
   progressed(key: string, summary: Summary): void;
 }
 
-/** The history length from which the test store replays the code less often; see `Run.#advance`. */
+/** The history length from which the test store replays the code less often; see `Run.#advanced`. */
 const RERUNS_MIN = 100;
 
 /** See the module. */
@@ -165,7 +166,7 @@ export class Run implements StepsOwner {
       const { isStarted, isOver, end } = this.summary;
       this.#host.progressed(this.#key, this.summary);
       if (isStarted && !isOver) {
-        if (await this.#resumeCode()) continue;
+        if (this.#hasWorkForCode && await this.#resumeCode()) continue;
         this.#steps.begin();
         if (end?.refusal !== undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
           await this.tell({ type: "finish" });
@@ -180,6 +181,8 @@ export class Run implements StepsOwner {
       if (!this.#steps.isBusy) {
         this.#isStopped = true;
         this.#isSuspended = !isOver && this.held === undefined;
+        // V8 keeps the old tables of a `Map` until a major collection, and with them this run and all that it holds.
+        if (isOver || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
         return this.#host.runEnded(this.#key, this);
       }
       await new Promise<void>((resolve) => this.#wake = resolve);
@@ -224,7 +227,12 @@ export class Run implements StepsOwner {
       pause: () => this.#host.pause(),
       misplaced: (error: HeldError) => this.#misplaced(error),
     };
-    this.#replay = await this.#host.limitReplay(() => Replay.run(code, options));
+    await this.#host.replays.acquire();
+    try {
+      this.#replay = await Replay.run(code, options);
+    } finally {
+      this.#host.replays.release();
+    }
     this.#index(entries, entries.slice(heard));
   }
 
@@ -245,6 +253,11 @@ export class Run implements StepsOwner {
     this.#hasUnread = true;
   }
 
+  /** False while the code only waits for commands that are stored and have no outcome. */
+  get #hasWorkForCode(): boolean {
+    return !this.#replay!.isOnlyWaiting || this.#steps.hasEnded || this.#expired.length + this.#undelivered.length > 0;
+  }
+
   /** Delivers outcomes to the code, and stores its new commands. Returns whether anything was stored. */
   async #resumeCode(): Promise<boolean> {
     const replay = this.#replay!;
@@ -255,7 +268,7 @@ export class Run implements StepsOwner {
     try {
       const hasEnded = this.#steps.hasEnded || this.#expired.length > 0;
       if (this.#undelivered.length > 0 || (hasEnded && !replay.isOver)) {
-        await this.#host.limitReplay(() => this.#deliver(replay, entries, delivered));
+        await this.#deliver(replay, entries, delivered);
       }
     } catch (error) {
       // The steps have completed, so their outcomes are stored even though the code failed.
@@ -264,7 +277,16 @@ export class Run implements StepsOwner {
       throw error;
     }
     if (entries.length > 0 || replay.end !== undefined) {
-      await this.#advance(entries, delivered);
+      const progress = await this.tell<Progress>({
+        type: "advance",
+        round: this.#round,
+        after: this.#position,
+        unconfirmed: this.#unconfirmed,
+        entries,
+        spent: spentBy(delivered),
+        end: replay.end,
+      });
+      this.#advanced(progress, entries, delivered);
       return true;
     }
     if (replay.next !== undefined) {
@@ -288,30 +310,26 @@ export class Run implements StepsOwner {
 
   /** Delivers the stored outcomes, then the new ones. Adds the latter to `delivered`, and the history to `entries`. */
   async #deliver(replay: Replay, entries: Entry[], delivered: Ended[]): Promise<void> {
-    for (const outcome of this.#undelivered.splice(0)) {
-      await replay.deliver(outcome);
-      replay.takeFresh(entries);
-    }
-    if (replay.isOver) return;
-    delivered.push(...this.#takeExpired(), ...this.#steps.takeEnded());
-    for (const { outcome } of delivered) {
-      entries.push({ settled: outcome });
-      await replay.deliver(outcome);
-      replay.takeFresh(entries);
+    await this.#host.replays.acquire();
+    try {
+      for (const outcome of this.#undelivered.splice(0)) {
+        await replay.deliver(outcome);
+        replay.takeFresh(entries);
+      }
+      if (replay.isOver) return;
+      delivered.push(...this.#takeExpired(), ...this.#steps.takeEnded());
+      for (const { outcome } of delivered) {
+        entries.push({ settled: outcome });
+        await replay.deliver(outcome);
+        replay.takeFresh(entries);
+      }
+    } finally {
+      this.#host.replays.release();
     }
   }
 
-  /** Stores how far the code has come. */
-  async #advance(entries: readonly Entry[], delivered: readonly Ended[]): Promise<void> {
-    const progress = await this.tell<Progress>({
-      type: "advance",
-      round: this.#round,
-      after: this.#position,
-      unconfirmed: this.#unconfirmed,
-      entries,
-      spent: spentBy(delivered),
-      end: this.#replay!.end,
-    });
+  /** Takes the journal's reply to new entries. */
+  #advanced(progress: Progress, entries: readonly Entry[], delivered: readonly Ended[]): void {
     this.#unconfirmed = undefined;
     if (!progress.isTaken) {
       // The history changed meanwhile, so the code is replayed. The journal reports expired commands again.

@@ -8,6 +8,7 @@ import type { Clock } from "../../clock.ts";
 import type { Handling } from "../../internal/instrument.ts";
 import { StoreLostError } from "../errors.ts";
 import { PAGE_LENGTH } from "../limits.ts";
+import type { Semaphore } from "../semaphore.ts";
 import type { Shard } from "../shard.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
 import {
@@ -27,8 +28,8 @@ export interface StepsHost {
   readonly name: string;
   readonly shard: Shard;
   readonly clock: Clock;
-  /** Runs a step within the limit on concurrent steps. */
-  limit<T>(run: () => Promise<T>): Promise<T>;
+  /** Limits concurrent steps. */
+  readonly steps: Semaphore;
   /** Reports that a workflow is held. */
   held(key: string, error: HeldError): void;
 }
@@ -56,6 +57,7 @@ export class Steps implements TaskHost {
   failure: StepFailure | undefined;
   readonly shard: Shard;
   readonly clock: Clock;
+  readonly permits: Semaphore;
   readonly #host: StepsHost;
   readonly #key: string;
   readonly #owner: StepsOwner;
@@ -70,9 +72,9 @@ export class Steps implements TaskHost {
   /** Names of steps that are in the history, and may have to begin. */
   #asked: string[] = [];
   /** Stored outcomes, by name. */
-  #settled: Map<string, Settlement> = new Map();
-  #givenUp: ReadonlySet<string> = new Set();
-  readonly #undone: Set<string> = new Set();
+  #settled: Map<string, Settlement> | undefined;
+  #givenUp: ReadonlySet<string> | undefined;
+  #undone: Set<string> | undefined;
   /** The steps left to undo, with the next one last. Computed when undoing begins. */
   #toUndo: Step[] | undefined;
   /** Tasks by step name. Each stays until its outcome is stored. */
@@ -87,6 +89,7 @@ export class Steps implements TaskHost {
     this.#owner = owner;
     this.shard = host.shard;
     this.clock = host.clock;
+    this.permits = host.steps;
   }
 
   /** Why the first held step is held. */
@@ -112,8 +115,8 @@ export class Steps implements TaskHost {
   /** Takes over what earlier runs have stored. */
   restore({ trace, givenUp, undone }: Beginning): void {
     this.#trace = trace;
-    this.#givenUp = new Set(givenUp);
-    for (const name of undone) this.#undone.add(name);
+    this.#givenUp = givenUp.length === 0 ? undefined : new Set(givenUp);
+    for (const name of undone) (this.#undone ??= new Set()).add(name);
   }
 
   /** Indexes stored entries. `steps` has the functions of their steps. */
@@ -124,7 +127,7 @@ export class Steps implements TaskHost {
         if (entry.asked.kind === "step") this.#asked.push(entry.asked.name);
         continue;
       }
-      this.#settled.set(entry.settled.name, entry.settled);
+      (this.#settled ??= new Map()).set(entry.settled.name, entry.settled);
       if (this.#toUndo === undefined) continue;
       // The step was still running when undoing began.
       const step = steps.get(entry.settled.name);
@@ -136,8 +139,7 @@ export class Steps implements TaskHost {
   /** Discards the indexed entries before a replay. Running steps continue. */
   forgetHistory(): void {
     this.#asked = [];
-    this.#settled = new Map();
-    this.#steps = this.#toUndo = undefined;
+    this.#settled = this.#steps = this.#toUndo = undefined;
   }
 
   /** Aborts running steps, and starts no more. */
@@ -190,7 +192,7 @@ export class Steps implements TaskHost {
   /** Starts the steps that have no outcome and are not running. */
   begin(): void {
     for (const name of this.#asked.splice(0)) {
-      if (this.#settled.has(name) || this.#tasks.has(name)) continue;
+      if (this.#settled?.has(name) || this.#tasks.has(name)) continue;
       this.#doStep(this.#steps!.get(name)!).catch((error) => this.#owner.fail(error));
     }
   }
@@ -199,7 +201,7 @@ export class Steps implements TaskHost {
   async #doStep({ command: { name, id }, run, undo, tries, timeout }: Step): Promise<void> {
     const kept: AnsweredId[] = [];
     const step = { step: name, isUndo: false, idempotencyKey: id, run, tries, timeout };
-    const isGivenUp = this.#givenUp.has(name);
+    const isGivenUp = this.#givenUp?.has(name);
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     if (isGivenUp) this.#tasks.set(name, undefined);
     let answer = isGivenUp ? undefined : await this.#do(step, kept);
@@ -226,12 +228,12 @@ export class Steps implements TaskHost {
   }
 
   #needsUndo({ undo, command: { name } }: Step): boolean {
-    const outcome = this.#settled.get(name);
-    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone.has(name);
+    const outcome = this.#settled?.get(name);
+    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name);
   }
 
   async #undo({ command: { name, id }, undo, timeout }: Step): Promise<void> {
-    const { value } = this.#settled.get(name)!;
+    const { value } = this.#settled!.get(name)!;
     const kept: AnsweredId[] = [];
     await this.#do({
       step: name,
@@ -242,7 +244,7 @@ export class Steps implements TaskHost {
       timeout,
     }, kept);
     await this.#owner.tell({ type: "undo", name, spent: kept });
-    this.#undone.add(name);
+    (this.#undone ??= new Set()).add(name);
     this.stored(name);
     this.#isUndoing = false;
     this.#owner.stepEnded();
@@ -259,11 +261,6 @@ export class Steps implements TaskHost {
     if (this.failure?.step === options.step) this.failure = undefined;
     if (task.kept !== undefined) { for (const one of task.kept.values()) kept.push(one); }
     return answer;
-  }
-
-  /** See {@linkcode TaskHost.limit}. */
-  limit<T>(run: () => Promise<T>): Promise<T> {
-    return this.#host.limit(run);
   }
 
   /** See {@linkcode TaskHost.trying}. */

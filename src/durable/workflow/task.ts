@@ -12,6 +12,7 @@ import { KeyedRef } from "../entity_ref.ts";
 import { checkKey, type Entity } from "../kind.ts";
 import { RESULT_LENGTH_MAX, RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
 import type { Routes } from "../routes.ts";
+import type { Semaphore } from "../semaphore.ts";
 import type { Shard } from "../shard.ts";
 import { encode } from "../state.ts";
 import { type AnsweredId, streamOf } from "../turn.ts";
@@ -31,8 +32,8 @@ export interface StepFailure {
 export interface TaskHost {
   readonly shard: Shard;
   readonly clock: Clock;
-  /** Runs a try within the limit on concurrent steps. */
-  limit<T>(run: () => Promise<T>): Promise<T>;
+  /** Limits concurrent steps. Each try takes a permit. */
+  readonly permits: Semaphore;
   /** Reports the start of a try to telemetry. */
   trying(step: string, isUndo: boolean, attempt: number): Handling | undefined;
   /** Reports a failed try. */
@@ -89,7 +90,7 @@ export class Task {
     const { step, isUndo, tries } = this.#options;
     let pauseMs = RETRY_MIN_MS;
     for (let count = 1;; count++) {
-      const result = await this.#host.limit(() => this.#try(count));
+      const result = await this.#try(count);
       if (this.#isOver) return;
       if (!("error" in result)) return this.#end(result);
       const { error } = result;
@@ -111,10 +112,12 @@ export class Task {
   /** Runs one try. A `Rejection` is an outcome; any other error is a failed try. */
   async #try(count: number): Promise<Answer | { readonly error: unknown }> {
     const { step, isUndo, run } = this.#options;
-    if (this.#isOver) return { error: undefined };
+    const permit = this.#host.permits.acquire();
+    if (permit !== undefined) await permit;
     const context = new TryContext(this.#host.shard.routes, this.#options, this);
     let handling: Handling | undefined;
     try {
+      if (this.#isOver) return { error: undefined };
       handling = this.#host.trying(step, isUndo, count);
       const call = () => run(context.forUser);
       const result = await this.#waitFor(handling === undefined ? call() : handling.run(call), context);
@@ -128,6 +131,7 @@ export class Task {
       return isUndo ? { error: new HeldError(`"${step}" cannot be undone: ${error.message}`) } : refusedBy(step, error);
     } finally {
       context.close();
+      this.#host.permits.release();
       this.#interrupt = undefined;
     }
   }

@@ -60,6 +60,8 @@ export class Workflows implements RunHost {
   readonly name: string;
   readonly shard: Shard;
   readonly clock: Clock;
+  readonly steps: Semaphore;
+  readonly replays: Semaphore;
   /** The kind of their journals. */
   readonly kind: HostedKind;
   readonly #plan: WorkflowPlan;
@@ -83,6 +85,8 @@ export class Workflows implements RunHost {
     this.name = name;
     this.shard = shard;
     this.clock = clock;
+    this.steps = plan.steps;
+    this.replays = plan.replays;
     this.#plan = plan;
     this.#emit = emit;
     const host: JournalHost = {
@@ -101,14 +105,6 @@ export class Workflows implements RunHost {
     const code = codes[version];
     if (code === undefined) throw new HeldError("the code that it was begun with was taken out of `older`");
     return code;
-  }
-
-  limit<T>(step: () => Promise<T>): Promise<T> {
-    return this.#plan.steps.run(step);
-  }
-
-  limitReplay<T>(run: () => Promise<T>): Promise<T> {
-    return this.#plan.replays.run(run);
   }
 
   pause(): Promise<void> {
