@@ -34,8 +34,8 @@ export class MachineNetwork implements GossipNetwork {
   }
 
   /**
-   * Calls `action`. If that connects to `addr`, it gets the open connection `dialled`, which saves a handshake.
-   * Otherwise `dialled` is closed.
+   * Calls `action`. If that synchronously connects to `addr`, it gets the open connection `dialled`, which saves a
+   * handshake. Otherwise `dialled` is closed.
    */
   reuse(addr: string, dialled: Dialled, action: () => void): void {
     this.#offered.set(addr, dialled);

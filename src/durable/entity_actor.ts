@@ -203,7 +203,8 @@ class EntityActor extends Actor<AnyMessage> {
     let events = firstEvents;
     this.#begin();
     this.#seq = state?.seq ?? 0;
-    if (state !== undefined && !(snapshot !== undefined && this.#restoreSnapshot(snapshot))) {
+    const isFromSnapshot = state !== undefined && snapshot !== undefined && this.#restoreSnapshot(snapshot);
+    if (state !== undefined && !isFromSnapshot) {
       // The events before an unreadable snapshot are still stored, so they are replayed instead.
       if (snapshot !== undefined) events = await store.eventsAfter(this.#stream, state.seq);
       this.#restoreBase(state, events.length > 0);

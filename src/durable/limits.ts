@@ -80,9 +80,9 @@ export const ANSWERS_REMEMBERED_MAX = 1_000;
 export const DELIVERIES_MAX = 1_000;
 
 /**
- * Timers that are handled concurrently. Thousands may be due at once, and with more in flight their temporary objects
- * live long enough to make garbage collection several times as expensive. With fewer, commits get small, and a slow
- * disk limits the rate.
+ * Timers that a process handles concurrently: in all, or with a shared store for each kind. With more, their temporary
+ * objects live long enough to lengthen the pauses of garbage collection. With fewer, commits get small, and a slow disk
+ * limits the rate.
  */
 export const TIMERS_MAX = 500;
 

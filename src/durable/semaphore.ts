@@ -24,8 +24,8 @@ export class Semaphore {
 
   /** Runs `act` once a permit is free. */
   async run<T>(act: () => Promise<T>): Promise<T> {
-    const permit = this.acquire();
-    if (permit !== undefined) await permit;
+    const queued = this.acquire();
+    if (queued !== undefined) await queued;
     try {
       return await act();
     } finally {
@@ -33,7 +33,10 @@ export class Semaphore {
     }
   }
 
-  /** Takes a permit. If none is free, returns a promise to wait for. Cheaper than `run`, but needs `release`. */
+  /**
+   * Takes a permit; cheaper than `run`, but needs `release`. Returns a promise only if the caller has to queue, so that
+   * it can otherwise continue synchronously.
+   */
   acquire(): Promise<void> | undefined {
     if (this.#running === this.#permits) return new Promise(this.#enqueue);
     this.#running++;

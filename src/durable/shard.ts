@@ -229,8 +229,8 @@ export class Shard implements EntityHost, Routes {
 
   async #deliverTimer(timer: DueTimer): Promise<void> {
     const { stream, text } = timer;
-    const permit = this.#dueTimers.acquire();
-    if (permit !== undefined) await permit;
+    const queued = this.#dueTimers.acquire();
+    if (queued !== undefined) await queued;
     try {
       await this.send(stream, new Delivery(JSON.parse(text), { kind: "timer", timer }), { timeout: Infinity });
       await this.#options.kinds.get(kindOf(stream))?.timerPassed?.(stream);

@@ -1,9 +1,12 @@
 // Many actors that are read at once.
 
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { StoreError } from "@cinema/cinema/durable";
-import type { PostgresEngine } from "../../src/durable/postgres/engine.ts";
+import { ManualClock } from "../../src/testing/mod.ts";
+import type { Client } from "../../src/durable/postgres/client.ts";
+import { Database } from "../../src/durable/postgres/database.ts";
+import { PostgresEngine } from "../../src/durable/postgres/engine.ts";
 import { Loader } from "../../src/durable/postgres/loader.ts";
 import { LOAD, SMALL } from "../../src/durable/postgres/statements.ts";
 import { batch, event, state, turn } from "../src/durable/engines.ts";
@@ -49,10 +52,32 @@ Deno.test("An actor whose rows are damaged does not fail those that are read wit
   assertEquals(results.map(({ status }) => status), ["rejected", "fulfilled"]);
 });
 
-Deno.test("When the server is unreachable, actors do not wait for it again one by one", async () => {
+/** An engine in virtual time, whose statements `run` answers. */
+function engineWith(clock: ManualClock, run: Client["run"]): PostgresEngine {
+  const database = new Database({ client: { run, leave() {} } as Client, clock, timeoutMs: 10_000 });
+  return new PostgresEngine({ database, clock, schema: "cinema", shards: 1 });
+}
+
+/** What the shared statement says of a hundred large actors. */
+const ALL_LARGE = Array.from({ length: 100 }, (_, n) => [`${n + 1}`, null]);
+
+Deno.test("In an outage every load fails after one time-out, however many there are", async () => {
+  const clock = new ManualClock();
   let statements = 0;
-  const loader = new Loader(systemClock, () => (statements++, Promise.reject(new StoreError("unreachable", ""))));
-  const results = await Promise.allSettled(Array.from({ length: 450 }, (_, n) => loader.load(`k/${n}`)));
-  assert(results.every(({ status }) => status === "rejected"));
-  assertEquals(statements, 5);
+  const engine = engineWith(clock, () => ++statements === 1 ? Promise.resolve(ALL_LARGE) : Promise.reject(new Error()));
+  let failed = 0;
+  for (let n = 0; n < 450; n++) engine.load(`k/${n}`).catch(() => failed++);
+  await clock.advance(10_001);
+  assertEquals(failed, 450);
+  await Promise.all([engine.close(), clock.advance(1_000)]);
+});
+
+Deno.test("The heartbeat does not queue behind the loads of large actors", async () => {
+  const clock = new ManualClock();
+  const engine = engineWith(clock, () => new Promise((resolve) => clock.schedule(100, () => resolve(ALL_LARGE))));
+  const loads = Array.from({ length: 100 }, (_, n) => engine.load(`k/${n}`));
+  await clock.advance(150);
+  const heardAt = engine.heard("a").then(() => clock.now());
+  await Promise.all([...loads, clock.advance(5_000)]);
+  assertEquals(await heardAt, 300);
 });

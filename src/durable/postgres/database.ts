@@ -38,6 +38,14 @@ export interface DatabaseOptions {
   readonly timeoutMs: number;
 }
 
+/** How a statement is run. */
+export interface AskOptions {
+  /** Whether to avoid a cached query plan. */
+  readonly isPlannedAnew?: boolean;
+  /** Whether it reads an actor. */
+  readonly isLoad?: boolean;
+}
+
 /** The result of a statement: its rows, or a fault. */
 export type Answer = { readonly rows: readonly Row[]; readonly fault?: undefined } | Failed;
 
@@ -52,6 +60,8 @@ export class Database {
   name = "PostgreSQL";
   readonly #options: DatabaseOptions;
   readonly #asks: Semaphore = new Semaphore(ASKS_MAX);
+  /** Loads queue here first, so that other statements, such as the heartbeat, wait for only a few of them. */
+  readonly #loads: Semaphore = new Semaphore(ASKS_MAX);
   /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
   /** Set while the server is unreachable: the fault that all callers get, and the running probe loop. */
@@ -72,20 +82,21 @@ export class Database {
    * Runs a read or an idempotent write.
    *
    * @param action What it is for, as in "read an actor".
-   * @param isPlannedAnew Whether to avoid a cached query plan.
    * @throws {StoreError} When it cannot be done.
    */
   async ask(
     action: string,
     text: string,
     parameters: readonly Parameter[],
-    isPlannedAnew = false,
+    { isPlannedAnew = false, isLoad = false }: AskOptions = {},
   ): Promise<readonly Row[]> {
     const answer = await this.#retry(RETRY_IF_IDEMPOTENT, (options) => {
       const isPrepared = options.isPrepared && !isPlannedAnew;
-      return this.#asks.run(async () =>
-        this.#outage?.answer ?? await this.#once(text, parameters, { ...options, isPrepared })
-      );
+      const run = () =>
+        this.#asks.run(async () =>
+          this.#outage?.answer ?? await this.#once(text, parameters, { ...options, isPrepared })
+        );
+      return isLoad ? this.#loads.run(run) : run();
     });
     if (answer.rows !== undefined) return answer.rows;
     throw storeError(`Cannot ${action} in ${this.name}`, answer.fault);

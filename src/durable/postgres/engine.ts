@@ -134,7 +134,10 @@ export class PostgresEngine implements SharedStore {
   }
 
   #ask(action: string, text: string, ...parameters: readonly (string | number)[]): Promise<readonly Row[]> {
-    return this.#database.ask(action, this.#text(text), parameters.map(String), sql.PLANNED_ANEW.has(text));
+    return this.#database.ask(action, this.#text(text), parameters.map(String), {
+      isPlannedAnew: sql.PLANNED_ANEW.has(text),
+      isLoad: sql.LOADS.has(text),
+    });
   }
 
   #text(text: string): string {

@@ -6,8 +6,6 @@
 
 import type { Clock } from "../../clock.ts";
 import { StoreError } from "../errors.ts";
-import { Semaphore } from "../semaphore.ts";
-import { Batcher } from "./batcher.ts";
 import type { Row } from "./client.ts";
 import { arrayOf } from "./commit.ts";
 import { LOAD, LOAD_SMALL } from "./statements.ts";
@@ -15,34 +13,41 @@ import { LOAD, LOAD_SMALL } from "./statements.ts";
 /** Actors that share a statement. */
 const BATCH_MAX = 100;
 
-/** Large actors that are read at a time. The others wait here, so that a heartbeat does not queue behind them. */
-const LARGE_MAX = 3;
-
-/** The rows of an actor, or why they could not be read; undefined if it needs a statement of its own. */
-type Result = Row[] | StoreError | undefined;
-
 /** Runs a statement with one parameter. */
 type Query = (statement: string, parameter: string) => Promise<readonly Row[]>;
 
-/** See the module. */
+/** Actors that share a statement, and the rows of each. `undefined` means that it needs a statement of its own. */
+interface LoadBatch {
+  readonly streams: string[];
+  readonly results: Promise<readonly (Row[] | undefined)[]>;
+}
+
+/** Batches the loads of one macrotask. Batches do not wait for each other, or their time-outs would add up. */
 export class Loader {
+  readonly #clock: Clock;
   readonly #query: Query;
-  readonly #small: Batcher<string, Result>;
-  readonly #large: Semaphore = new Semaphore(LARGE_MAX);
+  /** The batch that has not been sent yet. */
+  #open: LoadBatch | undefined;
 
   constructor(clock: Clock, query: Query) {
+    this.#clock = clock;
     this.#query = query;
-    this.#small = new Batcher({ clock, sizeOf: () => 1, sizeMax: BATCH_MAX, act: (streams) => this.#read(streams) });
   }
 
   /** The rows that {@linkcode LOAD} has for an actor. */
   async load(stream: string): Promise<readonly Row[]> {
-    const result = await this.#small.add(stream);
-    if (result instanceof StoreError) throw result;
-    return result ?? await this.#large.run(() => this.#query(LOAD, stream));
+    if (this.#open === undefined || this.#open.streams.length === BATCH_MAX) {
+      const streams: string[] = [];
+      this.#open = { streams, results: this.#readSoon(streams) };
+    }
+    const at = this.#open.streams.push(stream) - 1;
+    return (await this.#open.results)[at] ?? await this.#query(LOAD, stream);
   }
 
-  async #read(streams: readonly string[]): Promise<readonly Result[]> {
+  async #readSoon(streams: readonly string[]): Promise<readonly (Row[] | undefined)[]> {
+    await this.#clock.yield();
+    if (this.#open?.streams === streams) this.#open = undefined;
+    if (streams.length === 1) return [];
     try {
       const results = streams.map((): Row[] => []);
       for (const row of await this.#query(LOAD_SMALL, arrayOf(streams))) {
@@ -50,9 +55,9 @@ export class Loader {
       }
       return results.map((rows) => rows.some((row) => row.at(-1) === null) ? undefined : rows);
     } catch (error) {
-      // Any other error may come from one actor's rows, and must not fail the others.
-      const isUnreachable = error instanceof StoreError && error.reason === "unreachable";
-      return streams.map(() => isUnreachable ? error : undefined);
+      // The server's error may come from one actor's rows, and must not fail the others.
+      if (error instanceof StoreError && error.reason !== "unreachable") return [];
+      throw error;
     }
   }
 }

@@ -99,7 +99,7 @@ export const LOAD: string = statement(
 );
 
 /** An actor is small if it has fewer rows to read than this, and fewer bytes in their texts. */
-export const SMALL = { rows: 200, bytes: 65_536 } as const;
+export const SMALL = { rows: 200, bytes: 16_384 } as const;
 
 /** `LOAD` for a list of actors, with each one's number in front. The texts of an actor that is not small are null. */
 export const LOAD_SMALL: string = statement(
@@ -144,6 +144,9 @@ export const MOVE_CURSOR: string = statement(
   set id = excluded.id where cursor.id < excluded.id`,
 );
 export const FORGET_CURSOR: string = statement("delete from cinema.cursor where shard = $1 and projection = $2");
+
+/** Statements that read an actor. Hundreds of them may wait at once. */
+export const LOADS: ReadonlySet<string> = new Set([LOAD, LOAD_SMALL, EVENTS]);
 
 /**
  * Statements that are planned on every run. A plan cached while a table was small could scan the whole table for each

@@ -181,7 +181,8 @@ export class Run implements StepsOwner {
       if (!this.#steps.isBusy) {
         this.#isStopped = true;
         this.#isSuspended = !isOver && this.held === undefined;
-        // V8 keeps the old tables of a `Map` until a major collection, and with them this run and all that it holds.
+        // `Workflows` resumes only runs of long histories. Others release their code now, because V8 keeps entries
+        // that were deleted from the map of runs until a major collection.
         if (isOver || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
         return this.#host.runEnded(this.#key, this);
       }

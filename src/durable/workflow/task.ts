@@ -112,8 +112,8 @@ export class Task {
   /** Runs one try. A `Rejection` is an outcome; any other error is a failed try. */
   async #try(count: number): Promise<Answer | { readonly error: unknown }> {
     const { step, isUndo, run } = this.#options;
-    const permit = this.#host.permits.acquire();
-    if (permit !== undefined) await permit;
+    const queued = this.#host.permits.acquire();
+    if (queued !== undefined) await queued;
     const context = new TryContext(this.#host.shard.routes, this.#options, this);
     let handling: Handling | undefined;
     try {

@@ -7,8 +7,8 @@ import { Nodes } from "../sharding/nodes.ts";
 
 const Sleepers = workflow<number>("sleeper");
 
-Deno.test("workflows that wake at once share their commits, and all shards share one limit on them", async () => {
-  const [count, sleepMs, roundTripMs] = [2_000, 5_000, 100];
+Deno.test("workflows that wake at once take few round trips, and all shards share one limit on them", async () => {
+  const [count, sleepMs, roundTripMs] = [2_000, 5_000, 200];
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));
   const stepsAt: number[] = [];
   let [awake, mostAwake] = [0, 0];
@@ -20,9 +20,9 @@ Deno.test("workflows that wake at once share their commits, and all shards share
     }));
   await nodes.run(Promise.all(Array.from({ length: count }, (_, n) => entities.at(Sleepers, `${n}`).start(sleepMs))));
   await nodes.clock.advance(sleepMs / 2);
-  nodes.link("a").slowMs = roundTripMs;
+  nodes.link("a").slowMs = roundTripMs / 2;
   await nodes.clock.advance(2 * sleepMs);
   assertEquals(stepsAt.length, count);
   assertLessOrEqual(mostAwake, TIMERS_MAX);
-  assertLessOrEqual((stepsAt.at(-1)! - stepsAt[0]!) / roundTripMs, 16);
+  assertLessOrEqual((stepsAt.at(-1)! - stepsAt[0]!) / roundTripMs, 8);
 });
