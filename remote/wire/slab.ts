@@ -9,8 +9,11 @@ const SLAB_BYTES = 8_192;
 /** Larger payloads get a buffer of their own, so that a few of them do not waste most of a shared one. */
 const PIECE_BYTES_MAX = 1_024;
 
-/** Up to here a loop is faster than a call of the platform. */
-const LOOP_BYTES_MAX = 128;
+/** Up to here the slab's own code is faster than `encodeInto` or a writer's `finish`. */
+const SHORT_BYTES_MAX = 128;
+
+/** Up to here a loop copies faster than `set()` with a view. */
+const COPY_LOOP_BYTES_MAX = 48;
 
 const UTF8 = new TextEncoder();
 
@@ -30,7 +33,8 @@ class Slab {
 
   copy(bytes: Uint8Array, start: number, length: number): Uint8Array {
     const copy = this.allocate(length);
-    if (length > LOOP_BYTES_MAX) copy.set(bytes.subarray(start, start + length));
+    // Not `subarray`, which is slow on the `Buffer`s of protobufjs.
+    if (length > COPY_LOOP_BYTES_MAX) copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + start, length));
     else for (let at = 0; at < length; at++) copy[at] = bytes[start + at]!;
     return copy;
   }
@@ -55,7 +59,7 @@ interface PayloadWriter {
 /** Like `writer.finish()`, which in protobufjs makes two `Buffer`s and takes a fifth of the time of a small tell. */
 export function finishWriter(writer: PayloadWriter): unknown {
   const { finishInto, buf, pos = Infinity } = writer;
-  const isSmall = finishInto !== undefined && buf instanceof Uint8Array && pos <= LOOP_BYTES_MAX;
+  const isSmall = finishInto !== undefined && buf instanceof Uint8Array && pos <= SHORT_BYTES_MAX;
   return isSmall ? outgoing.copy(buf, 0, pos) : writer.finish?.();
 }
 
@@ -64,7 +68,7 @@ export function utf8Of(text: string): Uint8Array {
   const { length } = text;
   if (length > PIECE_BYTES_MAX) return UTF8.encode(text);
   const bytes = outgoing.allocate(length);
-  if (length > LOOP_BYTES_MAX) return UTF8.encodeInto(text, bytes).read === length ? bytes : UTF8.encode(text);
+  if (length > SHORT_BYTES_MAX) return UTF8.encodeInto(text, bytes).read === length ? bytes : UTF8.encode(text);
   for (let at = 0; at < length; at++) {
     const code = text.charCodeAt(at);
     if (code > 0x7F) return UTF8.encode(text);

@@ -42,8 +42,14 @@ export class StringCache {
     const entry = this.#slots[slot];
     if (entry !== undefined && isSame(entry.bytes, bytes, start, end - start)) return entry;
     const own = bytes.slice(start, end);
-    return this.#slots[slot] = { bytes: own, text: decodeUtf8(own) };
+    return this.#slots[slot] = { bytes: own, text: decodeShort(own) };
   }
+}
+
+/** Short ASCII texts bypass `TextDecoder`, whose call takes longer than the decoding. */
+function decodeShort(bytes: Uint8Array): string {
+  for (let i = 0; i < bytes.length; i++) if (bytes[i]! > 0x7F) return decodeUtf8(bytes);
+  return Reflect.apply(String.fromCharCode, undefined, bytes);
 }
 
 /** FNV-1a with the upper bits folded in. Hashes every byte, because names like `node-17` differ in only one or two. */
