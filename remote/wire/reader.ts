@@ -60,6 +60,8 @@ export class Reader {
       low += (byte & 0x7F) * scale;
       if (byte < 0x80) return low;
     }
+    // Four more bits still fit. Every member's uid ends here.
+    if (this.at < this.end && bytes[this.at]! < 16) return low + bytes[this.at++]! * 2 ** 49;
     let value = BigInt(low);
     for (let shift = 49n;; shift += 7n) {
       const byte = this.#byte(bytes);
