@@ -169,7 +169,8 @@ Deno.test("what a Cinema-rs node says of a node of ours, or of its actors, chang
   const rejected = until(one.events, (text) => text.startsWith("rejected"));
   await thief.gossip({ hostname: "127.0.0.1", port });
   await rejected;
-  assertEquals(one.members.find(({ id }) => id === "node-2"), { id: "node-2", addr: two.addr, status: "up" });
+  const { addr, status } = one.members.find(({ id }) => id === "node-2")!;
+  assertEquals([addr, status], [two.addr, "up"]);
 });
 
 Deno.test("ClusterNode.startCompatServer() says what is wrong: too early, twice, an address that others can reach", async () => {
