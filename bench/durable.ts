@@ -9,7 +9,7 @@
 import { DatabaseSync, type SQLInputValue } from "node:sqlite";
 import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
-import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/sqlite/statements.ts";
+import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 
 const SINGLE = times(200, 20);

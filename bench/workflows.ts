@@ -8,8 +8,8 @@
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/cinema";
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
-import { NUMBERS, SETTINGS, type Statement, STATEMENTS, TABLES } from "../src/durable/sqlite/statements.ts";
-import type { Prepared } from "../src/durable/sqlite/transfer.ts";
+import { NUMBERS, SETTINGS, type Statement, STATEMENTS, TABLES } from "../src/durable/store/sqlite/statements.ts";
+import type { Prepared } from "../src/durable/store/sqlite/transfer.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 
 const STEPS = times(1_000, 10);

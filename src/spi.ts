@@ -14,7 +14,7 @@ export {
   type WorkflowView,
 } from "./durable/inspection.ts";
 export { StoreError } from "./durable/errors.ts";
-export type { Store } from "./durable/store.ts";
+export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/events.ts";
 export type { Answer as EntityAnswer } from "./durable/sharding/answer.ts";
 export type { Peers, PeersListener, Request as EntityRequest } from "./durable/sharding/peers.ts";

@@ -7,7 +7,7 @@ import type { ActorRef, AnyMessage } from "../../mod.ts";
 import type { CloseOptions, MessageRouter, Protocol } from "../../remote/mod.ts";
 import { checkName, checkOptions, shown } from "../../remote/spi.ts";
 import { checkTimeout } from "../../src/spi.ts";
-import { peersOf } from "../entities/peers.ts";
+import { peersOf } from "./entity_peers.ts";
 import { checkReachable, formatAddress, isEveryHost, parseAddress } from "./address.ts";
 import {
   checkNumber,

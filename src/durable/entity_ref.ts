@@ -7,12 +7,12 @@ import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../addr.t
 import { showAs } from "../internal/shown.ts";
 import type { AnyMessage } from "../message.ts";
 import { MessageRefusedError } from "../message_errors.ts";
-import { Delivery } from "./delivery.ts";
+import { Delivery } from "./actor/delivery.ts";
+import { encode } from "./actor/state.ts";
+import type { Routes } from "./host/routes.ts";
 import { typeIn } from "./kind.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "./limits.ts";
-import type { Routes } from "./routes.ts";
-import { encode } from "./state.ts";
-import { keyOf } from "./turn.ts";
+import { keyOf } from "./store/turn.ts";
 
 /**
  * The address of a durable actor. It is the same for as long as the store is kept, and costs nothing until something is

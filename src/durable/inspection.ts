@@ -5,10 +5,10 @@
 
 import type { ActorSystem } from "../system.ts";
 import type { DurableEvent } from "./events.ts";
-import type { EntitiesHome } from "./home.ts";
-import type { KeyedKind } from "./keyed_actors.ts";
-import type { Hosting, OpenShard } from "./open_shard.ts";
-import type { ProjectionStatus } from "./projection.ts";
+import type { EntitiesHome } from "./host/home.ts";
+import type { KeyedKind } from "./host/keyed_actors.ts";
+import type { Hosting, OpenShard } from "./host/open_shard.ts";
+import type { ProjectionStatus } from "./host/projection.ts";
 import { Journal } from "./workflow/history.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 

@@ -36,7 +36,7 @@ export {
   type FieldsOf,
   type Frozen,
   type StateCheck,
-} from "./durable_actor.ts";
+} from "./actor/durable_actor.ts";
 export { Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
 export type { AtOptions, EntityRef } from "./entity_ref.ts";
 export {
@@ -48,8 +48,8 @@ export {
   StoreLostError,
 } from "./errors.ts";
 export type { DurableEvent } from "./events.ts";
-export type { HostOptions, MigratedEvent, Migration, StoredFields } from "./hosted_kind.ts";
-export type { InMemoryOptions } from "./keyed_actors.ts";
+export type { HostOptions, MigratedEvent, Migration, StoredFields } from "./actor/hosted_kind.ts";
+export type { InMemoryOptions } from "./host/keyed_actors.ts";
 export {
   type Entity,
   entity,
@@ -59,14 +59,14 @@ export {
   type MessagesCheck,
   type ReservedCheck,
 } from "./kind.ts";
-export { MemoryStore, type MemoryStoreOptions } from "./memory_store.ts";
-export type { PgPool, PostgresJsClient } from "./postgres/client.ts";
-export type { PostgresTablesOptions } from "./postgres/setup.ts";
-export { PostgresStore, type PostgresStoreOptions } from "./postgres/store.ts";
-export type { Projection, ProjectionStatus, Told, ToldOf } from "./projection.ts";
+export { MemoryStore, type MemoryStoreOptions } from "./store/memory/store.ts";
+export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
+export type { PostgresTablesOptions } from "./store/postgres/setup.ts";
+export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store.ts";
+export type { Projection, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
 export type { EntityNode } from "./sharding/peers.ts";
-export { SqliteStore, type SqliteStoreOptions } from "./sqlite/store.ts";
-export type { ProgressOptions, Store } from "./store.ts";
+export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
+export type { ProgressOptions, Store } from "./store/store.ts";
 export {
   type Receive,
   type StepContext,

@@ -4,8 +4,8 @@
  */
 
 import type { Clock } from "../clock.ts";
-import type { Batch } from "../durable/batch.ts";
-import { type SharedShard, type SharedStore, sharedStoreOf, type Taken } from "../durable/shared_store.ts";
+import type { Batch } from "../durable/store/batch.ts";
+import { type SharedShard, type SharedStore, sharedStoreOf, type Taken } from "../durable/store/shared_store.ts";
 import {
   type Claim,
   type Commit,
@@ -15,8 +15,8 @@ import {
   type KeyRange,
   type ShardStore,
   type Store,
-} from "../durable/store.ts";
-import type { TellId } from "../durable/turn.ts";
+} from "../durable/store/store.ts";
+import type { TellId } from "../durable/store/turn.ts";
 
 /**
  * Carries a call to a store and its answer back, and rejects on a time-out. Only with `mayBeLate` can the call still

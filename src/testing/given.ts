@@ -3,7 +3,6 @@
  * @module
  */
 
-import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
 import {
   type AnyDurable,
   applyEvent,
@@ -15,10 +14,11 @@ import {
   type PersistedEvent,
   restoreState,
   stateOf,
-} from "../durable/durable_actor.ts";
-import { copyOf, copyOfReply, stateLike } from "../durable/state.ts";
-import { keyOf, kindOf } from "../durable/turn.ts";
-import { TurnContext } from "../durable/turn_context.ts";
+} from "../durable/actor/durable_actor.ts";
+import { copyOf, copyOfReply, stateLike } from "../durable/actor/state.ts";
+import { TurnContext } from "../durable/actor/turn_context.ts";
+import { keyOf, kindOf } from "../durable/store/turn.ts";
+import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
 
 /** A message in its stored form. */
 export interface SentMessage {

@@ -6,8 +6,8 @@
 import type { Clock, ClockTimer } from "../clock.ts";
 import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
-import { MemoryStore } from "../durable/memory_store.ts";
-import { type Commit, engineOf, type EngineStore } from "../durable/store.ts";
+import { MemoryStore } from "../durable/store/memory/store.ts";
+import { type Commit, engineOf, type EngineStore } from "../durable/store/store.ts";
 import { ActorSystem } from "../system.ts";
 import { ManualClock } from "./manual_clock.ts";
 

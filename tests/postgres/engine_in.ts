@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
-import type { SharedStore } from "../../src/durable/shared_store.ts";
-import type { Claim, EngineStore } from "../../src/durable/store.ts";
+import type { SharedStore } from "../../src/durable/store/shared_store.ts";
+import type { Claim, EngineStore } from "../../src/durable/store/store.ts";
 
 /** One shard as a store of its own. */
 export function engineIn(store: SharedStore): EngineStore {

@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { FORMATS, inSchema } from "../../src/durable/postgres/tables.ts";
+import { FORMATS, inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { Account, Accounts, Balance, Diaries, Diary, type Note } from "../src/durable/fixtures/actors.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 

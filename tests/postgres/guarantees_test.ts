@@ -1,8 +1,8 @@
 // What users rely on is true of durable actors in PostgreSQL, too.
 
-import type { Batch } from "../../src/durable/batch.ts";
-import type { Store } from "../../src/durable/store.ts";
-import type { SharedStore } from "../../src/durable/shared_store.ts";
+import type { Batch } from "../../src/durable/store/batch.ts";
+import type { Store } from "../../src/durable/store/store.ts";
+import type { SharedStore } from "../../src/durable/store/shared_store.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { MessageError, systemClock } from "@cinema/cinema";
 import { NotStoredError, PostgresStore, type StoreError } from "@cinema/cinema/durable";

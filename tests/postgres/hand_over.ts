@@ -7,7 +7,8 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities } from "@cinema/cinema/durable";
-import { placesOf, shardOf } from "../../src/durable/sharding/placement.ts";
+import { placesOf } from "../../src/durable/sharding/placement.ts";
+import { shardOf } from "../../src/durable/store/shard_of.ts";
 import { Program } from "../support/program.ts";
 import { inStore } from "./clients.ts";
 import { Counters } from "./counters.ts";

@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, SqliteStore, StoreError } from "@cinema/cinema/durable";
-import type { PostgresJsClient } from "../../src/durable/postgres/client.ts";
+import type { PostgresJsClient } from "../../src/durable/store/postgres/client.ts";
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { inFolder } from "../src/durable/engines.ts";

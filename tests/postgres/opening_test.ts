@@ -3,11 +3,11 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, type PostgresStoreOptions, StoreError } from "@cinema/cinema/durable";
-import { clientFrom } from "../../src/durable/postgres/client.ts";
-import { Database } from "../../src/durable/postgres/database.ts";
-import { prepareTables } from "../../src/durable/postgres/setup.ts";
-import { FORMATS } from "../../src/durable/postgres/tables.ts";
-import type { SharedStore } from "../../src/durable/shared_store.ts";
+import { clientFrom } from "../../src/durable/store/postgres/client.ts";
+import { Database } from "../../src/durable/store/postgres/database.ts";
+import { prepareTables } from "../../src/durable/store/postgres/setup.ts";
+import { FORMATS } from "../../src/durable/store/postgres/tables.ts";
+import type { SharedStore } from "../../src/durable/store/shared_store.ts";
 import { engineIn } from "./engine_in.ts";
 import { CLIENTS, inStore, newSchema, postgresJs, serverUrl, type TestClient } from "./clients.ts";
 import { state, turn, Writer } from "../src/durable/engines.ts";

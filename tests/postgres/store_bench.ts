@@ -9,8 +9,8 @@ import postgres from "postgres";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled, times } from "../../bench/compare.ts";
-import { COMMIT } from "../../src/durable/postgres/statements.ts";
-import { inSchema, LISTS } from "../../src/durable/postgres/tables.ts";
+import { COMMIT } from "../../src/durable/store/postgres/statements.ts";
+import { inSchema, LISTS } from "../../src/durable/store/postgres/tables.ts";
 import { PostgresServer } from "./server.ts";
 
 const SINGLE = times(300, 20);

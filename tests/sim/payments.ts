@@ -3,7 +3,7 @@
 
 import { ActorSystem, MessageError, type Random } from "../../mod.ts";
 import { Entities, MemoryStore, NotStoredError, type Store } from "../../src/durable/mod.ts";
-import { engineOf, type EngineStore } from "../../src/durable/store.ts";
+import { engineOf, type EngineStore } from "../../src/durable/store/store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { type AccountMessage, Kept, KeptAccount, Plain, PlainAccount } from "../src/durable/accounts.ts";
 import { type Fault, FaultyStore } from "../src/durable/faulty_store.ts";

@@ -3,7 +3,7 @@
 
 import { ActorSystem } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../src/durable/shared_store.ts";
+import { sharedStoreOf } from "../../src/durable/store/shared_store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { FaultyLink } from "../src/durable/sharding/faulty_shared_store.ts";
 import { Network } from "../src/durable/sharding/network.ts";

@@ -39,7 +39,7 @@ export const LAYERS: readonly Layer[] = [
   { path: "mod.ts", files: ["src/"], except: ["src/testing/", "src/spi.ts"], packages: [] },
   { path: "src/testing/", files: ["src/"], packages: [] },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
-  { path: "src/durable/sqlite/", files: ["src/"], except: ["src/testing/"], packages: ["node:sqlite"] },
+  { path: "src/durable/store/sqlite/", files: ["src/"], except: ["src/testing/"], packages: ["node:sqlite"] },
   { path: "src/", files: ["src/"], except: ["src/testing/"], packages: [] },
   { path: "remote/wire/", files: ["remote/wire/", "src/spi.ts", "proto/gen/"], packages: ["protobufjs"] },
   {
@@ -170,7 +170,7 @@ export const SANS_IO: readonly string[] = [
 export const DENO_ADAPTERS: readonly string[] = [
   "cluster/node/system_lookup.ts",
   "remote/transport/tcp.ts",
-  "src/durable/sqlite/platform.ts",
+  "src/durable/store/sqlite/platform.ts",
 ];
 
 /** Where the time and the timers of the platform are wrapped; everything else is handed a `Clock`. */

@@ -4,18 +4,18 @@
  */
 
 import type { ClockTimer } from "../../clock.ts";
-import { ShardLostError } from "../gate.ts";
-import type { HomeContext } from "../home.ts";
-import { KeyedKind } from "../keyed_actors.ts";
-import { Semaphore } from "../semaphore.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
+import { ShardLostError } from "../host/gate.ts";
+import type { HomeContext } from "../host/home.ts";
+import { KeyedKind } from "../host/keyed_actors.ts";
+import type { Hosting } from "../host/open_shard.ts";
 import { BEAT_MS, BEATS_PER_SEARCH, LEASE_MS, MOVING_SHARE, TAKES_MAX } from "../limits.ts";
-import type { Hosting } from "../open_shard.ts";
+import { shardOf } from "../store/shard_of.ts";
 import type { Stored } from "./claims.ts";
 import { DurableShard, InMemoryShard } from "./local_shards.ts";
 import { shardsToGiveUp, shardsToTake } from "./moves.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
-import { shardOf } from "./placement.ts";
 import type { ShardedKind } from "./sharded_kind.ts";
 
 /** What a {@linkcode Balancer} needs. */

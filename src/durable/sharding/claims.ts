@@ -3,20 +3,20 @@
  * @module
  */
 
-import type { HomeContext } from "../home.ts";
-import { ShardLostError } from "../gate.ts";
-import { KeyedKind } from "../keyed_actors.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
+import { ShardLostError } from "../host/gate.ts";
+import type { HomeContext } from "../host/home.ts";
+import { KeyedKind } from "../host/keyed_actors.ts";
+import { type Hosting, OpenShard } from "../host/open_shard.ts";
+import type { Routes } from "../host/routes.ts";
 import { TIMERS_MAX } from "../limits.ts";
-import { type Hosting, OpenShard } from "../open_shard.ts";
-import { Semaphore } from "../semaphore.ts";
-import type { Routes } from "../routes.ts";
-import type { SharedStore } from "../shared_store.ts";
-import type { Claim } from "../store.ts";
+import { shardOf } from "../store/shard_of.ts";
+import type { SharedStore } from "../store/shared_store.ts";
+import type { Claim } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import { DurableShard, historyOf, InMemoryShard } from "./local_shards.ts";
 import type { Elsewhere, LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
-import { shardOf } from "./placement.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
 
 /** The shared store, and this node's heartbeat to it. */

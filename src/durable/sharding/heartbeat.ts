@@ -6,8 +6,8 @@
 import type { Clock } from "../../clock.ts";
 import type { DurableEvent } from "../events.ts";
 import { LEASE_MS } from "../limits.ts";
-import type { Heard, SharedShard, SharedStore } from "../shared_store.ts";
-import type { Claim } from "../store.ts";
+import type { Heard, SharedShard, SharedStore } from "../store/shared_store.ts";
+import type { Claim } from "../store/store.ts";
 
 /** This node's lease, and its view of the store's health. */
 export class Heartbeat {

@@ -4,7 +4,7 @@
  */
 
 import { MOVING_SHARE, STABLE_MS } from "../limits.ts";
-import type { OwnedShard } from "../shared_store.ts";
+import type { OwnedShard } from "../store/shared_store.ts";
 
 /** What a node knows about the shards of a kind. */
 export interface Situation {

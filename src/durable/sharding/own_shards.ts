@@ -5,8 +5,8 @@
 
 import type { SendOptions } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
-import type { KeyedSendOptions } from "../living_actors.ts";
-import type { Routes } from "../routes.ts";
+import type { KeyedSendOptions } from "../host/living_actors.ts";
+import type { Routes } from "../host/routes.ts";
 import type { Operation } from "../workflow/ref.ts";
 
 /** A shard whose actors run in this process. */

@@ -6,7 +6,7 @@
 
 import type { SendOptions, TrySendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
-import type { Origin } from "../delivery.ts";
+import type { Origin } from "../actor/delivery.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { Answer } from "./answer.ts";
 

@@ -1,20 +1,12 @@
 /**
- * Which shard has a key, and which node should have a shard. Every node comes to the same result by itself.
+ * Which node should own each shard. Every node computes the same result independently.
  * @module
  */
 
 import { hash } from "../../internal/rendezvous.ts";
 
-/** Names the mapping from keys to shards. A store refuses to open with a different one. */
-export const SHARD_HASH = "fnv1a-murmur3";
-
 /** How much more than its share a node may get, so that a change of the nodes moves few shards. */
 const SLACK = 1.25;
-
-/** The shard of a key, from 0 to `shards` - 1. Stores rely on it: it can never change. */
-export function shardOf(key: string, shards: number): number {
-  return hash(key) % shards;
-}
 
 /**
  * Which of some nodes should have each shard of a kind; empty where there is no node.

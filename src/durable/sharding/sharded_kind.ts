@@ -8,17 +8,18 @@ import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageError, MessageRefusedError } from "../../message_errors.ts";
-import { Delivery } from "../delivery.ts";
+import { Delivery } from "../actor/delivery.ts";
 import { OwnerLostError } from "../errors.ts";
+import type { Routes } from "../host/routes.ts";
 import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "../limits.ts";
-import type { Routes } from "../routes.ts";
-import { keyOf } from "../turn.ts";
+import { shardOf } from "../store/shard_of.ts";
+import { keyOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import { type Answer, answerOf, errorOf } from "./answer.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
 import type { Call, Peers, Request } from "./peers.ts";
-import { placesOf, shardOf } from "./placement.ts";
+import { placesOf } from "./placement.ts";
 import { Sending, Undelivered } from "./sending.ts";
 
 /** Where a shard is: in this process, or on the node of this name. */

@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { OpenShard, ProjectionPlan } from "../open_shard.ts";
-import type { Projection, ProjectionStatus, RunningProjection } from "../projection.ts";
+import type { OpenShard, ProjectionPlan } from "../host/open_shard.ts";
+import type { Projection, ProjectionStatus, RunningProjection } from "../host/projection.ts";
 
 /** Combines the projections of this node's shards. */
 export class ShardedProjection implements Projection {

@@ -6,10 +6,10 @@
 
 import { Rejection } from "../../errors.ts";
 import type { AnyMessage, Message } from "../../message.ts";
-import { DurableActor, type DurableContext, persistImmutable } from "../durable_actor.ts";
+import { DurableActor, type DurableContext, persistImmutable } from "../actor/durable_actor.ts";
+import type { TurnContext } from "../actor/turn_context.ts";
 import { INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
-import type { AnsweredId } from "../turn.ts";
-import type { TurnContext } from "../turn_context.ts";
+import type { AnsweredId } from "../store/turn.ts";
 import { addOpen, isOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import type { Refusal } from "./refusal.ts";
 

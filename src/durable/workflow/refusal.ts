@@ -5,7 +5,7 @@
 
 import { Rejection } from "../../errors.ts";
 import { brand } from "../../internal/brand.ts";
-import { decode, encode } from "../state.ts";
+import { decode, encode } from "../actor/state.ts";
 
 /** A stored `Rejection`. `detail` is JSON. `isGivenUp` marks a step that ran out of tries. */
 export interface Refusal {

@@ -3,13 +3,13 @@
  * @module
  */
 
-import { textOf } from "../../internal/error_text.ts";
 import { isRejection } from "../../errors.ts";
 import { refuseText } from "../../internal/check_number.ts";
+import { textOf } from "../../internal/error_text.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
+import { encode } from "../actor/state.ts";
 import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS, WAITS_MAX } from "../limits.ts";
-import { encode } from "../state.ts";
 import type { Answer, Command, Entry, Settlement } from "./history.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
 import { encodeGiven } from "./ref.ts";

@@ -5,11 +5,11 @@
 
 import { textOf } from "../../internal/error_text.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RETRY_MIN_MS } from "../limits.ts";
-import type { Semaphore } from "../semaphore.ts";
-import { type AnsweredId, streamOf } from "../turn.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
 import type { Beginning, Entry, History, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
 import { HeldError, never, Replay } from "./replay.ts";

@@ -3,14 +3,14 @@
  * @module
  */
 
-import { textOf } from "../../internal/error_text.ts";
 import type { Clock } from "../../clock.ts";
+import { textOf } from "../../internal/error_text.ts";
 import type { Handling } from "../../internal/instrument.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
 import { StoreLostError } from "../errors.ts";
+import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH } from "../limits.ts";
-import type { Semaphore } from "../semaphore.ts";
-import type { Shard } from "../shard.ts";
-import { type AnsweredId, streamOf } from "../turn.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
 import {
   type Answer,
   type Beginning,

@@ -3,19 +3,19 @@
  * @module
  */
 
-import { textOf } from "../../internal/error_text.ts";
 import type { Clock } from "../../clock.ts";
 import { isRejection } from "../../errors.ts";
+import { textOf } from "../../internal/error_text.ts";
 import type { Handling } from "../../internal/instrument.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
+import { encode } from "../actor/state.ts";
 import { KeyedRef } from "../entity_ref.ts";
+import type { Routes } from "../host/routes.ts";
+import type { Shard } from "../host/shard.ts";
 import { checkKey, type Entity } from "../kind.ts";
 import { RESULT_LENGTH_MAX, RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
-import type { Routes } from "../routes.ts";
-import type { Semaphore } from "../semaphore.ts";
-import type { Shard } from "../shard.ts";
-import { encode } from "../state.ts";
-import { type AnsweredId, streamOf } from "../turn.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Answer, lengthOf } from "./history.ts";
 import type { StepContext } from "./kind.ts";
 import { refusalOf } from "./refusal.ts";

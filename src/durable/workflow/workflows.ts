@@ -5,13 +5,14 @@
 
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
+import { checkIdleTimeout, HostedKind } from "../actor/hosted_kind.ts";
 import { NotStoredError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
-import { checkIdleTimeout, HostedKind } from "../hosted_kind.ts";
+import { closedError } from "../host/living_actors.ts";
+import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
-import { closedError } from "../living_actors.ts";
-import { Semaphore } from "../semaphore.ts";
 import {
   IDLE_TIMEOUT_MS,
   KEPT_ENTRIES_MIN,
@@ -20,8 +21,7 @@ import {
   STEPS_MAX,
   WAITING_SHOWN_MAX,
 } from "../limits.ts";
-import type { Shard } from "../shard.ts";
-import { keyOf, streamOf } from "../turn.ts";
+import { keyOf, streamOf } from "../store/turn.ts";
 import { type History, Journal, type JournalHost, type Progress, type Summary } from "./history.ts";
 import type { WorkflowCode, WorkflowOptions, WorkflowStatus } from "./kind.ts";
 import type { Operation } from "./ref.ts";

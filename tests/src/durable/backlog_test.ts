@@ -1,7 +1,7 @@
 // How messages between actors and due timers are worked off: whatever comes while the store is read.
 
 import { assert, assertEquals } from "@std/assert";
-import { Backlog } from "../../../src/durable/backlog.ts";
+import { Backlog } from "../../../src/durable/host/backlog.ts";
 import { DELIVERIES_MAX, PAGE_ROWS } from "../../../src/durable/limits.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 

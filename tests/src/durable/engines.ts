@@ -1,8 +1,8 @@
 // The stores as the engine sees them, and turns to write.
 
-import type { Claim, EngineStore } from "../../../src/durable/store.ts";
-import { Batch } from "../../../src/durable/batch.ts";
-import { type EventRow, type StateRow, Turn } from "../../../src/durable/turn.ts";
+import type { Claim, EngineStore } from "../../../src/durable/store/store.ts";
+import { Batch } from "../../../src/durable/store/batch.ts";
+import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
 
 /** Runs a test in a folder that is removed afterwards. */
 export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {

@@ -2,8 +2,8 @@
 
 import type { Random } from "../../../mod.ts";
 import type { Store } from "../../../src/durable/mod.ts";
-import { type Claim, type Commit, engineOf, type EngineStore } from "../../../src/durable/store.ts";
-import type { Batch } from "../../../src/durable/batch.ts";
+import { type Claim, type Commit, engineOf, type EngineStore } from "../../../src/durable/store/store.ts";
+import type { Batch } from "../../../src/durable/store/batch.ts";
 import type { ManualClock } from "../../../src/testing/mod.ts";
 
 /** What goes wrong with a commit. */

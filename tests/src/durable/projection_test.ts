@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
-import { engineOf } from "../../../src/durable/store.ts";
+import { engineOf } from "../../../src/durable/store/store.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Balance, Kept, live, Plain } from "./accounts.ts";
 

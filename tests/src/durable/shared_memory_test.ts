@@ -1,6 +1,6 @@
 import { MemoryStore } from "../../../src/durable/mod.ts";
 import { LEASE_MS } from "../../../src/durable/limits.ts";
-import { sharedStoreOf } from "../../../src/durable/shared_store.ts";
+import { sharedStoreOf } from "../../../src/durable/store/shared_store.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { SHARED_RULES } from "./shared_store_rules.ts";
 

@@ -1,8 +1,8 @@
 // What the engine relies on, for every store that nodes share: the rules of `SharedStore`.
 
 import { assertEquals, assertExists, assertNotEquals } from "@std/assert";
-import type { SharedShard, SharedStore } from "../../../src/durable/shared_store.ts";
-import type { Claim } from "../../../src/durable/store.ts";
+import type { SharedShard, SharedStore } from "../../../src/durable/store/shared_store.ts";
+import type { Claim } from "../../../src/durable/store/store.ts";
 import { batch, state, turn } from "./engines.ts";
 
 /** What each rule gets: a store without any rows, and a way to let its time pass. */

@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, SqliteStore } from "../../../src/durable/mod.ts";
-import { FORMAT_VERSION } from "../../../src/durable/sqlite/statements.ts";
+import { FORMAT_VERSION } from "../../../src/durable/store/sqlite/statements.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { inFolder } from "./engines.ts";
 import { Account, Accounts, Balance, Diaries, Diary, trip, Trips } from "./fixtures/actors.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { CommitSlot, serveSlot } from "../../../src/durable/sqlite/commit_slot.ts";
-import { SqliteError, SqliteThread } from "../../../src/durable/sqlite/thread.ts";
+import { CommitSlot, serveSlot } from "../../../src/durable/store/sqlite/commit_slot.ts";
+import { SqliteError, SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
 import { inFolder } from "./engines.ts";
 
 /** Runs a test with a thread whose statement 0 inserts a row, and whose statement 1 deletes one. */

@@ -2,8 +2,8 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
-import { engineOf, type EngineStore } from "../../../src/durable/store.ts";
-import { DELETED } from "../../../src/durable/turn.ts";
+import { engineOf, type EngineStore } from "../../../src/durable/store/store.ts";
+import { DELETED } from "../../../src/durable/store/turn.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
 import { event, inFolder, state, turn, Writer } from "./engines.ts";

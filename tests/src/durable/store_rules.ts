@@ -2,9 +2,9 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/durable/limits.ts";
-import type { PlacedEvent } from "../../../src/durable/batch.ts";
-import { type DueTimer, type EngineStore, isLastPage } from "../../../src/durable/store.ts";
-import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/turn.ts";
+import type { PlacedEvent } from "../../../src/durable/store/batch.ts";
+import { type DueTimer, type EngineStore, isLastPage } from "../../../src/durable/store/store.ts";
+import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "./engines.ts";
 
 /** What must be true of a store, as a sentence, and what finds out. */

@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, type Clock, MailboxClosedError, type Message } from "../../../../mod.ts";
 import { DurableActor, Entities, type Entity, entity, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../../../src/durable/shared_store.ts";
+import { sharedStoreOf } from "../../../../src/durable/store/shared_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "./nodes.ts";
 

@@ -2,9 +2,9 @@
 
 import type { Clock, Random } from "../../../../mod.ts";
 import type { Store } from "../../../../src/durable/mod.ts";
-import type { Batch } from "../../../../src/durable/batch.ts";
-import type { SharedShard, SharedStore } from "../../../../src/durable/shared_store.ts";
-import type { Claim, Commit } from "../../../../src/durable/store.ts";
+import type { Batch } from "../../../../src/durable/store/batch.ts";
+import type { SharedShard, SharedStore } from "../../../../src/durable/store/shared_store.ts";
+import type { Claim, Commit } from "../../../../src/durable/store/store.ts";
 
 /** What stands between a node and the store. */
 export interface Link {

@@ -2,7 +2,7 @@
 
 import { ActorSystem } from "../../../../mod.ts";
 import { type DurableEvent, Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../../../src/durable/shared_store.ts";
+import { sharedStoreOf } from "../../../../src/durable/store/shared_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { FaultyLink, type Link } from "./faulty_shared_store.ts";
 import { Network } from "./network.ts";

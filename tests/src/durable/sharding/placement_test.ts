@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { placesOf, shardOf } from "../../../../src/durable/sharding/placement.ts";
+import { placesOf } from "../../../../src/durable/sharding/placement.ts";
+import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);
 

@@ -1,0 +1,125 @@
+/**
+ * Carries the requests of entities between nodes, as a service.
+ * @module
+ */
+
+import type { Message } from "../../mod.ts";
+import { type Codec, type Protocol, protocol } from "../../remote/mod.ts";
+import type { EntityAnswer, EntityRequest, Peers, PeersListener } from "../../src/spi.ts";
+import type { NodeStart, Service, Services } from "./services.ts";
+
+/** A request of one type, as the wire has it. */
+type Asked<K extends EntityRequest["type"]> = Message<EntityAnswer> & Extract<EntityRequest, { type: K }>;
+type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"released">;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** A JSON codec without the check for unsupported values, which the entities have done already. */
+function text<T>(): Codec<T> {
+  return {
+    encode: (value) => encoder.encode(JSON.stringify(value)),
+    decode: (bytes) => JSON.parse(decoder.decode(bytes)) as T,
+  };
+}
+
+const EntityProtocol: Protocol<AnyAsked> = protocol<AnyAsked>({
+  deliver: { name: "cinema.entity.Deliver", request: text(), reply: text() },
+  operate: { name: "cinema.entity.Operate", request: text(), reply: text() },
+  released: { name: "cinema.entity.Released", request: text(), reply: text() },
+});
+
+/** Gives the entities of a node their peers. */
+export function peersOf(services: Services, members: () => readonly string[]): (listener: PeersListener) => Peers {
+  return (listener) => new NodePeers(services, members, listener);
+}
+
+class NodePeers implements Peers {
+  readonly isAlone = false;
+  readonly #service: Service<AnyAsked>;
+  readonly #members: () => readonly string[];
+  /** The latest known run of each node. */
+  readonly #starts: Map<string, NodeStart> = new Map();
+
+  constructor(
+    services: Services,
+    members: () => readonly string[],
+    { isStored, receive, changed, leaving }: PeersListener,
+  ) {
+    this.#members = members;
+    this.#service = services.open<AnyAsked>({
+      // Stored and in-memory entities are placed independently, so each has its own service.
+      name: isStored ? "entities" : "entities in memory",
+      protocol: EntityProtocol,
+      receive: (request, call) => {
+        const { timeout, isAsk } = call;
+        const accepted = () => call.accepted();
+        // `signal` is a getter because the call creates it lazily.
+        return receive(request, {
+          timeout,
+          isAsk,
+          accepted,
+          get signal() {
+            return call.signal;
+          },
+        });
+      },
+      changed: ({ node }) => {
+        this.#starts.set(node.id, node);
+        this.#forgetStarts();
+        changed();
+      },
+      leaving,
+    });
+  }
+
+  /** Drops the runs of former members. If each pod has a unique name, the map would otherwise grow without bound. */
+  #forgetStarts(): void {
+    const members = this.#members();
+    if (this.#starts.size < 2 * members.length) return;
+    for (const id of this.#starts.keys()) if (!members.includes(id)) this.#starts.delete(id);
+  }
+
+  get self(): string {
+    return this.#service.self.id;
+  }
+
+  ask(node: string, request: EntityRequest, options: Parameters<Peers["ask"]>[2]): Promise<EntityAnswer> {
+    const answer = this.#service.ask(node, request as AnyAsked, { ...options, key: keyOf(request) });
+    return answer as Promise<EntityAnswer>;
+  }
+
+  tryTell(node: string, request: EntityRequest): ReturnType<Peers["tryTell"]> {
+    return this.#service.tryTell(node, request as AnyAsked, { key: keyOf(request) });
+  }
+
+  offer(kind: string): void {
+    this.#service.offer(kind);
+  }
+
+  withdraw(kind: string): void {
+    this.#service.withdraw(kind);
+  }
+
+  hosts(kind: string): readonly string[] {
+    return this.#service.offeredBy(kind).map(({ id }) => id);
+  }
+
+  isMember(node: string): boolean {
+    return this.#members().includes(node);
+  }
+
+  hasEnded(node: string): boolean {
+    const start = this.#starts.get(node);
+    return start !== undefined && this.#service.fateOf(start) === "ended";
+  }
+
+  close(): void {
+    this.#service.close();
+  }
+}
+
+/** The ordering key: requests with the same key stay in order. */
+function keyOf(request: EntityRequest): string {
+  return request.type === "released" ? `${request.kind}/${request.index}` : request.stream;
+}

@@ -1,0 +1,327 @@
+/**
+ * The class that users extend, and what its handlers get.
+ * @module
+ */
+
+import type { AnyMessage, Reply } from "../../message.ts";
+import { type Entity, type JsonSafe, typeIn } from "../kind.ts";
+import { EVENTS_PER_TURN_MAX } from "../limits.ts";
+import type { Workflow } from "../workflow/kind.ts";
+import { copyOf, encode, stateLike } from "./state.ts";
+
+/**
+ * The events of a state: one for each of its methods that returns nothing. The method is named by the `type`, and gets
+ * the other fields.
+ *
+ * @typeParam S The state.
+ */
+export type EventOf<S> = {
+  [K in keyof S & string]: [EventArgs<S[K]>] extends [never] ? never
+    : EventArgs<S[K]> extends readonly [] ? { readonly type: K }
+    : EventArgs<S[K]> extends readonly [infer F] ? F & { readonly type: K }
+    : never;
+}[keyof S & string];
+
+/**
+ * The context of a durable actor's handler. Its effects are stored atomically with the turn's state changes.
+ *
+ * @typeParam M The messages of the actor.
+ */
+export interface DurableContext<in M extends AnyMessage> {
+  /** The key by which the actor is reached. */
+  readonly key: string;
+  /** The time of the turn, in ms since 1970. It is virtual if the system's clock is. */
+  readonly now: number;
+  /**
+   * Sends `msg` to this actor after `ms` ms. The timer survives restarts. There is one timer per message `type`, so a
+   * later call replaces an earlier one.
+   *
+   * @throws {RangeError} If `ms` is not a finite number >= 0.
+   */
+  runLater(ms: number, msg: M): void;
+  /** Cancels the {@linkcode DurableContext.runLater} timer for this message type. */
+  cancelLater(type: M["type"]): void;
+  /**
+   * Sends a message to a durable actor, possibly this one, once the turn is stored. It is handled exactly once, even
+   * across restarts. If its handler fails, it is retried with backoff. A `Rejection` counts as handled.
+   */
+  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>): void;
+  /**
+   * Starts a workflow once the turn is stored. Only the first start of a key has an effect. Derive the key from the
+   * message or the state, so that it stays the same if the turn runs again.
+   */
+  start<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, input: NoInfer<I>): void;
+  /** Deletes the actor's state and timers at the end of the turn. The next message starts from the initial state. */
+  delete(): void;
+}
+
+/**
+ * The methods that a durable actor must have: one per message, named after its `type`. They return the reply, never a
+ * promise, because a turn is a transaction and may run again. Do asynchronous work in the caller.
+ *
+ * @typeParam M The messages.
+ */
+export type DurableHandlers<M extends AnyMessage> = {
+  // The string appears in the compiler's error for an async handler. `void` alone would accept a promise.
+  [K in M as K["type"]]: (
+    msg: K,
+    ctx: DurableContext<M>,
+  ) => Reply<K> | "no promise: a durable actor decides at once, and what waits belongs to its caller";
+};
+
+/** The events of a turn, as the engine stores them. */
+export interface PersistedEvent {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Sets the array that collects the events of a turn; `undefined` between turns. */
+let beginTurn: (actor: AnyDurable, events: PersistedEvent[] | undefined) => void;
+
+/** The state of an actor, bypassing its read-only type. */
+export let stateOf: (actor: AnyDurable) => object;
+
+/** Replaces the state of an actor with a stored one. */
+export let restoreState: (actor: AnyDurable, state: object) => void;
+
+/** Like `persist`, for fields that nobody changes afterwards: the state gets them without a copy. */
+export let persistImmutable: (actor: AnyDurable, type: string, fields: object) => void;
+
+/** A durable actor as the engine sees it. */
+export type AnyDurable = DurableActor<never, object>;
+
+/**
+ * An actor whose `state` survives restarts. Each turn is a transaction: a handler's changes are stored atomically
+ * before its reply or messages go out, and are discarded if it throws.
+ *
+ * - **A state of plain data** is changed in place, and stored as a whole after each turn that has changed it.
+ * - **A state with methods** keeps its history: each method that returns nothing is an event. `this.persist` stores one
+ *   and calls its method, now and whenever the actor is started again. Nothing else may change such a state. Methods
+ *   that return something only read it.
+ *
+ * All other fields are lost when the idle actor is unloaded. Handlers are synchronous, see {@linkcode DurableHandlers}.
+ * Make methods that are not handlers `#private`.
+ *
+ * @typeParam M The messages, one method each.
+ * @typeParam S The state: fields that JSON can carry.
+ *
+ * @example With a history
+ * ```ts
+ * import { ActorSystem, type Message, Rejection } from "@cinema/cinema";
+ * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { assertEquals, assertRejects } from "@std/assert";
+ *
+ * interface Withdraw extends Message<number> {
+ *   type: "withdraw";
+ *   cents: number;
+ * }
+ * const Accounts = entity<Withdraw>("account");
+ * class Balance { // each method is an event
+ *   cents = 10_000;
+ *   withdrawn({ cents }: { cents: number }): void {
+ *     this.cents -= cents;
+ *   }
+ * }
+ * class Account extends DurableActor<Withdraw, Balance> {
+ *   withdraw({ cents }: Withdraw): number {
+ *     if (cents > this.state.cents) throw new Rejection("Not enough money");
+ *     this.persist({ type: "withdrawn", cents }); // what is stored is what has happened
+ *     return this.state.cents;
+ *   }
+ * }
+ *
+ * await using system = new ActorSystem();
+ * await using entities = await Entities.open(system, { store: new MemoryStore() });
+ * entities.host(Accounts, () => new Account(new Balance()));
+ * const ada = entities.at(Accounts, "ada");
+ * assertEquals(await ada.send({ type: "withdraw", cents: 3_000 }), 7_000);
+ * await assertRejects(() => ada.send({ type: "withdraw", cents: 8_000 }), Rejection, "Not enough money");
+ * ```
+ */
+export abstract class DurableActor<in out M extends AnyMessage, S extends object> {
+  static {
+    beginTurn = (actor, events) => {
+      actor.#events = events;
+    };
+    persistImmutable = (actor, type, fields) => actor.#record(type, fields, false);
+    stateOf = (actor) => actor.#state;
+    restoreState = (actor, state) => {
+      actor.#state = state;
+    };
+  }
+  /** Phantom: required by `Entities.host`. */
+  declare readonly "~durable": (m: M) => S;
+  /** Phantom: the compiler's message if a durable actor is passed to `spawn`, which stores nothing. */
+  declare readonly "~messages": "a durable actor is run by entities.host(), which keeps its state";
+  #state: S;
+  #events: PersistedEvent[] | undefined;
+
+  /** Takes the initial state. It is copied, so many actors can be given the same object. */
+  constructor(initial: unknown extends StateCheck<S> ? S : StateCheck<S>) {
+    this.#state = stateLike(initial as S, copyOf(initial as S)) as S;
+  }
+
+  /** The stored state. If it has events, it is read-only and changes through `persist`. */
+  protected get state(): [EventOf<S>] extends [never] ? S : Frozen<S> {
+    return this.#state as [EventOf<S>] extends [never] ? S : Frozen<S>;
+  }
+
+  /**
+   * Records an event, and applies it by calling the state's method of that name. `state` changes at once; the change is
+   * visible outside the actor once the turn is stored.
+   *
+   * @throws {TypeError} When the state has no method of this name, the event has something that JSON cannot carry, or
+   * no message is being handled.
+   * @throws {RangeError} When there are too many events in one turn, or this one is too large.
+   */
+  protected persist(event: EventOf<S>): void {
+    const { type, ...fields } = event as { readonly type: string };
+    this.#record(type, fields, true);
+  }
+
+  #record(type: string, fields: object, needsCopy: boolean): void {
+    if (this.#events === undefined) throw new TypeError(`Cannot persist "${type}": no message is being handled`);
+    if (this.#events.length === EVENTS_PER_TURN_MAX) {
+      throw new RangeError(`Cannot persist "${type}": a turn may have ${EVENTS_PER_TURN_MAX} events`);
+    }
+    const text = encode(fields, `the event "${typeIn({ type })}"`)!;
+    // What is applied is what is stored, so that it has the same effect when the actor is started again.
+    try {
+      applyEvent(this.#state, type, needsCopy ? JSON.parse(text) : fields);
+    } catch (error) {
+      withFailedEvent.add(this);
+      throw error;
+    }
+    this.#events.push({ name: type, text });
+  }
+}
+
+const withFailedEvent: WeakSet<object> = new WeakSet();
+
+/** Whether the method of an event has thrown, which may have left the actor's state partly changed. */
+export function hasFailedEvent(actor: AnyDurable): boolean {
+  return withFailedEvent.has(actor);
+}
+
+/** Changes a state by the method of an event. */
+export function applyEvent(state: object, name: string, fields: unknown): void {
+  const method: unknown = Object.hasOwn(Object.prototype, name) ? undefined : state[name as keyof typeof state];
+  if (typeof method !== "function") throw new TypeError(`The state has no method for the event "${name}"`);
+  method.call(state, fields);
+}
+
+/** A handler as the engine sees it. */
+type AnyDurableHandler = (this: AnyDurable, msg: AnyMessage, ctx: DurableContext<never>) => unknown;
+
+/** What no message may ever call. */
+const RESERVED: ReadonlySet<string> = new Set([
+  "started",
+  "stopped",
+  "terminated",
+  "state",
+  "persist",
+  ...Object.getOwnPropertyNames(Object.prototype),
+]);
+
+const tables: WeakMap<object, ReadonlyMap<string, AnyDurableHandler>> = new WeakMap();
+
+/** The handlers of an actor: the methods of its user's classes, and none of the base class. */
+function durableHandlersOf(actor: AnyDurable): ReadonlyMap<string, AnyDurableHandler> {
+  const prototype = Object.getPrototypeOf(actor) as object;
+  let table = tables.get(prototype);
+  if (table === undefined) {
+    const found = new Map<string, AnyDurableHandler>();
+    for (let at = prototype; at !== DurableActor.prototype; at = Object.getPrototypeOf(at)) {
+      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+        if (typeof value === "function" && !RESERVED.has(name) && !found.has(name)) found.set(name, value);
+      }
+    }
+    tables.set(prototype, table = found);
+  }
+  return table;
+}
+
+/** Whether an actor has a method for a message. */
+export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
+  return durableHandlersOf(actor).has(type);
+}
+
+/**
+ * Lets an actor handle a message that it has a method for. Adds what it persists to `events`, and returns its reply.
+ *
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns a promise.
+ */
+export function handleMessage(
+  actor: AnyDurable,
+  message: AnyMessage,
+  context: DurableContext<never>,
+  events: PersistedEvent[],
+): unknown {
+  beginTurn(actor, events);
+  try {
+    const result = durableHandlersOf(actor).get(message.type)!.call(actor, message, context);
+    if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") throw waits(message, result);
+    return result;
+  } finally {
+    beginTurn(actor, undefined);
+  }
+}
+
+/** The error for a handler that returned a promise. The promise's outcome is ignored. */
+function waits({ type }: AnyMessage, result: unknown): TypeError {
+  Promise.resolve(result).catch(isRefusedAlready);
+  return new TypeError(
+    `Cannot take a promise for the reply to "${type}": a durable actor decides at once. What waits belongs to its caller`,
+  );
+}
+
+function isRefusedAlready(): void {}
+
+/**
+ * The arguments of a method that returns nothing; `never` for anything else.
+ *
+ * @typeParam F The type of the method.
+ */
+export type EventArgs<F> = F extends (...args: infer A extends readonly unknown[]) => infer R
+  ? [R] extends [void] ? A : never
+  : never;
+
+/**
+ * A state with events, as handlers see it: deeply read-only, with event methods that cannot be called.
+ *
+ * @typeParam T The state, or a part of it.
+ */
+export type Frozen<T> = T extends (...args: never) => unknown ? T
+  : T extends readonly unknown[] ? { readonly [K in keyof T]: Frozen<T[K]> }
+  : T extends object ? {
+      readonly [K in keyof T]: [EventArgs<T[K]>] extends [never] ? Frozen<T[K]>
+        : { readonly [P in `an event: this.persist({ type: "${K & string}" })`]: never };
+    }
+  : T;
+
+/**
+ * The fields of a state, without its methods.
+ *
+ * @typeParam S The state.
+ */
+export type FieldsOf<S> = { [K in keyof S as S[K] extends (...args: never) => unknown ? never : K]: S[K] };
+
+/**
+ * A compile-time error message for a state that cannot be stored; otherwise `unknown`.
+ *
+ * @typeParam S The state.
+ */
+export type StateCheck<S> = S extends readonly unknown[] ? "a state has fields: { list: [] }"
+  : { [K in keyof S]: S[K] } extends S ? JsonSafe<FieldsOf<S>> & JsonSafe<EventOf<S>> & EventsCheck<S>
+  : "a private field is not kept";
+
+/**
+ * A compile-time error message for a void method that is not a valid event; otherwise `unknown`.
+ *
+ * @typeParam S The state.
+ */
+export type EventsCheck<S> = {
+  [K in keyof S & string]: [EventArgs<S[K]>] extends [never] ? never
+    : EventArgs<S[K]> extends readonly [] | readonly [object] ? never
+    : `${K}() returns nothing, so it is an event: it takes one object, or nothing`;
+}[keyof S & string] extends infer L ? [L] extends [never] ? unknown : L : never;

@@ -1,0 +1,52 @@
+/**
+ * Where the actors of some entities live: in this process alone, or on the nodes of a cluster.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import type { Clock } from "../../clock.ts";
+import type { DurableProbe } from "../../internal/instrument.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
+import type { ActorSystem } from "../../system.ts";
+import type { DurableEvent } from "../events.ts";
+import type { KeyRange } from "../store/store.ts";
+import type { Operation } from "../workflow/ref.ts";
+import type { KeyedKind } from "./keyed_actors.ts";
+import type { Hosting, OpenShard, ProjectionPlan } from "./open_shard.ts";
+import type { Projection } from "./projection.ts";
+import type { Routes } from "./routes.ts";
+
+/** What a home needs of its entities. */
+export interface HomeContext {
+  readonly system: ActorSystem;
+  readonly clock: Clock;
+  readonly emit: (event: DurableEvent) => void;
+  /** Telemetry, if enabled. */
+  readonly probe: DurableProbe | undefined;
+  /** Limits how many actors are loaded concurrently. */
+  readonly recoveries: Semaphore;
+}
+
+/** See the module. */
+export interface EntitiesHome extends Routes {
+  /** The display name of the store. */
+  readonly name: string;
+  /** Whether durable actors can be hosted. */
+  readonly isStored: boolean;
+  /** The shards that this process has now. */
+  readonly shards: readonly OpenShard[];
+  /** The time of the store, in ms since 1970. */
+  readonly now: () => number;
+  /** Runs a kind of durable actors or workflows from now on. */
+  host(hosting: Hosting): void;
+  /** Runs a kind of ordinary actors from now on. */
+  hostInMemory(kind: KeyedKind): void;
+  /** Starts a projection of a hosted kind. */
+  project(plan: ProjectionPlan): Projection;
+  /** Performs an operation on the node that runs the workflow. */
+  operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
+  /** The next page of the keys of a kind, in their order. */
+  keys(kind: string, range: KeyRange): Promise<readonly string[]>;
+  /** Drains the actors, and stores their changes. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,90 @@
+/**
+ * In-memory actors addressed by key. They lose their state when they are unloaded.
+ * @module
+ */
+
+import type { Actor } from "../../actor.ts";
+import type { Addr } from "../../addr.ts";
+import { type Described, LABEL } from "../../internal/described.ts";
+import { classNameOf } from "../../internal/incarnation.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { SpawnOptions } from "../../options.ts";
+import type { ActorSystem } from "../../system.ts";
+import { checkIdleTimeout } from "../actor/hosted_kind.ts";
+import { checkKey } from "../kind.ts";
+import { IDLE_TIMEOUT_MS } from "../limits.ts";
+import { keyOf } from "../store/turn.ts";
+
+/**
+ * How a kind of ordinary actors by key is run.
+ *
+ * @typeParam M The messages.
+ */
+export interface InMemoryOptions<in M extends AnyMessage> extends Omit<SpawnOptions<M>, "name"> {
+  /**
+   * Ms without a message after which an actor stops and loses its state. Must be > 0; `Infinity` keeps it running.
+   *
+   * @default {120_000}
+   */
+  readonly idleTimeout?: number;
+  /**
+   * Keys whose actors always run, each on one of the nodes that host the kind: a scheduler, a poller. When its node
+   * ends, another one starts it.
+   *
+   * @default {[]}
+   */
+  readonly always?: readonly string[];
+}
+
+/** Any actor, whatever messages it takes. */
+export type AnyActor = Actor<AnyMessage>;
+
+/** A kind of ordinary actors that this process hosts. */
+export class KeyedKind {
+  readonly name: string;
+  /** The keys whose actors always run. */
+  readonly always: readonly string[];
+  /** How many of its actors run here. */
+  loaded = 0;
+  readonly #make: (key: string) => AnyActor;
+  readonly #options: SpawnOptions<AnyMessage>;
+  #className = "Actor";
+
+  /** Takes what `Entities.hostInMemory` was given. */
+  constructor(
+    name: string,
+    make: (key: string) => AnyActor,
+    { always = [], idleTimeout = IDLE_TIMEOUT_MS, ...options }: InMemoryOptions<AnyMessage>,
+  ) {
+    this.name = name;
+    this.always = always.map(checkKey);
+    this.#make = make;
+    this.#options = { ...options, idleTimeout: checkIdleTimeout(name, idleTimeout) };
+  }
+
+  /** The class name of its actors, known once the first one is created. */
+  get className(): string {
+    return this.#className;
+  }
+
+  /** Starts the actor of a stream. */
+  start(system: ActorSystem, stream: string): Addr<AnyMessage> {
+    const key = keyOf(stream);
+    const isKept = this.always.includes(key);
+    const options: SpawnOptions<AnyMessage> & Described = {
+      ...this.#options,
+      ...isKept ? { idleTimeout: Infinity } : {},
+      [LABEL]: stream,
+    };
+    const make = (): AnyActor => {
+      const actor = this.#make(key);
+      this.#className = classNameOf(actor.constructor);
+      return actor;
+    };
+    // The signature of `hostInMemory` has checked the handlers.
+    const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(make as never, options);
+    this.loaded++;
+    addr.closed.then(() => this.loaded--);
+    return addr;
+  }
+}

@@ -1,0 +1,191 @@
+/**
+ * The loaded actors of a shard. Each is started by its first message, and stops when it is idle.
+ * @module
+ */
+
+import type { Addr, SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { SystemClosedError } from "../../errors.ts";
+import { onAbort } from "../../internal/abort_listeners.ts";
+import { askActor } from "../../internal/delivery.ts";
+import { cellOf } from "../../internal/sending.ts";
+import type { AnyMessage } from "../../message.ts";
+import { ActorFailedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
+import type { ActorSystem } from "../../system.ts";
+import type { Terminated } from "../../watch.ts";
+import { Delivery } from "../actor/delivery.ts";
+import { RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
+import { keysIn } from "../store/key_range.ts";
+import type { KeyRange } from "../store/store.ts";
+import { keyOf } from "../store/turn.ts";
+
+/** Actors that are told to stop between two turns of the event loop. */
+const STOPS_AT_A_TIME = 100;
+
+/** How a message to an actor by key is sent. */
+export interface KeyedSendOptions extends SendOptions {
+  /** Called when the mailbox accepts a remote ask, so that its sender can be granted more credit. */
+  readonly admitted?: (() => void) | undefined;
+}
+
+/** See the module. */
+export class LivingActors {
+  readonly #living: Map<string, Addr<AnyMessage>> = new Map();
+  readonly #start: (stream: string) => Addr<AnyMessage>;
+  readonly #ended: (stream: string) => void;
+  /** The restart timers of actors that always run. */
+  readonly #pauses: Map<string, ClockTimer> = new Map();
+  #isClosed = false;
+
+  /**
+   * `start` spawns the actor of a stream, or throws if its kind is not hosted. `ended` is called when an actor stops.
+   */
+  constructor(start: (stream: string) => Addr<AnyMessage>, ended: (stream: string) => void = isNotTold) {
+    this.#start = start;
+    this.#ended = ended;
+  }
+
+  /** How many there are. */
+  get size(): number {
+    return this.#living.size;
+  }
+
+  /** Whether no more are started. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Asks an actor. */
+  async send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    for (;;) {
+      const addr = this.find(stream);
+      try {
+        return await (options?.admitted === undefined ? addr.send(message, options) : ask(addr, message, options));
+      } catch (error) {
+        // The actor stopped for idleness before it accepted the message, so a new one is started.
+        if (error instanceof MailboxClosedError && !this.#isClosed && this.#living.get(stream) !== addr) continue;
+        // Errors of the durable layer reach the sender unwrapped.
+        throw error instanceof ActorFailedError && error.cause instanceof MessageError ? error.cause : error;
+      }
+    }
+  }
+
+  /** Tells an actor. */
+  async tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    for (;;) {
+      const addr = this.find(stream);
+      const result = await addr.doSend(message, options);
+      if (result !== "closed" || this.#isClosed || this.#living.get(stream) === addr) return result;
+    }
+  }
+
+  /** Tells an actor without waiting. */
+  tryTell(stream: string, message: AnyMessage): TrySendResult {
+    return this.find(stream).trySend(message);
+  }
+
+  /** Returns the address of an actor, starting it if necessary. */
+  find(stream: string): Addr<AnyMessage> {
+    const known = this.running(stream);
+    if (known !== undefined) return known;
+    if (this.#isClosed) throw closedError(stream, "the entities are closed");
+    const addr = this.#start(stream);
+    this.#living.set(stream, addr);
+    cellOf(addr)!.onClosed(this.#forget);
+    return addr;
+  }
+
+  /** The address of an actor, if it is running. */
+  running(stream: string): Addr<AnyMessage> | undefined {
+    const known = this.#living.get(stream);
+    return known?.isAlive ? known : undefined;
+  }
+
+  /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */
+  readonly #forget = ({ addr }: Terminated): void => {
+    const stream = addr.id.slice(1);
+    if (this.#living.get(stream) === addr) this.#living.delete(stream);
+    this.#ended(stream);
+  };
+
+  /** The keys of the running actors. */
+  keys(range: KeyRange): readonly string[] {
+    return keysIn([...this.#living.keys()].map(keyOf), range);
+  }
+
+  /** Starts an actor, and restarts it whenever it stops. The backoff resets after a long run. */
+  keep(stream: string, clock: Clock): void {
+    const start = (pauseMs: number): void => {
+      const addr = this.#isClosed ? undefined : this.#findOrNone(stream);
+      const startedAt = clock.now();
+      addr?.closed.then(() => {
+        if (this.#isClosed) return;
+        const pause = clock.now() - startedAt > RETRY_MAX_MS ? RETRY_MIN_MS : pauseMs;
+        this.#pauses.set(stream, clock.schedule(pause, () => start(Math.min(2 * pause, RETRY_MAX_MS))));
+      });
+    };
+    start(RETRY_MIN_MS);
+  }
+
+  /** Undefined where the system is shut down. */
+  #findOrNone(stream: string): Addr<AnyMessage> | undefined {
+    try {
+      return this.find(stream);
+    } catch (error) {
+      if (error instanceof SystemClosedError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Refuses new actors, drains the running ones, and resolves when they have stopped. */
+  async close(system: ActorSystem): Promise<void> {
+    this.#isClosed = true;
+    for (const pause of this.#pauses.values()) pause.cancel();
+    const stopped: Promise<unknown>[] = [];
+    for (const addr of [...this.#living.values()]) {
+      // Thousands at once would hold the event loop up.
+      if (stopped.push(system.stop(addr, { drain: true })) % STOPS_AT_A_TIME === 0) await system.clock.yield();
+    }
+    await Promise.all(stopped);
+  }
+}
+
+/** Ordinary actors by key. They store no answers, so they receive messages without their idempotency keys. */
+export class InMemoryActors extends LivingActors {
+  override send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    return super.send(stream, unwrap(message), options);
+  }
+
+  override tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    return super.tell(stream, unwrap(message), options);
+  }
+
+  override tryTell(stream: string, message: AnyMessage): TrySendResult {
+    return super.tryTell(stream, unwrap(message));
+  }
+}
+
+function unwrap(received: AnyMessage): AnyMessage {
+  return received instanceof Delivery ? received.message : received;
+}
+
+function isNotTold(): void {}
+
+/** Why nothing can be sent to a stream. */
+export function closedError(stream: string, why: string): MailboxClosedError {
+  return new MailboxClosedError(`Cannot send to /${stream}: ${why}`, { target: `/${stream}`, messageType: "" });
+}
+
+/** An ask whose sender wants to know when the mailbox has it. */
+async function ask(addr: Addr<AnyMessage>, message: AnyMessage, options: KeyedSendOptions): Promise<unknown> {
+  const { timeout = Infinity, signal, admitted } = options;
+  signal?.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+  const open = askActor(addr, message, timeout, { admitted: admitted!, replied: resolve, failed: reject });
+  const forget = signal && onAbort(signal, () => open.cancel(signal.reason));
+  try {
+    return await promise;
+  } finally {
+    forget?.();
+  }
+}

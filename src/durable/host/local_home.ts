@@ -1,0 +1,107 @@
+/**
+ * Runs all actors in this process, which has exclusive use of the store.
+ * @module
+ */
+
+import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import { unixMs } from "../../clock.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { Claim, EngineStore, KeyRange } from "../store/store.ts";
+import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import type { Operation } from "../workflow/ref.ts";
+import type { EntitiesHome, HomeContext } from "./home.ts";
+import type { KeyedKind } from "./keyed_actors.ts";
+import { closedError, InMemoryActors } from "./living_actors.ts";
+import { type Hosting, OpenShard, type ProjectionPlan } from "./open_shard.ts";
+import type { Projection } from "./projection.ts";
+import type { Routes } from "./routes.ts";
+
+/** See the module. */
+export class LocalHome implements EntitiesHome {
+  readonly now: () => number;
+  readonly #context: HomeContext;
+  readonly #store: EngineStore | undefined;
+  /** The whole store is a single shard. */
+  readonly #open: OpenShard | undefined;
+  /** Ordinary actors, by their kind. */
+  readonly #keyed: Map<string, InMemoryActors> = new Map();
+
+  private constructor(context: HomeContext, store?: { readonly engine: EngineStore; readonly claim: Claim }) {
+    const { system, clock, emit, probe, recoveries } = context;
+    this.#context = context;
+    // A virtual clock is used as is. Otherwise the wall clock is read only once, because it may be set back.
+    const ahead = clock.tickMs === 0 ? 0 : unixMs() - clock.now();
+    this.now = () => ahead + clock.now();
+    if (store === undefined) return;
+    const { engine, claim } = store;
+    const closed = (error: unknown) => emit({ kind: "closed", error });
+    const open = new OpenShard({ system, clock, store: engine, claim, now: this.now, emit, closed, probe, recoveries });
+    engine.onImport((imported) => open.shard.imported(imported));
+    this.#store = engine;
+    this.#open = open;
+  }
+
+  /** Takes a store over; without one there are only ordinary actors. */
+  static async open(context: HomeContext, engine: EngineStore | undefined): Promise<LocalHome> {
+    return new LocalHome(context, engine && { engine, claim: await engine.claim() });
+  }
+
+  get name(): string {
+    return this.#store?.name ?? "";
+  }
+
+  get isStored(): boolean {
+    return this.#store !== undefined;
+  }
+
+  get shards(): readonly OpenShard[] {
+    return this.#open === undefined ? [] : [this.#open];
+  }
+
+  host(hosting: Hosting): void {
+    this.#open!.host(hosting);
+  }
+
+  hostInMemory(kind: KeyedKind): void {
+    const { system, clock } = this.#context;
+    const actors = new InMemoryActors((stream) => kind.start(system, stream));
+    this.#keyed.set(kind.name, actors);
+    for (const key of kind.always) actors.keep(streamOf(kind.name, key), clock);
+  }
+
+  project(plan: ProjectionPlan): Projection {
+    return this.#open!.project(plan);
+  }
+
+  operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    return this.#open!.workflows.get(kindOf(stream))!.operate(keyOf(stream), operation, options?.signal);
+  }
+
+  send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
+    return this.#routesTo(stream).send(stream, message, options);
+  }
+
+  tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    return this.#routesTo(stream).tell(stream, message, options);
+  }
+
+  tryTell(stream: string, message: AnyMessage): TrySendResult {
+    return this.#routesTo(stream).tryTell(stream, message);
+  }
+
+  async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
+    return this.#keyed.get(kind)?.keys(range) ?? await this.#store?.keys(kind, range) ?? [];
+  }
+
+  async close(): Promise<void> {
+    const { system } = this.#context;
+    await Promise.all([this.#open?.close(), ...[...this.#keyed.values()].map((actors) => actors.close(system))]);
+  }
+
+  #routesTo(stream: string): Routes {
+    const kind = kindOf(stream);
+    const routes = this.#keyed.get(kind) ?? this.#open?.shard;
+    if (routes === undefined) throw closedError(stream, `nobody hosts "${kind}" here`);
+    return routes;
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Many turns as one commit.
+ * @module
+ */
+
+import { EVENT_ID_STEP } from "../limits.ts";
+import type { AnsweredId, AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow, Turn } from "./turn.ts";
+
+/** An event with its place among all events of its shard. */
+export interface PlacedEvent extends EventRow {
+  readonly id: number;
+}
+
+/** The writes of a commit for one actor. The last write to each row wins, and deletion is applied first. */
+export interface Writes {
+  isDeleted: boolean;
+  /** Whether `state` replaces all events so far. */
+  isCompacted: boolean;
+  state: StateRow | undefined;
+  snapshot: StateRow | undefined;
+  readonly events: PlacedEvent[];
+  answered: Map<string, AnsweredRow>;
+  timers: Map<string, TimerRow | undefined>;
+}
+
+/** Most turns write neither answers nor timers: they share these two, which stay empty. */
+const NO_ANSWERS: Map<string, AnsweredRow> = new Map();
+const NO_TIMERS: Map<string, TimerRow | undefined> = new Map();
+
+/** See the module. */
+export class Batch {
+  /** The position of the shard before this commit. */
+  readonly before: number;
+  /** How many turns there are: each takes one position. */
+  turns = 0;
+  /** The number of characters to store. */
+  length = 0;
+  /** By stream. */
+  readonly actors: Map<string, Writes> = new Map();
+  readonly tells: TellRow[] = [];
+  readonly handled: TellId[] = [];
+  /** Answers to remove, of any actors. */
+  readonly spent: AnsweredId[] = [];
+
+  /** Creates an empty commit for a shard that is at `before`. */
+  constructor(before: number) {
+    this.before = before;
+  }
+
+  /** Adds a turn, and returns its position. */
+  add(turn: Turn): number {
+    const position = this.before + ++this.turns;
+    this.length += turn.length;
+    const { stream, state, snapshot, events, answered, spent, timers, tells, handled } = turn;
+    if (tells !== undefined) {
+      for (const [n, { target, text }] of tells.entries()) this.tells.push({ position, n, target, text });
+    }
+    if (handled !== undefined) this.handled.push(handled);
+    const writes = this.#writesOf(stream);
+    if (turn.isDeleted) {
+      writes.isDeleted = true;
+      writes.isCompacted = false;
+      writes.state = writes.snapshot = undefined;
+      writes.timers = NO_TIMERS;
+    }
+    if (turn.isCompacted) {
+      writes.isCompacted = true;
+      writes.snapshot = undefined;
+    }
+    if (answered !== undefined) {
+      if (writes.answered === NO_ANSWERS) writes.answered = new Map();
+      writes.answered.set(answered.id, answered);
+    }
+    if (spent !== undefined) { for (const one of spent) this.spent.push(one); }
+    if (state !== undefined) writes.state = state;
+    if (snapshot !== undefined) writes.snapshot = snapshot;
+    if (events !== undefined) {
+      let id = position * EVENT_ID_STEP;
+      for (const { seq, version, name, text, at } of events) {
+        writes.events.push({ id: id++, seq, version, name, text, at });
+      }
+    }
+    if (timers !== undefined) {
+      if (writes.timers === NO_TIMERS) writes.timers = new Map();
+      for (const [name, timer] of timers) writes.timers.set(name, timer);
+    }
+    return position;
+  }
+
+  #writesOf(stream: string): Writes {
+    let writes = this.actors.get(stream);
+    if (writes === undefined) {
+      writes = {
+        isDeleted: false,
+        isCompacted: false,
+        state: undefined,
+        snapshot: undefined,
+        events: [],
+        answered: NO_ANSWERS,
+        timers: NO_TIMERS,
+      };
+      this.actors.set(stream, writes);
+    }
+    return writes;
+  }
+}

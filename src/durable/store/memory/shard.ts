@@ -1,0 +1,266 @@
+/**
+ * One shard in memory: everything that is kept of its actors.
+ * @module
+ */
+
+import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
+import type { Batch, PlacedEvent, Writes } from "../batch.ts";
+import { compareText, keysIn } from "../key_range.ts";
+import {
+  type Claim,
+  type Commit,
+  type DueTimer,
+  type EngineStore,
+  type HistoryPage,
+  isLastPage,
+  type KeyRange,
+  type Loaded,
+  type RecordedEvent,
+} from "../store.ts";
+import {
+  type AnsweredRow,
+  idOf,
+  keyOf,
+  kindOf,
+  type StateRow,
+  type TellId,
+  type TellRow,
+  type TimerRow,
+} from "../turn.ts";
+
+/** What the shards of a store have in common. */
+export interface MemoryCommons {
+  readonly forgets: boolean;
+  /** How many commits are to fail. */
+  failures: number;
+  /** By id. */
+  readonly shards: Map<string, MemoryShard>;
+}
+
+/** What is kept of one actor. */
+interface Kept {
+  state: StateRow | undefined;
+  snapshot: StateRow | undefined;
+  events: PlacedEvent[];
+  readonly answered: Map<string, AnsweredRow>;
+  readonly timers: Map<string, TimerRow>;
+}
+
+/** See the module. */
+export class MemoryShard implements EngineStore {
+  readonly name = "memory";
+  readonly #commons: MemoryCommons;
+  readonly #actors: Map<string, Kept> = new Map();
+  readonly #tells: Map<string, TellRow> = new Map();
+  /** The events of all actors, in the order of their ids. */
+  readonly #history: RecordedEvent[] = [];
+  readonly #cursors: Map<string, number> = new Map();
+  readonly #endedAt: number[] = [];
+  #owner: Claim = { epoch: 0, id: "", position: 0 };
+
+  /** Creates an empty shard. `id` is omitted if it is the only one. */
+  constructor(commons: MemoryCommons, id = "") {
+    this.#commons = commons;
+    commons.shards.set(id, this);
+  }
+
+  get forgets(): boolean {
+    return this.#commons.forgets;
+  }
+
+  /** The current claim. */
+  get owner(): Claim {
+    return this.#owner;
+  }
+
+  claim(): Promise<Claim> {
+    const { epoch, position } = this.#owner;
+    this.#endedAt[epoch] = position;
+    this.#owner = { epoch: epoch + 1, id: `${epoch + 1}`, position };
+    return Promise.resolve(this.#owner);
+  }
+
+  onImport(): void {
+    // A memory store has no imports.
+  }
+
+  async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
+    // Asynchronous like a real store, so that turns arriving meanwhile form the next commit.
+    await undefined;
+    if (this.#commons.failures > 0) {
+      this.#commons.failures--;
+      return { kind: "failed", error: new Error("The store was told to fail") };
+    }
+    const { position } = this.#owner;
+    if (epoch !== this.#owner.epoch || id !== this.#owner.id || position !== batch.before) return { kind: "fenced" };
+    if (new Set(batch.handled.map(idOf)).size < batch.handled.length) return { kind: "handled" };
+    for (const tell of batch.handled) if (!this.#outboxOf(tell)?.has(placeOf(tell))) return { kind: "handled" };
+    for (const [stream, { answered }] of batch.actors) {
+      for (const [id, { at }] of answered) {
+        if ((this.#actors.get(stream)?.answered.get(id)?.until ?? 0) > at) return { kind: "handled" };
+      }
+    }
+    this.#owner = { ...this.#owner, position: position + batch.turns };
+    const happened: RecordedEvent[] = [];
+    for (const [stream, writes] of batch.actors) {
+      this.#write(this.#keptOf(stream), writes);
+      for (const event of writes.events) happened.push({ ...event, stream });
+    }
+    for (const event of happened.sort((a, b) => a.id - b.id)) this.#history.push(event);
+    for (const tell of batch.tells) this.#tells.set(placeOf(tell), tell);
+    for (const tell of batch.handled) this.#outboxOf(tell)!.delete(placeOf(tell));
+    for (const { stream, id } of batch.spent) {
+      for (const shard of this.#commons.shards.values()) shard.#actors.get(stream)?.answered.delete(id);
+    }
+    return { kind: "stored" };
+  }
+
+  async settle(claim: Claim): Promise<{ readonly endedAt: number; readonly next: Claim | undefined }> {
+    if (this.#owner.id !== claim.id) return { endedAt: this.#endedAt[claim.epoch]!, next: undefined };
+    const next = await this.claim();
+    return { endedAt: next.position, next };
+  }
+
+  load(stream: string): Promise<Loaded> {
+    const { state, snapshot, events, timers } = this.#actors.get(stream) ?? EMPTY;
+    const from = snapshot?.seq ?? state?.seq ?? 0;
+    return Promise.resolve({
+      state,
+      snapshot,
+      events: pageOf(events, ({ seq }) => seq > from),
+      timers: [...timers.values()],
+    });
+  }
+
+  eventsAfter(stream: string, after: number): Promise<readonly PlacedEvent[]> {
+    return Promise.resolve(pageOf(this.#actors.get(stream)?.events ?? [], ({ seq }) => seq > after));
+  }
+
+  answered(stream: string, id: string): Promise<AnsweredRow | undefined> {
+    return Promise.resolve(this.#actors.get(stream)?.answered.get(id));
+  }
+
+  dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
+    const due: DueTimer[] = [];
+    for (const [stream, { timers }] of this.#actors) {
+      for (const timer of timers.values()) if (timer.dueAt <= now) due.push({ ...timer, stream });
+    }
+    due.sort(compareDue);
+    return Promise.resolve(pageOf(due, (timer) => after === undefined || compareDue(timer, after) > 0));
+  }
+
+  nextTimerAt(now: number): Promise<number | undefined> {
+    let next = Infinity;
+    for (const { timers } of this.#actors.values()) {
+      for (const { dueAt } of timers.values()) if (dueAt > now) next = Math.min(next, dueAt);
+    }
+    return Promise.resolve(next === Infinity ? undefined : next);
+  }
+
+  tells(after: TellId | undefined): Promise<readonly TellRow[]> {
+    const isAfter = ({ position, n }: TellId) =>
+      after === undefined || position > after.position || (position === after.position && n > after.n);
+    return Promise.resolve(pageOf([...this.#tells.values()], isAfter));
+  }
+
+  keys(kind: string, range: KeyRange): Promise<readonly string[]> {
+    const keys: string[] = [];
+    for (const [stream, { state }] of this.#actors) {
+      if (kindOf(stream) === kind && state !== undefined && state.text !== "") keys.push(keyOf(stream));
+    }
+    return Promise.resolve(keysIn(keys, range));
+  }
+
+  history(kind: string, afterId: number): Promise<HistoryPage> {
+    let [from, to] = [0, this.#history.length];
+    while (from < to) {
+      const middle = (from + to) >> 1;
+      if (this.#history[middle]!.id > afterId) to = middle;
+      else from = middle + 1;
+    }
+    const page = pageOf(this.#history.slice(from, from + PAGE_ROWS), () => true);
+    return Promise.resolve({
+      events: page.filter(({ stream }) => kindOf(stream) === kind),
+      lastId: page.at(-1)?.id ?? afterId,
+      isLast: isLastPage(page),
+    });
+  }
+
+  cursor(projection: string): Promise<number> {
+    return Promise.resolve(this.#cursors.get(projection) ?? 0);
+  }
+
+  moveCursor(projection: string, id: number): Promise<void> {
+    this.#cursors.set(projection, Math.max(id, this.#cursors.get(projection) ?? 0));
+    return Promise.resolve();
+  }
+
+  forgetCursor(projection: string): Promise<void> {
+    this.#cursors.delete(projection);
+    return Promise.resolve();
+  }
+
+  tidy(now: number): Promise<void> {
+    for (const { answered } of this.#actors.values()) {
+      for (const [id, { until }] of answered) if (until <= now) answered.delete(id);
+    }
+    return Promise.resolve();
+  }
+
+  /** Where a message between actors is kept until it is handled. */
+  #outboxOf({ shard = "" }: TellId): Map<string, TellRow> | undefined {
+    const sender = this.#commons.shards.get(shard);
+    return sender && sender.#tells;
+  }
+
+  #keptOf(stream: string): Kept {
+    let kept = this.#actors.get(stream);
+    if (kept === undefined) {
+      kept = { ...EMPTY, events: [], answered: new Map(), timers: new Map() };
+      this.#actors.set(stream, kept);
+    }
+    return kept;
+  }
+
+  #write(kept: Kept, { isDeleted, isCompacted, state, snapshot, events, answered, timers }: Writes): void {
+    if (isDeleted) {
+      kept.state = kept.snapshot = undefined;
+      kept.timers.clear();
+    }
+    kept.state = state ?? kept.state;
+    kept.snapshot = snapshot ?? kept.snapshot;
+    kept.events.push(...events);
+    if (isCompacted) {
+      kept.snapshot = snapshot;
+      kept.events = kept.events.filter(({ seq }) => seq > state!.seq);
+    }
+    for (const [id, row] of answered) kept.answered.set(id, row);
+    for (const [name, timer] of timers) {
+      if (timer === undefined) kept.timers.delete(name);
+      else kept.timers.set(name, timer);
+    }
+  }
+}
+
+const EMPTY: Kept = { state: undefined, snapshot: undefined, events: [], answered: new Map(), timers: new Map() };
+
+/** The first rows, as many as `isLastPage` expects of a page. */
+function pageOf<T extends { readonly text: string }>(rows: readonly T[], isWanted: (row: T) => boolean): T[] {
+  const page: T[] = [];
+  let length = 0;
+  for (const row of rows) {
+    if (!isWanted(row)) continue;
+    length += row.text.length;
+    if (page.push(row) === PAGE_ROWS || length >= PAGE_LENGTH) break;
+  }
+  return page;
+}
+
+/** The id of a tell within its shard. */
+function placeOf({ position, n }: TellId): string {
+  return idOf({ position, n });
+}
+
+function compareDue(a: DueTimer, b: DueTimer): number {
+  return a.dueAt - b.dueAt || compareText(a.stream, b.stream) || compareText(a.name, b.name);
+}

@@ -1,0 +1,102 @@
+/**
+ * A store in memory that several systems of one test share, as nodes share a database.
+ * @module
+ */
+
+import { type Clock, unixMs } from "../../../clock.ts";
+import { LEASE_MS } from "../../limits.ts";
+import { keysIn } from "../key_range.ts";
+import type { Heard, OwnedShard, SharedShard, SharedStore, Taken } from "../shared_store.ts";
+import type { Claim, KeyRange } from "../store.ts";
+import { type MemoryCommons, MemoryShard } from "./shard.ts";
+
+/** See the module. */
+export class SharedMemory implements SharedStore {
+  readonly name = "memory";
+  readonly shards: number;
+  readonly #commons: MemoryCommons;
+  readonly #now: () => number;
+  readonly #shards: Map<string, OwnedMemoryShard> = new Map();
+  /** The time of each node's last heartbeat. */
+  readonly #heardAt: Map<string, number> = new Map();
+
+  /** Creates an empty store that uses `clock`. */
+  constructor(commons: MemoryCommons, shards: number, clock: Clock) {
+    this.#commons = commons;
+    this.shards = shards;
+    const ahead = clock.tickMs === 0 ? 0 : unixMs() - clock.now();
+    this.#now = () => ahead + clock.now();
+  }
+
+  shard(kind: string, index: number): SharedShard {
+    const id = `${kind}/${index}`;
+    let shard = this.#shards.get(id);
+    if (shard === undefined) {
+      shard = new OwnedMemoryShard(this.#commons, id, { kind, index, lives: (node) => this.#lives(node) });
+      this.#shards.set(id, shard);
+    }
+    return shard;
+  }
+
+  heard(node: string): Promise<Heard> {
+    const now = this.#now();
+    this.#heardAt.set(node, now);
+    return Promise.resolve({ now, nodes: [...this.#heardAt.keys()].filter((one) => this.#lives(one)) });
+  }
+
+  left(node: string): Promise<void> {
+    this.#heardAt.delete(node);
+    return Promise.resolve();
+  }
+
+  owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
+    const owned = [...this.#shards.values()].map((shard) => shard.owned);
+    return Promise.resolve(owned.filter(({ kind, epoch }) => epoch > 0 && kinds.includes(kind)));
+  }
+
+  async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
+    const all = await Promise.all([...this.#shards.values()].map((shard) => shard.keys(kind, range)));
+    return keysIn(all.flat(), range);
+  }
+
+  #lives(node: string): boolean {
+    return this.#now() - (this.#heardAt.get(node) ?? -Infinity) < LEASE_MS;
+  }
+}
+
+/** What a shard needs to know besides its rows. */
+interface Place {
+  readonly kind: string;
+  readonly index: number;
+  readonly lives: (node: string) => boolean;
+}
+
+class OwnedMemoryShard extends MemoryShard implements SharedShard {
+  readonly id: string;
+  readonly #place: Place;
+  #node: string | undefined;
+
+  constructor(commons: MemoryCommons, id: string, place: Place) {
+    super(commons, id);
+    this.id = id;
+    this.#place = place;
+  }
+
+  get owned(): OwnedShard {
+    const { kind, index } = this.#place;
+    return { kind, index, epoch: this.owner.epoch, owner: this.#node };
+  }
+
+  async take(node: string, over?: number): Promise<Taken> {
+    const { epoch } = this.owner;
+    const owner = this.#node;
+    if (owner !== undefined && owner !== node && epoch !== over && this.#place.lives(owner)) return { owner, epoch };
+    this.#node = node;
+    return { claim: await this.claim() };
+  }
+
+  release({ id }: Claim): Promise<void> {
+    if (this.owner.id === id) this.#node = undefined;
+    return Promise.resolve();
+  }
+}

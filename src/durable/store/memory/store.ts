@@ -1,0 +1,96 @@
+/**
+ * A store in memory, for tests.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { checkNumber } from "../../../internal/check_number.ts";
+import { SHARDS } from "../../limits.ts";
+import type { Store } from "../store.ts";
+import { type MemoryCommons, MemoryShard } from "./shard.ts";
+import { SharedMemory } from "./shared.ts";
+
+/** Options of a {@linkcode MemoryStore}. */
+export interface MemoryStoreOptions {
+  /**
+   * Whether to simulate a crash after each message. The actor then loses all fields other than `state`, and a state
+   * with events is checked for changes that bypassed them.
+   *
+   * @default {true}
+   */
+  readonly forgets?: boolean;
+  /**
+   * The number of shards per kind when several nodes share the store.
+   *
+   * @default {64}
+   */
+  readonly shards?: number;
+}
+
+/**
+ * Keeps durable actors in memory, for tests. The data outlives the `Entities` that use it, so a test can simulate a
+ * restart. The nodes of a test can share one store; their data is separate from that of `Entities` without a node.
+ *
+ * @example What survives
+ * ```ts
+ * import { ActorSystem, type Message } from "@cinema/cinema";
+ * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * interface Add extends Message<number> {
+ *   type: "add";
+ *   n: number;
+ * }
+ * const Counters = entity<Add>("counter");
+ * class Counter extends DurableActor<Add, { total: number }> {
+ *   add({ n }: Add): number {
+ *     return this.state.total += n;
+ *   }
+ * }
+ *
+ * const store = new MemoryStore();
+ * for (const expected of [1, 2]) { // two lives of a process
+ *   await using system = new ActorSystem();
+ *   await using entities = await Entities.open(system, { store });
+ *   entities.host(Counters, () => new Counter({ total: 0 }));
+ *   assertEquals(await entities.at(Counters, "visits").send({ type: "add", n: 1 }), expected);
+ * }
+ * ```
+ */
+export class MemoryStore implements Store {
+  readonly #commons: MemoryCommons;
+  readonly #engine: MemoryShard;
+  readonly #shards: number;
+  #shared: SharedMemory | undefined;
+
+  /** Creates an empty store. */
+  constructor(options?: MemoryStoreOptions) {
+    const { forgets = true, shards = SHARDS } = options ?? {};
+    this.#shards = checkNumber("shards", shards, { isWhole: true, min: 1 });
+    this.#commons = { forgets, failures: 0, shards: new Map() };
+    this.#engine = new MemoryShard(this.#commons);
+  }
+
+  /** For `Entities`. */
+  get "~engine"(): unknown {
+    return this.#engine;
+  }
+
+  /** For `Entities` with a node. All nodes use the clock of the first one. */
+  "~shared"(clock: Clock): unknown {
+    return this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
+  }
+
+  /**
+   * Makes the next `count` commits fail, as on a full disk. They have no effect, and their senders get a
+   * {@linkcode NotStoredError}.
+   */
+  failCommits(count: number): void {
+    this.#commons.failures = count;
+  }
+
+  /** Does nothing, so the store can be opened again. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return Promise.resolve();
+  }
+}

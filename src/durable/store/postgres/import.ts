@@ -1,0 +1,118 @@
+/**
+ * Imports an exported store into PostgreSQL. Its lines are staged in a table, then moved into place in one transaction.
+ * @module
+ */
+
+import { StoreError } from "../../errors.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
+import { type IncomingRow, newLineReader } from "../exported_lines.ts";
+import { shardOf } from "../shard_of.ts";
+import { newClaimId } from "../store.ts";
+import { keyOf, kindOf } from "../turn.ts";
+import { arrayOf } from "./commit.ts";
+import type { PostgresEngine } from "./engine.ts";
+import * as sql from "./statements.ts";
+import { storeError } from "./store_error.ts";
+
+/** Bytes that are read at a time, so that nothing holds the event loop up. */
+const STEP_BYTES = 262_144;
+
+/** What an import needs. */
+export interface ImportOptions {
+  readonly signal: AbortSignal;
+  /** Called with the number of lines read so far. */
+  readonly onProgress: ((lines: number) => void) | undefined;
+}
+
+/**
+ * Imports a stream of lines, all or nothing.
+ *
+ * @throws {StoreError} When the import fails.
+ */
+export async function importLines(
+  engine: PostgresEngine,
+  lines: ReadableStream<Uint8Array>,
+  { signal, onProgress }: ImportOptions,
+): Promise<void> {
+  const action = `Cannot import into ${engine.name}`;
+  const id = newClaimId();
+  const rows: IncomingRow[] = [];
+  let length = 0;
+  const reader = newLineReader((row) => {
+    // Projections start over, because the export does not record which kinds they follow.
+    if (row[1] === "projection") return;
+    rows.push(row);
+    length += row[8]?.length ?? 0;
+  });
+  const write = async (bytes: Uint8Array): Promise<void> => {
+    if (!(bytes instanceof Uint8Array)) throw new TypeError("Cannot import what is no stream of bytes");
+    for (let from = 0; from < bytes.length; from += STEP_BYTES) {
+      signal.throwIfAborted();
+      reader.take(bytes.slice(from, from + STEP_BYTES));
+      if (rows.length >= PAGE_ROWS || length >= PAGE_LENGTH) await add();
+      onProgress?.(reader.lines);
+    }
+  };
+  const add = async (): Promise<void> => {
+    const columns = columnsOf(rows.splice(0), engine.shards);
+    length = 0;
+    await engine.ask("import lines", sql.ADD_LINES, id, ...columns.map(arrayOf));
+  };
+  try {
+    await engine.ask("import lines", sql.DROP_OLD_LINES);
+    await engine.ask("import lines", sql.ADD_MARK, markOf(id));
+    await lines.pipeTo(new WritableStream({ write }), { signal });
+    reader.end();
+    if (rows.length > 0) await add();
+    await takeIn(engine, id, action);
+  } catch (error) {
+    await engine.ask("forget lines", sql.DROP_LINES, id).catch(isRemovedLater);
+    signal.throwIfAborted();
+    // The line reader throws "Invalid" for a malformed line.
+    if (!(error instanceof Error) || error.name !== "Invalid") throw error;
+    throw new StoreError("invalid", `${action}: ${error.message}`, { cause: error });
+  } finally {
+    await engine.ask("forget lines", sql.DROP_LINES, markOf(id)).catch(isRemovedLater);
+  }
+}
+
+/**
+ * The name of a row that is staged before an import's lines, and outlives them. A crash or failover of the server
+ * empties the staging table, so a missing mark shows that lines were lost.
+ */
+function markOf(id: string): string {
+  return `${id} mark`;
+}
+
+/** Moves the staged lines into the store's tables, all or none. */
+async function takeIn(engine: PostgresEngine, id: string, action: string): Promise<void> {
+  const { rows, fault } = await engine.writeLong(sql.TAKE_IN, id, markOf(id));
+  if (rows !== undefined) {
+    if (rows.length > 0) return;
+    const why = "the server has lost lines, as in a crash or failover. Nothing was imported, so run the import again";
+    throw new StoreError("unreachable", `${action}: ${why}`);
+  }
+  if (fault.outcome !== "lost") throw storeError(action, fault);
+  // The import may still be running. This statement waits for it, and finds no lines left if it succeeded.
+  const left = await engine.writeLong(sql.DROP_LINES, id);
+  if (left.rows !== undefined) {
+    if (Number(left.rows[0]![0]) > 0) throw storeError(action, fault);
+    if ((await engine.ask("check the import", sql.MARK, markOf(id))).length > 0) return;
+  }
+  const why = 'the server was lost, and the import may have been stored. If so, another try fails with "exists"';
+  throw new StoreError("unreachable", `${action}: ${why}`, { cause: fault.cause });
+}
+
+/** The columns of the lines, as `ADD_LINES` takes them: missing values are empty or 0. */
+function columnsOf(rows: readonly IncomingRow[], shards: number): (string | number)[][] {
+  const columns: (string | number)[][] = Array.from({ length: 11 }, () => []);
+  for (const [line, part, stream, name, seq, version, at, until, text, more] of rows) {
+    const shard = `${kindOf(stream)}/${shardOf(keyOf(stream), shards)}`;
+    const values = [line, part, shard, stream, name, seq, version ?? 0, at ?? 0, until ?? 0, text ?? "", more ?? ""];
+    for (const [index, value] of values.entries()) columns[index]!.push(value);
+  }
+  return columns;
+}
+
+/** Ignores a failed cleanup: a later import removes staged lines that are over a day old. */
+function isRemovedLater(): void {}

@@ -1,0 +1,156 @@
+/**
+ * The store that keeps durable actors in PostgreSQL.
+ * @module
+ */
+
+import { systemClock } from "../../../clock.ts";
+import { StoreError } from "../../errors.ts";
+import type { ProgressOptions, Store } from "../store.ts";
+import { clientFrom, type PgPool, type PostgresJsClient } from "./client.ts";
+import { Database } from "./database.ts";
+import { PostgresEngine } from "./engine.ts";
+import { importLines } from "./import.ts";
+import { checkTables, type PostgresTablesOptions, prepareTables, scriptFor } from "./setup.ts";
+import { SCHEMA } from "./tables.ts";
+
+/** The default time-out: longer than a server takes to restart. */
+const TIMEOUT_MS = 10_000;
+
+/** Options of {@linkcode PostgresStore.open}. */
+export interface PostgresStoreOptions extends PostgresTablesOptions {
+  /**
+   * Ms to wait for an answer from the server, or for a restarting server to come back.
+   *
+   * @default {10_000}
+   */
+  readonly timeout?: number;
+}
+
+/**
+ * Keeps durable actors in PostgreSQL, for one process or for all nodes of a cluster.
+ *
+ * The client comes from the program: `postgres()` of `npm:postgres`, or a `Pool` of `npm:pg`. It is not closed with the
+ * store. The tables are created when the store is first opened. If the database user may not create them, run the SQL
+ * from {@linkcode PostgresStore.script} instead.
+ *
+ * {@linkcode PostgresStore.open} shows a complete program.
+ *
+ * @example The SQL that creates the tables
+ * ```ts
+ * import { PostgresStore } from "@cinema/cinema/durable";
+ *
+ * console.log(PostgresStore.script({ schema: "shop" }));
+ * ```
+ */
+export class PostgresStore implements Store {
+  readonly #engine: PostgresEngine;
+  /** Aborted when the store is closed. */
+  readonly #closed: AbortController = new AbortController();
+
+  private constructor(engine: PostgresEngine) {
+    this.#engine = engine;
+  }
+
+  /**
+   * Opens a store, and makes its tables where there are none.
+   *
+   * @throws {StoreError} When it cannot be used; its `reason` says why.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres";
+   * import { ActorSystem, type Message } from "@cinema/cinema";
+   * import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+   *
+   * interface Add extends Message<number> {
+   *   type: "add";
+   *   n: number;
+   * }
+   * const Counters = entity<Add>("counter");
+   * class Counter extends DurableActor<Add, { total: number }> {
+   *   add({ n }: Add): number {
+   *     return this.state.total += n;
+   *   }
+   * }
+   *
+   * const sql = postgres("postgres://shop:secret@localhost/shop");
+   * {
+   *   await using system = new ActorSystem();
+   *   await using store = await PostgresStore.open(sql);
+   *   await using entities = await Entities.open(system, { store });
+   *   entities.host(Counters, () => new Counter({ total: 0 }));
+   *   console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
+   * }
+   * await sql.end();
+   * ```
+   */
+  static async open(client: PostgresJsClient | PgPool, options: PostgresStoreOptions = {}): Promise<PostgresStore> {
+    const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
+    checkTables(options);
+    if (!(timeout > 0 && timeout < Infinity)) {
+      throw new RangeError(`Cannot wait ${timeout} ms for an answer: it must be a number > 0`);
+    }
+    const clock = systemClock;
+    const database = new Database({ client: clientFrom(client), clock, timeoutMs: timeout });
+    try {
+      const shards = await prepareTables(database, options);
+      return new PostgresStore(new PostgresEngine({ database, clock, schema, shards }));
+    } catch (error) {
+      await database.stopRetrying();
+      database.leave();
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the SQL that creates the tables. Run it once, in one transaction, as a user who may create a schema. The
+   * user who opens the store needs `usage` on the schema, and `select`, `insert`, `update` and `delete` on its tables.
+   */
+  static script(options: PostgresTablesOptions = {}): string {
+    return scriptFor(options);
+  }
+
+  /** For `Entities`. */
+  get "~engine"(): unknown {
+    return this.#engine;
+  }
+
+  /**
+   * Imports the output of {@linkcode SqliteStore.export}, all or nothing. Actors that already have data in the store
+   * are never overwritten, and projections start again from the first event. Call it before any `Entities` use the
+   * store.
+   *
+   * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line; or `"locked"`.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres@^4.3.0";
+   * import { PostgresStore, SqliteStore } from "@cinema/cinema/durable";
+   *
+   * const sql = postgres("postgres://shop:secret@localhost/shop");
+   * {
+   *   await using old = await SqliteStore.open("data/shop.db");
+   *   await using store = await PostgresStore.open(sql);
+   *   await store.import(old.export());
+   * }
+   * await sql.end();
+   * ```
+   */
+  async import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
+    const { signal, onProgress } = options;
+    const closed = this.#closed.signal;
+    const ended = signal === undefined ? closed : AbortSignal.any([closed, signal]);
+    await importLines(this.#engine, lines, { signal: ended, onProgress });
+  }
+
+  /** Closes the store once all pending writes have finished. The client stays open. Calling it again does nothing. */
+  close(): Promise<void> {
+    this.#closed.abort(new StoreError("closed", `Cannot use ${this.#engine.name}: the store is closed`));
+    return this.#engine.close();
+  }
+
+  /** Closes. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * The internal interface of a store that several nodes use concurrently.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { type Claim, engineOf, type KeyRange, type ShardStore, type Store } from "./store.ts";
+
+/** The shared interface of a store; undefined for a single-process store. */
+export function sharedStoreOf(store: Store, clock: Clock): SharedStore | undefined {
+  const engine: object = engineOf(store);
+  if ("shard" in engine) return engine as SharedStore;
+  // A `MemoryStore` supports both modes.
+  return (store as { readonly "~shared"?: (clock: Clock) => SharedStore })["~shared"]?.(clock);
+}
+
+/**
+ * A store that several nodes share. Each kind of actor has the same number of shards, so that a kind can live on the
+ * nodes that host it, and each shard has one owner at a time. A node has the same name after a restart: its address.
+ *
+ * A node is alive if it has not left and its last heartbeat is within `LEASE_MS`, by the store's clock. The lease only
+ * keeps nodes from taking shards back and forth. The claim alone decides which node may write.
+ */
+export interface SharedStore {
+  /** The display name. */
+  readonly name: string;
+  /** Into how many shards each kind is divided. It is fixed when the store is made. */
+  readonly shards: number;
+  /** A handle for a shard, from 0 to `shards` - 1. The shard is only created in the store when a node takes it. */
+  shard(kind: string, index: number): SharedShard;
+  /** Records a heartbeat of this node, and returns the live nodes. */
+  heard(node: string): Promise<Heard>;
+  /** Records that this node has left, so that others can take its shards at once. */
+  left(node: string): Promise<void>;
+  /** The shards of some kinds that were ever taken, and who has them. */
+  owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
+  /** The next page of the keys of a kind over all of its shards, in their order. */
+  keys(kind: string, range: KeyRange): Promise<readonly string[]>;
+}
+
+/** What a store knows of its nodes. */
+export interface Heard {
+  /** The time of the store, in ms since 1970: the clocks of the nodes may be hours apart. */
+  readonly now: number;
+  /** The live nodes, including the caller. */
+  readonly nodes: readonly string[];
+}
+
+/** A shard of which the store knows. */
+export interface OwnedShard {
+  readonly kind: string;
+  readonly index: number;
+  readonly epoch: number;
+  /** The owner, alive or not; undefined if the shard was released. */
+  readonly owner: string | undefined;
+}
+
+/**
+ * One shard of a {@linkcode SharedStore}.
+ *
+ * - `commit` of a batch without turns stores nothing, and says whether the claim holds: an answer that changes nothing
+ *   must not come from a node that has lost the shard. Commits of several shards may travel together.
+ * - A batch may handle messages that actors of other shards have sent: `TellId.shard` says which. Their rows go in the
+ *   same commit.
+ * - `moveCursor` only moves forward: an owner that has lost the shard may be late.
+ */
+export interface SharedShard extends ShardStore {
+  /** Unique within the store. Used as `TellId.shard` for the messages that this shard's actors send. */
+  readonly id: string;
+  /**
+   * Claims the shard under a new epoch if it is free, its owner is dead or is `node` itself, or its epoch equals
+   * `over`, whose owner is known to have ended. Otherwise returns the current owner.
+   */
+  take(node: string, over?: number): Promise<Taken>;
+  /** Releases the shard, unless another node has taken it. */
+  release(claim: Claim): Promise<void>;
+}
+
+/** The answer to {@linkcode SharedShard.take}. */
+export type Taken =
+  | { readonly claim: Claim; readonly owner?: undefined }
+  | { readonly claim?: undefined; readonly owner: string; readonly epoch: number };

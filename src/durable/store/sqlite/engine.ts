@@ -1,0 +1,317 @@
+/**
+ * Translates the engine's reads and commits into SQLite statements.
+ * @module
+ */
+
+import { PAGE_ROWS } from "../../limits.ts";
+import type { Batch, PlacedEvent, Writes } from "../batch.ts";
+import {
+  type Claim,
+  type Commit,
+  type DueTimer,
+  type EngineStore,
+  type HistoryPage,
+  isLastPage,
+  type KeyRange,
+  type Loaded,
+  newClaimId,
+  type RecordedEvent,
+} from "../store.ts";
+import {
+  afterPrefix,
+  type AnsweredRow,
+  DELETED,
+  keyOf,
+  type StateRow,
+  streamOf,
+  type TellId,
+  type TellRow,
+} from "../turn.ts";
+import { Reads } from "./reads.ts";
+import { NUMBERS, type Statement } from "./statements.ts";
+import { storeError } from "./store_error.ts";
+import { type Query, SqliteError, type SqliteThread } from "./thread.ts";
+
+/** SQLite codes for a row that cannot be stored: too big, constraint, mismatch. The commit was rolled back. */
+const ROW_CODES: ReadonlySet<number> = new Set([18, 19, 20]);
+
+/** SQLite's code for an I/O error, after which the outcome of a commit is unknown. */
+const IO_CODE = 10;
+
+/** Actors whose events are removed in one step: their snapshots may be large. */
+const ACTORS_AT_A_TIME = 100;
+
+/** See the module. */
+export class SqliteEngine implements EngineStore {
+  readonly forgets = false;
+  readonly name: string;
+  readonly #thread: SqliteThread;
+  readonly #reads: Reads;
+  #imported: (claim: Claim) => void = isNotAsked;
+
+  /** Uses a thread that has a store open, with its statements prepared. */
+  constructor(name: string, thread: SqliteThread) {
+    this.name = name;
+    this.#thread = thread;
+    this.#reads = new Reads(thread);
+  }
+
+  async claim(): Promise<Claim> {
+    await this.#write(new Steps().add("endEpoch").add("nextEpoch", newClaimId()));
+    return await this.#owner();
+  }
+
+  onImport(imported: (claim: Claim) => void): void {
+    this.#imported = imported;
+  }
+
+  async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
+    const steps = new Steps().mustAdd("fence", batch.turns, epoch, id, batch.before);
+    for (const { position, n } of batch.handled) steps.mustAdd("deleteTell", position, n);
+    for (const [stream, writes] of batch.actors) addWrites(steps, stream, writes);
+    for (const { position, n, target, text } of batch.tells) steps.add("putTell", position, n, target, text);
+    for (const { stream, id } of batch.spent) steps.add("deleteAnswer", stream, id);
+    try {
+      const stopped = await this.#thread.ask("write", steps.text);
+      if (stopped === undefined) return { kind: "stored" };
+      return { kind: stopped.stoppedAt === 0 ? "fenced" : "handled" };
+    } catch (cause) {
+      if (!(cause instanceof SqliteError)) throw cause;
+      const code = cause.code & 0xff;
+      const error = storeError(`Cannot write ${this.name}`, cause);
+      return { kind: ROW_CODES.has(code) ? "refused" : code === IO_CODE ? "unknown" : "failed", error };
+    }
+  }
+
+  async settle({ epoch, id }: Claim): Promise<{ readonly endedAt: number; readonly next: Claim | undefined }> {
+    if ((await this.#owner()).id !== id) {
+      const [endedAt] = await this.#read(["endedAt", 0, epoch], 1);
+      return { endedAt: Number(endedAt![0]), next: undefined };
+    }
+    const next = await this.claim();
+    return { endedAt: next.position, next };
+  }
+
+  async load(stream: string): Promise<Loaded> {
+    const [state, snapshot, events, timers] = await this.#ask(
+      [NUMBERS.state, 0, stream],
+      [NUMBERS.snapshot, 0, stream],
+      [NUMBERS.firstEvents, 1, stream, 0, PAGE_ROWS],
+      [NUMBERS.timers, 0, stream],
+    );
+    return {
+      state: rowsOf(state!, 4).map(stateFrom)[0],
+      snapshot: rowsOf(snapshot!, 4).map(stateFrom)[0],
+      events: rowsOf(events!, 6).map(eventFrom),
+      timers: rowsOf(timers!, 3).map(([name, dueAt, text]) => ({ name: name!, dueAt: Number(dueAt), text: text! })),
+    };
+  }
+
+  async eventsAfter(stream: string, seq: number): Promise<readonly PlacedEvent[]> {
+    return (await this.#read(["events", 1, stream, seq, PAGE_ROWS], 6)).map(eventFrom);
+  }
+
+  async answered(stream: string, id: string): Promise<AnsweredRow | undefined> {
+    const [row] = await this.#read(["answer", 0, stream, id], 5);
+    if (row === undefined) return undefined;
+    const [, content, answer, at, until] = row;
+    return { id, content: content!, answer: answer!, at: Number(at), until: Number(until) };
+  }
+
+  async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
+    const from = after === undefined ? [Number.MIN_SAFE_INTEGER, "", ""] : [after.dueAt, after.stream, after.name];
+    const rows = await this.#read(["dueTimers", 3, Math.floor(now), ...from, PAGE_ROWS], 4);
+    return rows.map(([dueAt, stream, name, text]) => ({
+      stream: stream!,
+      name: name!,
+      dueAt: Number(dueAt),
+      text: text!,
+    }));
+  }
+
+  async nextTimerAt(now: number): Promise<number | undefined> {
+    const [row] = await this.#read(["nextTimer", 0, Math.floor(now)], 1);
+    return row && Number(row[0]);
+  }
+
+  async tells(after: TellId | undefined): Promise<readonly TellRow[]> {
+    const rows = await this.#read(["tells", 2, after?.position ?? 0, after?.n ?? 0, PAGE_ROWS], 4);
+    return rows.map(([position, n, target, text]) => ({
+      position: Number(position),
+      n: Number(n),
+      target: target!,
+      text: text!,
+    }));
+  }
+
+  async keys(kind: string, { prefix, after, limit }: KeyRange): Promise<readonly string[]> {
+    const from = streamOf(kind, prefix);
+    const last = after === undefined ? "" : streamOf(kind, after);
+    const rows = await this.#read(["keys", 0, from, afterPrefix(from), last, limit], 1);
+    return rows.map(([stream]) => keyOf(stream!));
+  }
+
+  async history(kind: string, afterId: number): Promise<HistoryPage> {
+    const from = streamOf(kind, "");
+    const range = [from, afterPrefix(from)];
+    const rows = await this.#read(["history", 1, ...range, ...range, afterId, PAGE_ROWS], 7);
+    const all = rows.map(([id, stream, seq, version, name, at, text]): RecordedEvent => ({
+      ...eventFrom([seq!, id!, version!, name!, at!, text!]),
+      stream: stream!,
+    }));
+    const events = all.filter(({ stream }) => stream !== "");
+    return { events, lastId: all.at(-1)?.id ?? afterId, isLast: isLastPage(all) };
+  }
+
+  async cursor(projection: string): Promise<number> {
+    const [row] = await this.#read(["cursor", 0, projection], 1);
+    return Number(row?.[0] ?? 0);
+  }
+
+  async moveCursor(projection: string, id: number): Promise<void> {
+    await this.#write(new Steps().add("putCursor", projection, id));
+  }
+
+  async forgetCursor(projection: string): Promise<void> {
+    await this.#write(new Steps().add("deleteCursor", projection));
+  }
+
+  // Works in small transactions, so that commits can run in between.
+  async tidy(now: number): Promise<void> {
+    await this.#repeat(new Steps().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
+    for (let after = "";;) {
+      const page = await this.#read(["obsolete", 0, after, ACTORS_AT_A_TIME], 1);
+      const last = page.at(-1)?.[0];
+      if (last === undefined) return;
+      await this.#repeat(new Steps().mustAdd("deleteObsoleteEvents", after, last, PAGE_ROWS));
+      await this.#write(new Steps().add("deleteEmptyStates", after, last).add("deleteObsolete", after, last));
+      after = last;
+    }
+  }
+
+  /** Replaces events with their snapshots. `done` receives the number of actors processed so far. */
+  async compact(signal: AbortSignal | undefined, done: (actors: number) => void): Promise<void> {
+    let count = 0;
+    for (let after = "";;) {
+      signal?.throwIfAborted();
+      const page = await this.#read(["snapshots", 0, after, ACTORS_AT_A_TIME], 1);
+      const last = page.at(-1)?.[0];
+      if (last === undefined) return;
+      const range = [after, last] as const;
+      await this.#write(new Steps().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range));
+      after = last;
+      done(count += page.length);
+    }
+  }
+
+  /** Commits the staged import, and notifies the owner of the shard. */
+  async endImport(): Promise<void> {
+    const row = await this.#thread.ask("endImport", newClaimId());
+    this.#imported(claimFrom(rowsOf(row, 3)[0]!));
+  }
+
+  async #owner(): Promise<Claim> {
+    const [row] = await this.#read(["shard", 0], 3);
+    return claimFrom(row!);
+  }
+
+  /** Runs a transaction until it changes nothing any more. */
+  async #repeat(steps: Steps): Promise<void> {
+    while (await this.#write(steps) === undefined);
+  }
+
+  async #write({ text }: Steps): Promise<{ readonly stoppedAt: number } | undefined> {
+    try {
+      return await this.#thread.ask("write", text);
+    } catch (error) {
+      throw storeError(`Cannot write ${this.name}`, error);
+    }
+  }
+
+  async #ask(...queries: readonly Query[]): Promise<readonly string[]> {
+    try {
+      return await this.#reads.ask(queries);
+    } catch (error) {
+      throw storeError(`Cannot read ${this.name}`, error);
+    }
+  }
+
+  async #read([name, ...rest]: NamedQuery, columns: number): Promise<string[][]> {
+    const [text] = await this.#ask([NUMBERS[name], ...rest]);
+    return rowsOf(text!, columns);
+  }
+}
+
+/** A {@linkcode Query} with the name of its statement. */
+type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (string | number)[]];
+
+function isNotAsked(): void {}
+
+/** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
+class Steps {
+  readonly #parts: (string | number)[] = [];
+
+  get text(): string {
+    return this.#parts.join("\0");
+  }
+
+  add(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}`, parameters);
+  }
+
+  /** Adds a statement that must change a row, or the transaction is rolled back. */
+  mustAdd(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}!`, parameters);
+  }
+
+  #add(number: string, parameters: readonly (string | number)[]): this {
+    this.#parts.push(number, parameters.length, ...parameters);
+    return this;
+  }
+}
+
+function addWrites(steps: Steps, stream: string, writes: Writes): void {
+  const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
+  if (isDeleted) {
+    steps.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
+    const end = events.findLast(({ name }) => name === DELETED);
+    if (end !== undefined) steps.add("putObsolete", stream, end.seq);
+  }
+  if (isCompacted) steps.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
+  if (state !== undefined) steps.add("putState", stream, state.seq, state.version, state.text, state.missing);
+  if (snapshot !== undefined) {
+    steps.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
+  }
+  for (const { id, seq, version, name, text, at } of events) {
+    steps.add("putEvent", id, stream, seq, version, name, text, at);
+  }
+  for (const { id, content, answer, at, until } of answered.values()) {
+    steps.mustAdd("putAnswer", stream, id, content, answer, at, until);
+  }
+  for (const [name, timer] of timers) {
+    if (timer === undefined) steps.add("deleteTimer", stream, name);
+    else steps.add("putTimer", stream, name, timer.dueAt, timer.text);
+  }
+}
+
+function rowsOf(text: string, columns: number): string[][] {
+  const rows: string[][] = [];
+  if (text === "") return rows;
+  const values = text.split("\0");
+  for (let at = 0; at + columns < values.length; at += columns) {
+    rows.push(values.slice(at, at + columns));
+  }
+  return rows;
+}
+
+function stateFrom([seq, version, text, missing]: readonly string[]): StateRow {
+  return { seq: Number(seq), version: Number(version), text: text!, missing: missing! };
+}
+
+function claimFrom([epoch, id, position]: readonly string[]): Claim {
+  return { epoch: Number(epoch), id: id!, position: Number(position) };
+}
+
+function eventFrom([seq, id, version, name, at, text]: readonly string[]): PlacedEvent {
+  return { id: Number(id), seq: Number(seq), version: Number(version), name: name!, text: text!, at: Number(at) };
+}

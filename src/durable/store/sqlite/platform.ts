@@ -1,0 +1,134 @@
+/**
+ * What the SQLite store does differently on Deno than on Node.js and Bun: threads, locks and files.
+ *
+ * `startThread`, `tryLock` and `platformFiles` are sent to the worker as source text, so they must be self-contained.
+ * @module
+ */
+
+// deno-lint-ignore-file no-process-global -- An import would not go along with the text of a function.
+
+import type { DatabaseSync } from "node:sqlite";
+import { RUNTIMES } from "../../../internal/requirements.ts";
+
+/** Throws if the runtime is too old for the store. */
+export function checkPlatform(): void {
+  // On Deno 2.7 `Atomics.waitAsync` exists but does not wake the event loop, so commits would hang.
+  const isRecent = typeof Deno !== "undefined"
+    ? !/^(1|2\.[0-7])\./.test(Deno.version.deno)
+    : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
+  if (!isRecent) throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
+}
+
+/** A message channel to another thread. */
+export interface Channel {
+  postMessage(message: unknown, transfer: Transferable[]): void;
+  close(): void;
+}
+
+/**
+ * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
+ * module `node:sqlite`. Closing the channel terminates the thread.
+ */
+export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
+  if (typeof Deno !== "undefined") {
+    const text = `import * as sqlite from "node:sqlite"; (${main})(self, sqlite)`;
+    const worker = new Worker(`data:text/javascript,${encodeURIComponent(text)}`, { type: "module" });
+    worker.onmessage = ({ data }) => onMessage(data);
+    worker.onerror = (event) => {
+      event.preventDefault();
+      failed(event.message);
+    };
+    return {
+      postMessage: (message, transfer) => worker.postMessage(message, transfer),
+      close: () => worker.terminate(),
+    };
+  }
+  const threads = process.getBuiltinModule("node:worker_threads");
+  const text = `const load = process.getBuiltinModule;
+    (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;
+  const worker = new threads.Worker(text, { eval: true });
+  worker.on("message", onMessage).on("error", (error: Error) => failed(error.message));
+  worker.on("exit", () => failed("it has ended"));
+  return {
+    postMessage: (message, transfer) => worker.postMessage(message, transfer as ArrayBuffer[]),
+    close: () => worker.terminate(),
+  };
+}
+
+/**
+ * Locks an empty file, creating it if necessary, until the returned function is called or the process exits. Returns
+ * undefined if this or another process already holds the lock.
+ */
+export function tryLock(path: string, Database: typeof DatabaseSync): (() => void) | undefined {
+  const SQLITE_BUSY = 5;
+  // Node.js and Bun have no call that locks a file. An open transaction does it on all runtimes.
+  const database = new Database(path);
+  let file: Deno.FsFile | undefined;
+  function unlock(): undefined {
+    if (database.isOpen) database.close();
+    file?.close();
+  }
+  try {
+    for (const sql of ["pragma journal_mode = memory", "begin immediate"]) database.prepare(sql).all();
+    if (typeof Deno === "undefined") return unlock;
+    // SQLite's lock is released when other code in this process reads the file, say to copy the folder. Deno's is not.
+    file = Deno.openSync(path, { read: true, write: true });
+    if (file.tryLockSync(true)) return unlock;
+    // On some systems the two kinds of lock exclude each other. There the second one is enough.
+    database.close();
+    return file.tryLockSync(true) ? unlock : unlock();
+  } catch (error) {
+    unlock();
+    if ((error as { errcode?: number }).errcode === SQLITE_BUSY) return undefined;
+    throw error;
+  }
+}
+
+/** File operations outside of SQLite. System errors have a `code`, such as `"ENOENT"`. */
+export interface Files {
+  realPath(path: string): string;
+  lstat(path: string): { readonly mtime: Date | null };
+  makeFolders(path: string): void;
+  /** Creates an empty file unless one exists. */
+  touch(path: string): void;
+  rename(from: string, to: string): void;
+  remove(path: string): void;
+  watch(path: string): WatchedFile;
+}
+
+/** A file that is kept open to see whether it is deleted. */
+export interface WatchedFile {
+  isDeleted(): boolean;
+  close(): void;
+}
+
+/** This runtime's file operations. Deno has `node:fs` too, but it is slower for the check after each commit. */
+export function platformFiles(): Files {
+  if (typeof Deno !== "undefined") {
+    return {
+      realPath: Deno.realPathSync,
+      lstat: Deno.lstatSync,
+      makeFolders: (path) => Deno.mkdirSync(path, { recursive: true }),
+      touch: (path) => Deno.writeTextFileSync(path, "", { append: true }),
+      rename: Deno.renameSync,
+      remove: Deno.removeSync,
+      watch(path) {
+        const file = Deno.openSync(path);
+        return { isDeleted: () => file.statSync().nlink === 0, close: () => file.close() };
+      },
+    };
+  }
+  const fs = process.getBuiltinModule("node:fs");
+  return {
+    realPath: fs.realpathSync,
+    lstat: fs.lstatSync,
+    makeFolders: (path) => fs.mkdirSync(path, { recursive: true }),
+    touch: (path) => fs.appendFileSync(path, ""),
+    rename: fs.renameSync,
+    remove: fs.unlinkSync,
+    watch(path) {
+      const file = fs.openSync(path, "r");
+      return { isDeleted: () => fs.fstatSync(file).nlink === 0, close: () => fs.closeSync(file) };
+    },
+  };
+}

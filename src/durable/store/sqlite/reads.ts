@@ -1,0 +1,61 @@
+/**
+ * Batches the reads of several callers into one request. A round trip to the store's thread takes longer than most
+ * queries, and thousands of actors may start at once.
+ * @module
+ */
+
+import { queueInRootContext } from "../../../internal/root_context.ts";
+import type { Query, SqliteThread } from "./thread.ts";
+
+/** A caller that waits for the results of its queries. */
+interface Waiting {
+  readonly queries: readonly Query[];
+  readonly resolve: (texts: readonly string[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * Requests in flight at a time. With only one, further reads would queue behind the next commit, and the main thread
+ * would have nothing to do during it.
+ */
+const REQUESTS_MAX = 8;
+
+/** Reads of the same tick form one request, and so do those that arrive while too many are in flight. */
+export class Reads {
+  readonly #thread: SqliteThread;
+  #waiting: Waiting[] = [];
+  #requests = 0;
+
+  /** Asks a thread that has its statements prepared. */
+  constructor(thread: SqliteThread) {
+    this.#thread = thread;
+  }
+
+  /** Runs the queries in one transaction, and returns their results. */
+  ask(queries: readonly Query[]): Promise<readonly string[]> {
+    return new Promise((resolve, reject) => {
+      const isFirst = this.#waiting.push({ queries, resolve, reject }) === 1;
+      if (!isFirst || this.#requests === REQUESTS_MAX) return;
+      this.#requests++;
+      // Deferred, so that other reads of the same tick join the request.
+      queueInRootContext(() => void this.#run());
+    });
+  }
+
+  async #run(): Promise<void> {
+    while (this.#waiting.length > 0) {
+      const asked = this.#waiting;
+      this.#waiting = [];
+      let answered = 0;
+      try {
+        const results = await this.#thread.ask("read", JSON.stringify(asked.map(({ queries }) => queries)));
+        for (const texts of results) asked[answered++]!.resolve(texts);
+      } catch (error) {
+        asked[answered++]!.reject(error);
+      }
+      // The remaining reads did not fit into the reply, or came after one that failed.
+      if (answered < asked.length) this.#waiting = [...asked.slice(answered), ...this.#waiting];
+    }
+    this.#requests--;
+  }
+}

@@ -1,0 +1,349 @@
+/**
+ * The store that keeps durable actors in a file.
+ * @module
+ */
+
+import { StoreError } from "../../errors.ts";
+import type { ProgressOptions, Store } from "../store.ts";
+import { SqliteEngine } from "./engine.ts";
+import { APPLICATION_ID, FORMAT_VERSION, SETTINGS, STATEMENTS, TABLES } from "./statements.ts";
+import { storeError } from "./store_error.ts";
+import { SqliteThread } from "./thread.ts";
+
+/** Bytes of an import that the thread takes at a time. */
+const STEP_BYTES = 262_144;
+
+/** Options of {@linkcode SqliteStore.open}. */
+export interface SqliteStoreOptions {
+  /**
+   * What a confirmed change survives. `"power-cut"`: a sudden loss of the machine. `"crash"`: only a crash of the
+   * process, which makes commits several times faster on a slow disk.
+   *
+   * @default {"power-cut"}
+   */
+  readonly durability?: "power-cut" | "crash";
+}
+
+/**
+ * Keeps durable actors in a SQLite file. Only one process at a time can open it. Needs `--allow-read` and
+ * `--allow-write` for the file's folder, where it also creates `<file>-lock`, `<file>-wal` and `<file>-shm`.
+ *
+ * Copy it with {@linkcode SqliteStore.backup} while it is open: a copy of the file alone lacks the latest changes.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem, type Message } from "@cinema/cinema";
+ * import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
+ *
+ * interface Add extends Message<number> {
+ *   type: "add";
+ *   n: number;
+ * }
+ * const Counters = entity<Add>("counter");
+ * class Counter extends DurableActor<Add, { total: number }> {
+ *   add({ n }: Add): number {
+ *     return this.state.total += n;
+ *   }
+ * }
+ *
+ * await using system = new ActorSystem();
+ * await using store = await SqliteStore.open("data/counters.db");
+ * await using entities = await Entities.open(system, { store });
+ * entities.host(Counters, () => new Counter({ total: 0 }));
+ * console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
+ * ```
+ */
+export class SqliteStore implements Store {
+  readonly #path: string;
+  readonly #thread: SqliteThread;
+  readonly #engine: SqliteEngine;
+  /** Aborted when the store is closed. */
+  readonly #closed: AbortController = new AbortController();
+  /** Backups and exports in progress. */
+  readonly #reading: Set<Promise<unknown>> = new Set();
+  #importing: Promise<unknown> = Promise.resolve();
+  #closing: Promise<void> | undefined;
+
+  private constructor(path: string, thread: SqliteThread) {
+    this.#path = path;
+    this.#thread = thread;
+    this.#engine = new SqliteEngine(path, thread);
+  }
+
+  /**
+   * Opens a store, creating the file and its folder if necessary.
+   *
+   * @throws {StoreError} If the file cannot be used; `reason` says why. The file is left unchanged.
+   */
+  static async open(path: string | URL, options?: SqliteStoreOptions): Promise<SqliteStore> {
+    const { durability = "power-cut" } = options ?? {};
+    if (durability !== "power-cut" && durability !== "crash") {
+      throw new TypeError(`Cannot open a store with the durability "${durability}": it is "power-cut" or "crash"`);
+    }
+    const file = pathOf(path);
+    const thread = SqliteThread.start();
+    try {
+      const fullName = await thread.open({ path: file, isReader: false });
+      await prepare(file, thread, durability);
+      return new SqliteStore(fullName, thread);
+    } catch (cause) {
+      const error = storeError(`Cannot open ${file}`, cause);
+      // The file is unchanged, so an error from closing it would only hide why it could not be opened.
+      await thread.close(error).catch(isToldOtherwise);
+      throw error;
+    }
+  }
+
+  /** For `Entities`. */
+  get "~engine"(): unknown {
+    return this.#engine;
+  }
+
+  /**
+   * Writes a consistent copy of the store to a new file while the store is in use. The file appears only once the copy
+   * is complete.
+   *
+   * @throws {StoreError} If the target exists or cannot be written.
+   */
+  async backup(path: string | URL, options?: ProgressOptions): Promise<void> {
+    const { signal, onProgress } = options ?? {};
+    const target = pathOf(path);
+    const ended = this.#endedBy(signal);
+    ended.throwIfAborted();
+    await this.#read(async () => {
+      const reader = this.#thread.startOther(onProgress);
+      const stop = new Int32Array(new SharedArrayBuffer(4));
+      const end = () => void Atomics.store(stop, 0, 1);
+      try {
+        await reader.open({ path: this.#path, isReader: true });
+        ended.addEventListener("abort", end);
+        ended.throwIfAborted();
+        await reader.ask("copy", { path: target, stop });
+      } catch (error) {
+        ended.throwIfAborted();
+        throw storeError(`Cannot write the backup ${target}`, error);
+      } finally {
+        ended.removeEventListener("abort", end);
+        await reader.close(undefined);
+      }
+    });
+  }
+
+  /**
+   * Streams a consistent snapshot of the store as JSON lines while the store is in use. The actors' data appears as
+   * stored. The consumer sets the pace, and `<file>-wal` grows with every change until the export ends, so save the
+   * export locally before you send it over a slow network.
+   *
+   * @example
+   * ```ts ignore
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using store = await SqliteStore.open("data/counters.db");
+   * const file = await Deno.open("counters.jsonl", { write: true, createNew: true });
+   * await store.export().pipeTo(file.writable);
+   * ```
+   */
+  export(): ReadableStream<Uint8Array<ArrayBuffer>> {
+    const closed = this.#closed.signal;
+    const over = Promise.withResolvers<void>();
+    let reader: SqliteThread | undefined;
+    const end = async (): Promise<void> => {
+      closed.removeEventListener("abort", end);
+      await reader?.close(closed.reason).catch(isToldOtherwise);
+      over.resolve();
+    };
+    const read = async (controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> => {
+      try {
+        const bytes = await reader!.ask("export");
+        if (bytes !== undefined) return controller.enqueue(bytes);
+        controller.close();
+      } catch (error) {
+        controller.error(closed.aborted ? closed.reason : storeError(`Cannot read ${this.#path}`, error));
+      }
+      await end();
+    };
+    return new ReadableStream({
+      start: async (controller) => {
+        closed.throwIfAborted();
+        closed.addEventListener("abort", end);
+        this.#read(() => over.promise);
+        reader = this.#thread.startOther();
+        try {
+          // The snapshot is taken now, not when the consumer starts reading.
+          await reader.open({ path: this.#path, isReader: true });
+        } catch (error) {
+          await end();
+          throw closed.aborted ? closed.reason : storeError(`Cannot read ${this.#path}`, error);
+        }
+        await read(controller);
+      },
+      pull: read,
+      cancel: end,
+    }, { highWaterMark: 0 });
+  }
+
+  /**
+   * Imports the output of {@linkcode SqliteStore.export} while the store is in use. The import is atomic, and never
+   * overwrites an actor that has data in the store. Commits wait during its final transaction.
+   *
+   * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line.
+   *
+   * @example
+   * ```ts ignore
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using store = await SqliteStore.open("data/copy.db");
+   * const file = await Deno.open("counters.jsonl");
+   * await store.import(file.readable);
+   * ```
+   */
+  import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
+    // Imports share a staging table, so they run one at a time.
+    const imported = this.#importing.then(() => this.#import(lines, options));
+    this.#importing = imported.catch(isToldOtherwise);
+    return imported;
+  }
+
+  /**
+   * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
+   * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
+   */
+  async compact(options?: ProgressOptions): Promise<void> {
+    const { signal, onProgress } = options ?? {};
+    const ended = this.#endedBy(signal);
+    await this.#engine.compact(ended, onProgress ?? isToldOtherwise);
+    await this.#engine.tidy(Number.MIN_SAFE_INTEGER);
+    for (let pages = Infinity; pages > 0;) {
+      ended.throwIfAborted();
+      const left = Number((await this.#thread.ask("query", "pragma freelist_count")).slice(0, -1));
+      // Vacuums in small steps, so that commits can run in between, until the free list stops shrinking.
+      if (left >= pages) break;
+      pages = left;
+      await this.#thread.ask("run", ["pragma incremental_vacuum(1000)"]);
+    }
+    // The file only shrinks at a checkpoint.
+    await this.#thread.ask("run", ["pragma wal_checkpoint(passive)"]);
+  }
+
+  /**
+   * Finishes pending writes and closes the file. Running exports and backups fail. Calling it again returns the same
+   * promise.
+   */
+  close(): Promise<void> {
+    return this.#closing ??= this.#close();
+  }
+
+  /** Closes. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  async #close(): Promise<void> {
+    const error = new StoreError("closed", `Cannot use ${this.#path}: the store is closed`);
+    this.#closed.abort(error);
+    await Promise.allSettled(this.#reading);
+    try {
+      await this.#thread.close(error);
+    } catch (cause) {
+      throw storeError(`Cannot close ${this.#path}`, cause);
+    }
+  }
+
+  async #import(lines: ReadableStream<Uint8Array>, { signal, onProgress }: ProgressOptions): Promise<void> {
+    const ended = this.#endedBy(signal);
+    let chunks: Uint8Array[] = [];
+    let length = 0;
+    /** Pending while the thread stages chunks. Each request waits for the disk, so new chunks are batched meanwhile. */
+    let passing: Promise<void> | undefined;
+    const pass = async (): Promise<void> => {
+      while (chunks.length > 0) {
+        ended.throwIfAborted();
+        const next = chunks;
+        chunks = [];
+        length = 0;
+        const count = await this.#thread.ask("import", next);
+        onProgress?.(count);
+      }
+      passing = undefined;
+    };
+    const sink: UnderlyingSink<Uint8Array> = {
+      async write(bytes, controller) {
+        if (!(bytes instanceof Uint8Array)) throw new TypeError("Cannot import what is no stream of bytes");
+        // Bounded slices let commits run in between, and do not block the event loop.
+        for (let from = 0; from < bytes.length; from += STEP_BYTES) {
+          chunks.push(bytes.slice(from, from + STEP_BYTES));
+          length += chunks.at(-1)!.length;
+          if (passing === undefined) {
+            passing = pass();
+            passing.catch((error) => controller.error(error));
+          }
+          if (length >= STEP_BYTES) await passing;
+        }
+      },
+      close: () => passing,
+    };
+    try {
+      await lines.pipeTo(new WritableStream(sink), { signal: ended });
+      await this.#engine.endImport();
+    } catch (error) {
+      chunks = [];
+      await this.#thread.ask("dropImport").catch(isToldOtherwise);
+      ended.throwIfAborted();
+      if (error instanceof TypeError) throw error;
+      throw storeError(`Cannot import into ${this.#path}`, error);
+    }
+  }
+
+  #endedBy(signal: AbortSignal | undefined): AbortSignal {
+    return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
+  }
+
+  /** Runs a backup or export, and makes `close` wait for it. */
+  async #read<T>(act: () => Promise<T>): Promise<T> {
+    const reading = act();
+    this.#reading.add(reading);
+    try {
+      return await reading;
+    } finally {
+      this.#reading.delete(reading);
+    }
+  }
+}
+
+/** Initializes an empty file. Rejects a file of another program or with an unknown format version. */
+async function prepare(file: string, thread: SqliteThread, durability: "power-cut" | "crash"): Promise<void> {
+  const header =
+    "select (select application_id from pragma_application_id), (select user_version from pragma_user_version), " +
+    "(select count(*) from sqlite_schema)";
+  const [application, version, tables] = (await thread.ask("query", header)).split("\0").map(Number);
+  if (tables === 0) await thread.ask("run", TABLES);
+  else if (application !== APPLICATION_ID) {
+    throw new StoreError("foreign", `Cannot open ${file}: it is a SQLite file of another program`);
+  } else if (version !== FORMAT_VERSION) {
+    const text = `Cannot open ${file}: it has format ${version}, and this version of Cinema knows ${FORMAT_VERSION}`;
+    throw new StoreError("version", text);
+  }
+  // An interrupted import may have left its staging table.
+  await thread.ask("run", ["drop table if exists incoming"]);
+  // A no-op write, to fail early if the file is read-only.
+  await thread.ask("run", ["update shard set position = position"]);
+  const synchronous = durability === "crash" ? "normal" : "full";
+  await thread.ask("prepare", {
+    settings: [`pragma synchronous = ${synchronous}`, ...SETTINGS],
+    statements: STATEMENTS,
+  });
+}
+
+function pathOf(path: string | URL): string {
+  if (path instanceof URL || /^file:/i.test(path)) {
+    const { protocol, pathname } = new URL(path);
+    if (protocol !== "file:") throw new TypeError(`Cannot use ${path} as a file`);
+    const name = decodeURIComponent(pathname);
+    return /^\/[A-Za-z]:/.test(name) ? name.slice(1) : name;
+  }
+  if (typeof path === "string" && /[^/\\]$/.test(path) && path !== ":memory:") return path;
+  throw new TypeError(`Cannot use "${path}" as a file: for a store in memory there is MemoryStore`);
+}
+
+/** For errors that are reported elsewhere, and progress that has no listener. */
+function isToldOtherwise(): void {}

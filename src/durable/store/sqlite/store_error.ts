@@ -1,0 +1,39 @@
+/**
+ * Translates errors of the store's thread into `StoreError`s.
+ * @module
+ */
+
+import { textOf } from "../../../internal/error_text.ts";
+import { StoreError, type StoreErrorReason } from "../../errors.ts";
+import { SqliteError } from "./thread.ts";
+
+/** By the code of SQLite: https://www.sqlite.org/rescode.html. */
+const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text: string]>> = {
+  5: ["locked", "it is open already, in this process or in another one"],
+  6: ["locked", "it is open already, in this process or in another one"],
+  8: ["read-only", "it cannot be written"],
+  11: ["damaged", "the file is damaged or cut off"],
+  13: ["full", "the disk is full"],
+  26: ["foreign", "it is no store, or the file is damaged"],
+};
+
+/** For errors from outside SQLite: by error name or system error code. */
+const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
+  AlreadyExists: "exists",
+  Deleted: "damaged",
+  EACCES: "read-only",
+  ENOSPC: "full",
+  EPERM: "read-only",
+  EROFS: "read-only",
+  Exists: "exists",
+  Invalid: "invalid",
+  PermissionDenied: "read-only",
+};
+
+/** The error for something that a store could not do; `action` says what, as in "Cannot open counters.db". */
+export function storeError(action: string, cause: unknown): StoreError {
+  if (cause instanceof StoreError) return cause;
+  if (!(cause instanceof SqliteError)) return new StoreError("unreadable", `${action}: ${textOf(cause)}`, { cause });
+  const [reason, text] = BY_CODE[cause.code & 0xff] ?? [BY_NAME[cause.kind] ?? "unreadable", cause.message];
+  return new StoreError(reason, `${action}: ${text}`, { cause });
+}

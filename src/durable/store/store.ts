@@ -1,0 +1,165 @@
+/**
+ * The interface between the engine and a store. It is internal: users choose one of the provided stores.
+ * @module
+ */
+
+import { systemRandom } from "../../random.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
+import type { Batch, PlacedEvent } from "./batch.ts";
+import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
+
+/**
+ * Storage for durable actors: a `SqliteStore` in a file, a `PostgresStore` that nodes can share, or a `MemoryStore` for
+ * tests. Its interface to `Entities` is internal.
+ */
+export interface Store extends AsyncDisposable {
+  /** Only the stores of this package have it. */
+  readonly "~engine": unknown;
+}
+
+/** Options of long-running store operations. */
+export interface ProgressOptions {
+  /** Aborts the operation. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called periodically with the total so far: actors for {@linkcode SqliteStore.compact}, lines for `import`, and 4 KB
+   * pages for {@linkcode SqliteStore.backup}.
+   */
+  readonly onProgress?: ((done: number) => void) | undefined;
+}
+
+/** The engine of a store. */
+export function engineOf(store: Store): EngineStore {
+  const engine: unknown = store?.["~engine"];
+  if (typeof engine !== "object" || engine === null) {
+    throw new TypeError("Cannot use this as a store: make a SqliteStore, a PostgresStore or a MemoryStore");
+  }
+  return engine as EngineStore;
+}
+
+/** A fencing token. A commit must match all its fields, so a former owner of the shard cannot write. */
+export interface Claim {
+  readonly epoch: number;
+  readonly id: string;
+  /** How many turns the shard has stored. */
+  readonly position: number;
+}
+
+/** A random id, so that claims differ even between two copies of a file. */
+export function newClaimId(): string {
+  return `${systemRandom.next()}${systemRandom.next()}`.replaceAll("0.", "");
+}
+
+/**
+ * What became of a commit:
+ *
+ * - `stored`;
+ * - `refused`: nothing was stored, because one of its rows is invalid;
+ * - `failed`: nothing was stored, because the store cannot write at all now: its disk is full, say;
+ * - `handled`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
+ *   idempotency key that has an answer;
+ * - `fenced`: nothing was stored, because another owner has the shard;
+ * - `went-back`: nothing was stored, because the store has lost confirmed turns, as after a failover to a stale copy;
+ * - `unknown`: nobody knows; {@linkcode EngineStore.settle} finds out.
+ */
+export type Commit =
+  | { readonly kind: "stored" | "handled" | "fenced" | "went-back" }
+  | { readonly kind: "refused" | "failed" | "unknown"; readonly error: unknown };
+
+/** What the store knows of an actor. */
+export interface Loaded {
+  /** The whole state, or the one that the first events are applied to. */
+  readonly state: StateRow | undefined;
+  readonly snapshot: StateRow | undefined;
+  /** The first page of the events after the snapshot, or after the state where there is none. */
+  readonly events: readonly PlacedEvent[];
+  readonly timers: readonly TimerRow[];
+}
+
+/** An event with its stream, for projections. */
+export interface RecordedEvent extends PlacedEvent {
+  readonly stream: string;
+}
+
+/** A page of the history: where it ends, and whether there is more. */
+export interface HistoryPage {
+  readonly events: readonly RecordedEvent[];
+  readonly lastId: number;
+  readonly isLast: boolean;
+}
+
+/** A timer that is due. */
+export interface DueTimer extends TimerRow {
+  readonly stream: string;
+}
+
+/** Whether a page is the last one. All other pages reach `PAGE_ROWS` rows or `PAGE_LENGTH` characters. */
+export function isLastPage(rows: readonly { readonly text: string }[]): boolean {
+  if (rows.length >= PAGE_ROWS) return false;
+  let length = 0;
+  for (const { text } of rows) length += text.length;
+  return length < PAGE_LENGTH;
+}
+
+/**
+ * The storage of one shard. A read sees every commit that was confirmed before it began. A call that rejects has
+ * changed nothing.
+ */
+export interface ShardStore {
+  /** For tests: whether actors are reset to their stored state after each turn. */
+  readonly forgets: boolean;
+  /** The display name. */
+  readonly name: string;
+  /** Stores a batch atomically. */
+  commit(claim: Claim, batch: Batch): Promise<Commit>;
+  /**
+   * Resolves an unknown outcome: ends the epoch, which fences off delayed commits, and returns its final position.
+   * `next` is the new claim, if the caller still owned the shard.
+   */
+  settle(claim: Claim): Promise<{ readonly endedAt: number; readonly next: Claim | undefined }>;
+  /** Reads an actor. */
+  load(stream: string): Promise<Loaded>;
+  /** The next page of the events of an actor. */
+  eventsAfter(stream: string, seq: number): Promise<readonly PlacedEvent[]>;
+  /** The answer to an idempotency key. */
+  answered(stream: string, id: string): Promise<AnsweredRow | undefined>;
+  /** The next page of due timers, earliest first. `after` is the last timer of the previous page. */
+  dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]>;
+  /** When the next timer after `now` is due. */
+  nextTimerAt(now: number): Promise<number | undefined>;
+  /** The next page of the messages that actors of this shard have sent and that were not handled, in their order. */
+  tells(after: TellId | undefined): Promise<readonly TellRow[]>;
+  /** The events of a kind among the next page of all events, in the order in which they were stored. */
+  history(kind: string, afterId: number): Promise<HistoryPage>;
+  /** The id of the last event that a projection has processed. */
+  cursor(projection: string): Promise<number>;
+  /** Stores the cursor of a projection. */
+  moveCursor(projection: string, id: number): Promise<void>;
+  /** Deletes the cursor, so that events are no longer retained for this projection. */
+  forgetCursor(projection: string): Promise<void>;
+  /** Removes answers that are too old, and events that nobody needs any more. */
+  tidy(now: number): Promise<void>;
+}
+
+/** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
+export interface EngineStore extends ShardStore {
+  /** Takes the shard over from its previous owner. */
+  claim(): Promise<Claim>;
+  /**
+   * Sets the one listener for imports. An import ends the current claim, so `imported` receives a new one. Loaded
+   * actors may be stale afterwards.
+   */
+  onImport(imported: (claim: Claim) => void): void;
+  /** The next page of the keys of a kind, in their order. */
+  keys(kind: string, range: KeyRange): Promise<readonly string[]>;
+}
+
+/** Which keys are asked for. */
+export interface KeyRange {
+  /** Only keys with this prefix. */
+  readonly prefix: string;
+  /** Only keys after this one. */
+  readonly after: string | undefined;
+  /** The maximum number of keys. */
+  readonly limit: number;
+}
