@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { runProgram } from "./support/program.ts";
+import { runProgram } from "../support/program.ts";
 
 Deno.test("shop/: it is killed between charging and shipping, and each order ends shipped or refunded", async () => {
   const permissions = ["--allow-net", "--allow-run", "--allow-read", "--allow-write"];

@@ -1,12 +1,12 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { deadline } from "@std/async";
 import { toLines } from "@std/streams";
-import { cleanText } from "../examples/chat/clean_text.ts";
-import { Client } from "../examples/chat/client.ts";
-import { readCommandLine, USAGE } from "../examples/chat/command_line.ts";
-import { LineLimit, LineTooLongError } from "../examples/chat/line_limit.ts";
+import { cleanText } from "../../examples/chat/clean_text.ts";
+import { Client } from "../../examples/chat/client.ts";
+import { readCommandLine, USAGE } from "../../examples/chat/command_line.ts";
+import { LineLimit, LineTooLongError } from "../../examples/chat/line_limit.ts";
 
-const ROOT = new URL("../", import.meta.url);
+const ROOT = new URL("../../", import.meta.url);
 
 /** The server as a user starts it. */
 function command(...args: string[]): Deno.Command {

@@ -2,8 +2,8 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { ManualClock } from "@cinema/cinema/testing";
-import { hostSignUps, SignUps } from "../examples/signup/sign_up.ts";
-import { Program } from "./support/program.ts";
+import { hostSignUps, SignUps } from "../../examples/signup/sign_up.ts";
+import { Program } from "../support/program.ts";
 
 const DAY = 86_400_000;
 

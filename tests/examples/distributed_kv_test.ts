@@ -3,10 +3,10 @@ import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { MemoryNetwork } from "@cinema/cinema/remote";
 import { assertEquals } from "@std/assert";
-import { readCommandLine, USAGE } from "../examples/distributed_kv/command_line.ts";
-import { HELP, Shell } from "../examples/distributed_kv/shell.ts";
-import { Value, Values } from "../examples/distributed_kv/values.ts";
-import { runProgram } from "./support/program.ts";
+import { readCommandLine, USAGE } from "../../examples/distributed_kv/command_line.ts";
+import { HELP, Shell } from "../../examples/distributed_kv/shell.ts";
+import { Value, Values } from "../../examples/distributed_kv/values.ts";
+import { runProgram } from "../support/program.ts";
 
 const MAIN = "examples/distributed_kv/main.ts";
 

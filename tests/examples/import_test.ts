@@ -1,9 +1,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
-import { Categories } from "../examples/import/products.ts";
-import { hostImports } from "../examples/import/products.ts";
-import { Program } from "./support/program.ts";
+import { Categories } from "../../examples/import/products.ts";
+import { hostImports } from "../../examples/import/products.ts";
+import { Program } from "../support/program.ts";
 
 Deno.test("import/: it goes on where it was killed, and every product is there once", async () => {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });

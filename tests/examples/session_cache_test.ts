@@ -1,7 +1,7 @@
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { assertEquals } from "@std/assert";
-import { type Session, Sessions, UserSession } from "../examples/session_cache/sessions.ts";
-import { VirtualSystem } from "./support/virtual.ts";
+import { type Session, Sessions, UserSession } from "../../examples/session_cache/sessions.ts";
+import { VirtualSystem } from "../support/virtual.ts";
 
 const sessionOf = (user: string): Session => ({ user, cart: [] });
 

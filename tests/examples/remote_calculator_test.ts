@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { deadline } from "@std/async";
 import { toLines } from "@std/streams";
 
-const ROOT = new URL("../", import.meta.url);
+const ROOT = new URL("../../", import.meta.url);
 
 /** One of the two programs, as a user starts it. */
 function command(program: string, ...args: string[]): Deno.Command {

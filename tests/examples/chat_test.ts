@@ -10,10 +10,10 @@ import {
 import { deadline } from "@std/async";
 import { once } from "node:events";
 import { connect } from "node:net";
-import { Client } from "../examples/chat/client.ts";
-import { OUTGOING_MAX } from "../examples/chat/connection.ts";
-import { Chat } from "../examples/chat/server.ts";
-import { LINE_BYTES_MAX } from "../examples/chat/socket.ts";
+import { Client } from "../../examples/chat/client.ts";
+import { OUTGOING_MAX } from "../../examples/chat/connection.ts";
+import { Chat } from "../../examples/chat/server.ts";
+import { LINE_BYTES_MAX } from "../../examples/chat/socket.ts";
 
 const WELCOME = "* Welcome! What is your name?";
 const GOODBYE = "* The server closes this connection. Goodbye!";

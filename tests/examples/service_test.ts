@@ -1,3 +1,3 @@
 // examples/service/ is a project of its own. Its tests run here, against this tree.
 
-import "../examples/service/service_test.ts";
+import "../../examples/service/service_test.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 
-const ROOT = new URL("../", import.meta.url);
+const ROOT = new URL("../../", import.meta.url);
 const EXAMPLES = new URL("examples/", ROOT);
 
 /** Examples that do not end by themselves, and the test that runs them. */
@@ -13,18 +13,18 @@ const RUN_BY: ReadonlyMap<string, string> = new Map([
   ["tracing/main.ts", "tracing_test.ts"],
   ["tracing/shop.ts", "tracing_test.ts"],
   ["tracing/warehouse.ts", "tracing_test.ts"],
-  ["observer/main.ts", "observer_example_test.ts"],
-  ["distributed_kv/main.ts", "postgres/examples_test.ts"],
-  ["distributed_kv/demo.ts", "postgres/examples_test.ts"],
+  ["observer/main.ts", "observer_test.ts"],
+  ["distributed_kv/main.ts", "../postgres/examples_test.ts"],
+  ["distributed_kv/demo.ts", "../postgres/examples_test.ts"],
   ["shop/main.ts", "shop_test.ts"], // shop/demo.ts starts it
   ["shop/demo.ts", "shop_test.ts"],
   ["service/main.ts", "postgres/service/service_test.ts"],
-  ["service/service_test.ts", "service_example_test.ts"],
+  ["service/service_test.ts", "service_test.ts"],
   ["queens/main.ts", "queens_test.ts"],
   ["signup/main.ts", "signup_test.ts"],
   ["import/main.ts", "import_test.ts"],
-  ["session_cache/main.ts", "postgres/examples_test.ts"],
-  ["session_cache/node.ts", "postgres/examples_test.ts"], // session_cache/main.ts starts it
+  ["session_cache/main.ts", "../postgres/examples_test.ts"],
+  ["session_cache/node.ts", "../postgres/examples_test.ts"], // session_cache/main.ts starts it
 ]);
 
 /** What the header of an example promises: its first indented block is the command, its second what that prints. */

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { ActorState, ObserverState } from "@cinema/cinema/observer";
-import { Cable } from "../examples/observer/cable.ts";
-import { readCommandLine, USAGE } from "../examples/observer/command_line.ts";
+import { Cable } from "../../examples/observer/cable.ts";
+import { readCommandLine, USAGE } from "../../examples/observer/command_line.ts";
 import { MemoryNetwork } from "@cinema/cinema/remote";
-import { Program, runProgram } from "./support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 
 const MAIN = ["--allow-net", "examples/observer/main.ts"];
 

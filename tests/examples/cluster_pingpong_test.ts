@@ -1,12 +1,12 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { Program, runProgram } from "./support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 
 const SERVER = "examples/cluster_pingpong/server.ts";
 const CLIENT = "examples/cluster_pingpong/client.ts";
 
 /** What the header of the client promises to print. */
 async function promised(): Promise<string> {
-  const text = await Deno.readTextFile(new URL(`../${CLIENT}`, import.meta.url));
+  const text = await Deno.readTextFile(new URL(`../../${CLIENT}`, import.meta.url));
   const block = /It prints:\n \*\n((?: \* {5}.*\n)+)/.exec(text)?.[1] ?? "";
   return block.replaceAll(/^ \* {5}/gm, "");
 }

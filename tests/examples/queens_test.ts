@@ -2,7 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 
 Deno.test("examples/queens finds the 92 solutions of a chessboard with threads and without, and ends", async () => {
   const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-read", import.meta.resolve("../examples/queens/main.ts"), "8"],
+    args: ["run", "--allow-read", import.meta.resolve("../../examples/queens/main.ts"), "8"],
     signal: AbortSignal.timeout(120_000),
   }).output();
   assertEquals([code, new TextDecoder().decode(stderr)], [0, ""]);

@@ -1,13 +1,13 @@
 import { assert, assertEquals } from "@std/assert";
 import { toLines } from "@std/streams";
-import { Collector } from "../examples/tracing/collector.ts";
-import { runProgram } from "./support/program.ts";
+import { Collector } from "../../examples/tracing/collector.ts";
+import { runProgram } from "../support/program.ts";
 
 const MAIN = "examples/tracing/main.ts";
 
 /** What the header promises to print. */
 async function promised(): Promise<string> {
-  const text = await Deno.readTextFile(new URL(`../${MAIN}`, import.meta.url));
+  const text = await Deno.readTextFile(new URL(`../../${MAIN}`, import.meta.url));
   const block = /with other times:\n \*\n([^]*?) \*\n \* @module/.exec(text)?.[1] ?? "";
   return block.replaceAll(/^ \*(?: {5})?/gm, "");
 }
@@ -29,7 +29,7 @@ Deno.test("with OTEL_DENO=true and no SDK, Deno exports the trace across two pro
   const start = (service: string, ...args: string[]) =>
     new Deno.Command(Deno.execPath(), {
       args: ["run", "--allow-net", `examples/tracing/${service}.ts`, ...args],
-      cwd: new URL("../", import.meta.url),
+      cwd: new URL("../../", import.meta.url),
       env: { ...collector.environment(service), DENO_NO_UPDATE_CHECK: "1" },
       stdout: "piped",
       signal: AbortSignal.timeout(30_000),
