@@ -363,7 +363,7 @@ Deno.test("A notice comes after everything that the ended actor had sent to the 
   }
 });
 
-Deno.test("A registered name leads to a living actor or to nobody, and the end of an actor never takes a name that another one holds by then.", async () => {
+Deno.test("A lookup never returns an actor that has ended, and the end of an actor never takes a name that another one holds by then.", async () => {
   await forSeeds(30, async (random) => {
     await using stage = new Stage();
     let holder: Addr<Do> | undefined;

@@ -64,7 +64,7 @@ guarantee(
 );
 
 guarantee(
-  "Answers are linearizable: none is older than what somebody was told before it was asked for.",
+  "Replies are linearizable: a reply reflects every change that was answered before its message was sent.",
   (kind, store) =>
     live(store, async (entities) => {
       const ada = entities.at(kind, "ada");
