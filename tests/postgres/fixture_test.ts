@@ -3,11 +3,14 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { FORMATS, inSchema } from "../../src/durable/store/postgres/tables.ts";
+import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { Account, Accounts, Balance, Diaries, Diary, type Note } from "../src/durable/fixtures/actors.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 
-for (let format = 1; format <= FORMATS.length; format++) {
+/** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
+const RELEASED = [1];
+
+for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
 
   Deno.test(`The script for format ${format} is as it was released: a change needs a new format`, () => {

@@ -1,5 +1,5 @@
 /**
- * Encodes the turns of several shards as the arguments of the SQL function `commit` (see `tables.ts`).
+ * Encodes the turns of several shards as the arguments of the SQL function in `commit_function.ts`.
  * @module
  */
 
@@ -7,7 +7,7 @@ import type { Batch, Writes } from "../batch.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
 import type { Parameter } from "./client.ts";
-import { type ListName, LISTS } from "./tables.ts";
+import { type ListName, LISTS } from "./commit_function.ts";
 
 /** Later timers are stored with this time, 285,000 years from now, because theirs may not fit into a `bigint`. */
 const DUE_AT_MAX = Number.MAX_SAFE_INTEGER;
@@ -58,7 +58,7 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
 class Rows {
   readonly #columns: Partial<Record<ListName, string[]>> = {};
 
-  add(list: ListName, ...values: readonly (string | number)[]): void {
+  add(list: ListName, ...values: readonly (string | number | null)[]): void {
     const types = typesOf(list);
     const columns = this.#columns[list];
     if (columns === undefined) {
@@ -66,7 +66,7 @@ class Rows {
       return;
     }
     for (let at = 0; at < values.length; at++) {
-      const value = values[at]!;
+      const value = values[at] ?? null;
       columns[at] += types[at] === "json" ? `\n${value}` : `,${elementOf(value)}`;
     }
   }
@@ -97,7 +97,8 @@ export function arrayOf(values: readonly (string | number)[]): string {
 }
 
 /** A value as an element of an array. */
-function elementOf(value: string | number): string {
+function elementOf(value: string | number | null): string {
+  if (value === null) return "NULL";
   if (typeof value === "number") return `${value}`;
   // Most values need no escaping, and checking takes a tenth of the time of replacing.
   const isPlain = !value.includes('"') && !value.includes("\\");

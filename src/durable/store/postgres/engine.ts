@@ -12,12 +12,13 @@ import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
 import { Batcher } from "./batcher.ts";
 import type { Parameter, Row } from "./client.ts";
 import { parametersOf, type ShardCommit } from "./commit.ts";
+import { FENCED, HANDLED } from "./commit_function.ts";
 import type { Answer, Database } from "./database.ts";
 import { Loader } from "./loader.ts";
 import { PostgresShard } from "./shard.ts";
 import * as sql from "./statements.ts";
 import { storeError } from "./store_error.ts";
-import { FENCED, HANDLED, inSchema } from "./tables.ts";
+import { inSchema } from "./tables.ts";
 
 /** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
 export const EPOCHS_KEPT = 1_000;

@@ -4,7 +4,7 @@
  */
 
 import { LEASE_MS, PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
-import { LISTS } from "./tables.ts";
+import { LISTS } from "./commit_function.ts";
 
 /** A node's lease after a heartbeat, as an SQL interval. */
 const LEASE = `interval '${LEASE_MS} ms'`;
@@ -26,7 +26,7 @@ function statement(text: string): string {
   return text.replaceAll(/\s+/g, " ");
 }
 
-export const COMMIT: string = statement(`select cinema.commit(${COLUMNS.map((_, at) => `$${at + 1}`).join(", ")})`);
+export const COMMIT: string = statement(`select cinema.commit_2(${COLUMNS.map((_, at) => `$${at + 1}`).join(", ")})`);
 /** Which of some claims hold. */
 export const CHECK: string = statement(
   `select r.number from unnest($1::text::text[], $2::text::bigint[], $3::text::text[], $4::text::bigint[])

@@ -4,7 +4,7 @@
  */
 
 import { StoreError, type StoreErrorReason } from "../../errors.ts";
-import { EXISTS, INVALID, LOCKED } from "./tables.ts";
+import { EXISTS, INVALID, LOCKED } from "./import_function.ts";
 
 /**
  * What became of a statement that has failed:

@@ -1,0 +1,79 @@
+/**
+ * The SQL function that completes an import. It is part of format 2.
+ * @module
+ */
+
+import { EVENT_ID_STEP, LEASE_MS } from "../../limits.ts";
+import { DELETED } from "../turn.ts";
+
+/** Error code of `take_in`: a line is invalid. */
+export const INVALID = "ZI001";
+/** Error code of `take_in`: the store already has data of an imported actor. */
+export const EXISTS = "ZI002";
+/** Error code of `take_in`: a node is using the store. */
+export const LOCKED = "ZI003";
+
+/**
+ * The function that moves staged import lines into the tables, all or none. No node may be using the store, because it
+ * would not see the new data. A node that starts meanwhile loses its shards and takes them again.
+ */
+export const IMPORT_FUNCTION: string = `-- Puts the lines of an import into their places.
+create or replace function cinema.take_in(this_import text) returns void language plpgsql as $take_in$
+#variable_conflict use_column
+declare
+  wrong record;
+begin
+  -- Who gives the import up waits here, and finds no line where this has succeeded.
+  perform from cinema.incoming where import = this_import order by line limit 1 for update;
+  select name into wrong from cinema.node where heard_at > now() - interval '${LEASE_MS} ms' limit 1;
+  if found then
+    raise exception 'the node % uses the store', wrong.name using errcode = '${LOCKED}';
+  end if;
+  select max(line) as line, part into wrong from cinema.incoming where import = this_import and part <> 'tell'
+    group by part, stream, name, seq having count(*) > 1 limit 1;
+  if found then
+    raise exception 'Line %: there is another line for the same %', wrong.line, wrong.part using errcode = '${INVALID}';
+  end if;
+  select min(line) as line, stream into wrong from cinema.incoming as e where import = this_import and part = 'event'
+    group by stream having count(*) <> max(seq) - min(seq) + 1 or min(seq) > 1 + coalesce((select seq from cinema.incoming
+      where import = this_import and part = 'state' and stream = e.stream), 0) limit 1;
+  if found then
+    raise exception 'Line %: some events of % are missing', wrong.line, wrong.stream using errcode = '${INVALID}';
+  end if;
+  insert into cinema.shard select distinct shard, 0, '', 0, null from cinema.incoming where import = this_import
+    on conflict do nothing;
+  perform from cinema.shard where shard in (select shard from cinema.incoming where import = this_import)
+    order by shard for update;
+  select i.line, i.stream into wrong from cinema.incoming as i where import = this_import and part <> 'tell' and (
+      exists (select from cinema.state as t where t.stream = i.stream)
+      or exists (select from cinema.event as t where t.stream = i.stream)
+      or exists (select from cinema.answered as t where t.stream = i.stream)
+      or exists (select from cinema.timer as t where t.stream = i.stream)) order by i.line limit 1;
+  if found then
+    raise exception 'Line %: there is something of % in the store already', wrong.line, wrong.stream
+      using errcode = '${EXISTS}';
+  end if;
+  insert into cinema.state select stream, seq, version, more, text from cinema.incoming
+    where import = this_import and part = 'state';
+  insert into cinema.snapshot select stream, seq, version, more, text from cinema.incoming
+    where import = this_import and part = 'snapshot';
+  insert into cinema.answered select stream, name, more, text, at, until from cinema.incoming
+    where import = this_import and part = 'answered';
+  insert into cinema.timer select shard, stream, name, at, text from cinema.incoming
+    where import = this_import and part = 'timer';
+  insert into cinema.event select i.shard, (s.position + 1) * ${EVENT_ID_STEP} - 1
+      + row_number() over (partition by i.shard order by i.line), i.stream, i.seq, i.version, i.more, i.at, i.text
+    from cinema.incoming as i join cinema.shard as s on s.shard = i.shard where import = this_import and part = 'event';
+  insert into cinema.obsolete select shard, stream, max(seq) from cinema.incoming
+    where import = this_import and part = 'event' and more = '${DELETED}' group by shard, stream;
+  insert into cinema.epoch select shard, epoch, claim, position from cinema.shard
+    where shard in (select shard from cinema.incoming where import = this_import);
+  update cinema.shard as s set epoch = s.epoch + 1, claim = '',
+      position = s.position + 1 + (i.events + ${EVENT_ID_STEP - 1}) / ${EVENT_ID_STEP}
+    from (select shard, count(*) filter (where part = 'event') as events from cinema.incoming
+      where import = this_import group by shard) as i where s.shard = i.shard;
+  insert into cinema.tell select i.shard, s.position, row_number() over (partition by i.shard order by i.line), i.stream,
+      i.text from cinema.incoming as i join cinema.shard as s on s.shard = i.shard
+    where import = this_import and part = 'tell';
+  delete from cinema.incoming where import = this_import;
+end $take_in$;`;
