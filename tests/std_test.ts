@@ -26,7 +26,7 @@ import {
   unreachable,
 } from "@std/assert";
 import { abortable, deadline, delay } from "@std/async";
-import { TextLineStream, toLines, toText } from "@std/streams";
+import { TextLineStream, toText } from "@std/streams";
 
 class Named {
   readonly name = "n";
@@ -174,9 +174,8 @@ Deno.test("TextLineStream splits at CR too when allowed", async () => {
   assertEquals(await linesOf(["a\r", "\nb\r", "c"], { allowCR: true }), ["a", "b", "c"]);
 });
 
-Deno.test("toText() and toLines() decode bytes across chunks", async () => {
+Deno.test("toText() decodes bytes across chunks", async () => {
   const bytes = [...new TextEncoder().encode("hé\nho")].map((byte) => new Uint8Array([byte]));
   assertEquals(await toText(ReadableStream.from(bytes)), "hé\nho");
   assertEquals(await toText(ReadableStream.from(["a", "b"])), "ab");
-  assertEquals(await Array.fromAsync(toLines(ReadableStream.from(bytes))), ["hé", "ho"]);
 });

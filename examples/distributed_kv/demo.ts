@@ -9,7 +9,7 @@
  * @module
  */
 
-import { toLines } from "@std/streams";
+import { toLines } from "../to_lines.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 const [database] = Deno.args;

@@ -9,7 +9,6 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
 import { BindError } from "@cinema/cinema/remote";
-import { toLines } from "@std/streams";
 import postgres from "postgres";
 import { interrupted } from "../interrupted.ts";
 import { type CommandLine, readCommandLine, USAGE } from "./command_line.ts";
@@ -17,6 +16,7 @@ import { oneLine } from "../one_line.ts";
 import { lineOf } from "./report.ts";
 import { Shell } from "./shell.ts";
 import { Value, Values } from "./values.ts";
+import { toLines } from "../to_lines.ts";
 
 const command = readCommandLine(Deno.args);
 if (command.kind === "help") console.log(USAGE);

@@ -10,8 +10,8 @@
  */
 
 import { delay } from "@std/async/delay";
-import { toLines } from "@std/streams";
 import { type Books, type Order, PRICES } from "./shop.ts";
+import { toLines } from "../to_lines.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).href;
 const CUSTOMERS = ["ada", "bob", "eve", "kim"];

@@ -39,8 +39,8 @@
  * @module
  */
 
-import { toLines } from "@std/streams";
 import { Collector, type Span } from "./collector.ts";
+import { toLines } from "../to_lines.ts";
 
 /** A node in a process of its own, which tells the collector what it does. */
 function start(service: string, ...args: string[]): Deno.ChildProcess {

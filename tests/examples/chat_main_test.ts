@@ -1,10 +1,10 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { deadline } from "@std/async";
-import { toLines } from "@std/streams";
 import { cleanText } from "../../examples/chat/clean_text.ts";
 import { Client } from "../../examples/chat/client.ts";
 import { readCommandLine, USAGE } from "../../examples/chat/command_line.ts";
 import { LineLimit, LineTooLongError } from "../../examples/chat/line_limit.ts";
+import { toLines } from "../support/to_lines.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

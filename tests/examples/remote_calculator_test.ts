@@ -1,6 +1,6 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { deadline } from "@std/async";
-import { toLines } from "@std/streams";
+import { toLines } from "../support/to_lines.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
-import { toLines } from "@std/streams";
 import { Collector } from "../../examples/tracing/collector.ts";
 import { runProgram } from "../support/program.ts";
+import { toLines } from "../support/to_lines.ts";
 
 const MAIN = "examples/tracing/main.ts";
 

@@ -9,8 +9,8 @@ import postgres from "postgres";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { toLines } from "@std/streams";
 import { Counter, Counters } from "./counters.ts";
+import { toLines } from "../support/to_lines.ts";
 
 const [url = "", schema = "", id = "", ...seeds] = Deno.args;
 const sql = postgres(url, { onnotice: () => {} });

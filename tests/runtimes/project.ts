@@ -2,8 +2,8 @@
 
 import { dirname } from "node:path";
 import { assert } from "@std/assert";
-import { toLines } from "@std/streams";
 import { writeAll } from "../support/pack.ts";
+import { toLines } from "../support/to_lines.ts";
 
 /** A runtime in one version. */
 export interface Runtime {

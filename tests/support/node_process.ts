@@ -1,6 +1,6 @@
 import type { ClusterEvent } from "@cinema/cinema/cluster";
-import { toLines } from "@std/streams";
 import type { NodeCommand, NodeError, NodeLine, NodeSetup } from "./node_program.ts";
+import { toLines } from "./to_lines.ts";
 
 export type { NodeError, NodeLine } from "./node_program.ts";
 

@@ -10,7 +10,7 @@ import {
   type GossipOptions,
 } from "@cinema/cinema/cluster";
 import { json, protocol } from "@cinema/cinema/remote";
-import { toLines } from "@std/streams";
+import { toLines } from "./to_lines.ts";
 
 /** How a node process is set up. */
 export interface NodeSetup {

@@ -2,10 +2,10 @@
 // done with how the orders have ended.
 
 import { assert, assertEquals } from "@std/assert";
-import { toLines } from "@std/streams";
 import type { Random } from "../../mod.ts";
 import { runKillable } from "./killable.ts";
 import { type Done, type Ends, isRefused, type Ledger, type Shift, STOCK } from "./orders.ts";
+import { toLines } from "./to_lines.ts";
 
 export interface OrderKills {
   readonly folder: string;

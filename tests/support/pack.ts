@@ -7,8 +7,8 @@
  * @module
  */
 
-import { toLines } from "@std/streams";
 import { ROOT } from "../tidy/source_tree.ts";
+import { toLines } from "./to_lines.ts";
 
 /** What a command of a consumer printed, and whether it ended well. */
 export interface Outcome {

@@ -1,4 +1,4 @@
-import { toLines } from "@std/streams";
+import { toLines } from "./to_lines.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 

@@ -4,11 +4,11 @@
  * @module
  */
 
-import { toLines } from "@std/streams";
 import { ASK_MS, type Reply, type Request, type Result } from "../../support/consistency/workload.ts";
 import { TcpProxy } from "../../support/proxy.ts";
 import { freePort, type PostgresServer } from "../server.ts";
 import type { Output, Setup } from "./node.ts";
+import { toLines } from "../../support/to_lines.ts";
 
 const RUN = ["run", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 

@@ -8,10 +8,10 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { toLines } from "@std/streams";
 import { hostShop } from "../../../examples/shop/shop.ts";
 import { hostWorkload, type Result, send } from "../../support/consistency/workload.ts";
 import { CLIENTS } from "../clients.ts";
+import { toLines } from "../../support/to_lines.ts";
 
 /** The argument of the process, as JSON. */
 export interface Setup {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { toLines } from "@std/streams";
+import { toLines } from "../../support/to_lines.ts";
 
 /** A node that can be started, ended and started again at the same addresses. `await using` kills it. */
 export class ServiceNode implements AsyncDisposable {
