@@ -8,8 +8,9 @@
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/cinema";
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
-import { NUMBERS, SETTINGS, type Statement, STATEMENTS, TABLES } from "../src/durable/store/sqlite/statements.ts";
-import type { Prepared } from "../src/durable/store/sqlite/transfer.ts";
+import { migrationFrom } from "../src/durable/store/sqlite/formats.ts";
+import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
+import type { Prepared } from "../src/durable/store/sqlite/worker/transfer.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 
 const STEPS = times(1_000, 10);
@@ -24,7 +25,7 @@ const folder = await Deno.makeTempDir();
 // ---------------------------------------------------------------------------------------------------------- the floor
 
 const database = new DatabaseSync(`${folder}/raw.db`);
-for (const sql of [...TABLES, "pragma synchronous = full", ...SETTINGS]) database.exec(sql);
+for (const sql of [...migrationFrom(0), "pragma synchronous = full", ...SETTINGS]) database.exec(sql);
 const statements = STATEMENTS.map((sql) => database.prepare(sql) as unknown as Prepared);
 for (const prepared of statements) prepared.setReturnArrays(true);
 let [rows, commits, runs] = [0, 0, 0];

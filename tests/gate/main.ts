@@ -61,6 +61,7 @@ const steps: readonly Step[] = [
     args: ["run", "--no-lock", "--allow-read", "--allow-env", "--allow-sys", "tests/gate/generate_proto.ts", "--check"],
   },
   { name: "generated page", args: ["run", "--allow-read", "tests/gate/generate_page.ts", "--check"] },
+  { name: "generated worker", args: ["run", "--allow-read", "tests/gate/generate_worker.ts", "--check"] },
   // It runs in a browser, so it is checked with the types of one.
   {
     name: "page, types",

@@ -1,5 +1,5 @@
 /**
- * Parses and validates the lines of an export. `sqlite/transfer.ts` describes the format.
+ * Parses and validates the lines of an export. `sqlite/worker/transfer.ts` describes the format.
  * @module
  */
 
@@ -36,8 +36,7 @@ export interface LineReader {
 }
 
 /**
- * Creates a reader that passes each line to `put`. This function is sent to the thread of a `SqliteStore` as source
- * text, so it must use nothing from outside but types.
+ * Creates a reader that passes each line to `put`.
  */
 export function newLineReader(put: (row: IncomingRow) => void): LineReader {
   /** Enough for the largest state, whatever its characters take in UTF-8. */

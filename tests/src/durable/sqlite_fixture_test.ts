@@ -4,7 +4,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, SqliteStore } from "../../../src/durable/mod.ts";
-import { FORMAT_VERSION } from "../../../src/durable/store/sqlite/statements.ts";
+import { FORMAT_VERSION, FORMATS, migrationFrom } from "../../../src/durable/store/sqlite/formats.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { inFolder } from "./engines.ts";
 import { Account, Accounts, Balance, Diaries, Diary, trip, Trips } from "./fixtures/actors.ts";
@@ -80,9 +80,38 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
     }));
 }
 
-Deno.test("The tables are those of their format: who changes them needs a new one, with a migration", () =>
+for (const { name } of Deno.readDirSync(FIXTURES)) {
+  const version = Number(/^format_(\d+)\.sql$/.exec(name)?.[1]);
+  if (Number.isNaN(version)) continue;
+  Deno.test(`The tables of format ${version} are as released, and migrate to those of a new store`, () =>
+    inFolder(async (folder) => {
+      await build(name, `${folder}/kept.db`);
+      const database = new DatabaseSync(`${folder}/made.db`);
+      for (const sql of FORMATS.slice(0, version).flat()) database.exec(sql);
+      database.close();
+      assertEquals(schemaOf(`${folder}/made.db`), schemaOf(`${folder}/kept.db`));
+      for (const file of ["kept", "new"]) await (await SqliteStore.open(`${folder}/${file}.db`)).close();
+      assertEquals(schemaOf(`${folder}/kept.db`), schemaOf(`${folder}/new.db`));
+    }));
+}
+
+Deno.test("A migration that is killed after any statement leaves a whole file, in the old format or the new", () =>
   inFolder(async (folder) => {
-    await build(`format_${FORMAT_VERSION}.sql`, `${folder}/kept.db`);
-    await (await SqliteStore.open(`${folder}/new.db`)).close();
-    assertEquals(schemaOf(`${folder}/new.db`), schemaOf(`${folder}/kept.db`));
+    await build("format_1.sql", `${folder}/store.db`);
+    const before = schemaOf(`${folder}/store.db`);
+    const database = new DatabaseSync(`${folder}/store.db`);
+    // Writes to the log before the commit, as a large migration does.
+    database.exec("pragma cache_size = 1");
+    const statements = migrationFrom(1);
+    for (const [n, sql] of statements.entries()) {
+      database.exec(sql);
+      const killed = `${folder}/${n}.db`;
+      for (const end of ["", "-wal"]) await Deno.copyFile(`${folder}/store.db${end}`, `${killed}${end}`);
+      const left = new DatabaseSync(killed);
+      const isLast = n === statements.length - 1;
+      assertEquals(left.prepare("pragma user_version").get()!["user_version"], isLast ? FORMAT_VERSION : 1);
+      left.close();
+      assertEquals(schemaOf(killed), isLast ? schemaOf(`${folder}/store.db`) : before);
+    }
+    database.close();
   }));

@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { Reads } from "../../../src/durable/store/sqlite/reads.ts";
-import { type Query, SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
+import type { Query } from "../../../src/durable/store/sqlite/requests.ts";
+import { SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
 import { inFolder } from "./engines.ts";
 
 /** Asks for some queries at once, and says how each went. A thread answers two at a time, and fails for query 3. */

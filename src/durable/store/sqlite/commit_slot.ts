@@ -82,8 +82,6 @@ export class CommitSlot {
 /**
  * The side of the thread, after it has answered the message `lastId`: runs commits from the slot until none comes in
  * time, or a message does. `commit` returns whether it was stored, and otherwise answers with a message itself.
- *
- * The text of this function is a part of the thread's program, so it uses nothing from outside.
  */
 export function serveSlot(
   { state, posted, stored, bytes }: SlotMemory,

@@ -28,9 +28,10 @@ import {
   type TellRow,
 } from "../turn.ts";
 import { Reads } from "./reads.ts";
+import type { Query } from "./requests.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 import { storeError } from "./store_error.ts";
-import { type Query, SqliteError, type SqliteThread } from "./thread.ts";
+import { SqliteError, type SqliteThread } from "./thread.ts";
 
 /** SQLite codes for a row that cannot be stored: too big, constraint, mismatch. The commit was rolled back. */
 const ROW_CODES: ReadonlySet<number> = new Set([18, 19, 20]);

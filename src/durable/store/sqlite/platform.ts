@@ -1,22 +1,18 @@
 /**
  * What the SQLite store does differently on Deno than on Node.js and Bun: threads, locks and files.
- *
- * `startThread`, `tryLock` and `platformFiles` are sent to the worker as source text, so they must be self-contained.
  * @module
  */
 
-// deno-lint-ignore-file no-process-global -- An import would not go along with the text of a function.
+// deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
 
 import type { DatabaseSync } from "node:sqlite";
-import { RUNTIMES } from "../../../internal/requirements.ts";
 
-/** Throws if the runtime is too old for the store. */
-export function checkPlatform(): void {
+/** Whether the runtime is recent enough for the store. */
+export function isSupported(): boolean {
   // On Deno 2.7 `Atomics.waitAsync` exists but does not wake the event loop, so commits would hang.
-  const isRecent = typeof Deno !== "undefined"
+  return typeof Deno !== "undefined"
     ? !/^(1|2\.[0-7])\./.test(Deno.version.deno)
     : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
-  if (!isRecent) throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
 }
 
 /** A message channel to another thread. */
@@ -27,7 +23,7 @@ export interface Channel {
 
 /**
  * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
- * module `node:sqlite`. Closing the channel terminates the thread.
+ * module `node:sqlite`. Its messages must be arrays. Closing the channel terminates the thread.
  */
 export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   if (typeof Deno !== "undefined") {
@@ -46,8 +42,13 @@ export function startThread<T>(main: string, onMessage: (message: T) => void, fa
   const threads = process.getBuiltinModule("node:worker_threads");
   const text = `const load = process.getBuiltinModule;
     (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;
-  const worker = new threads.Worker(text, { eval: true });
-  worker.on("message", onMessage).on("error", (error: Error) => failed(error.message));
+  // A worker inherits flags and `NODE_OPTIONS`, and with them the program's preloads, which must not run again here.
+  // Permissions are flags too, so a process that is restricted passes everything on.
+  const isolation = process.permission === undefined ? { execArgv: ["--no-warnings"], env: {} } : {};
+  const worker = new threads.Worker(text, { eval: true, ...isolation });
+  // `node --watch` posts messages of its own on this port.
+  worker.on("message", (message) => Array.isArray(message) && onMessage(message as T));
+  worker.on("error", (error: Error) => failed(error.message));
   worker.on("exit", () => failed("it has ended"));
   return {
     postMessage: (message, transfer) => worker.postMessage(message, transfer as ArrayBuffer[]),

@@ -5,7 +5,8 @@
  */
 
 import { queueInRootContext } from "../../../internal/root_context.ts";
-import type { Query, SqliteThread } from "./thread.ts";
+import type { Query } from "./requests.ts";
+import type { SqliteThread } from "./thread.ts";
 
 /** A caller that waits for the results of its queries. */
 interface Waiting {

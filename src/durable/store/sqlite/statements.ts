@@ -1,48 +1,7 @@
 /**
- * The schema and the statements of a SQLite store. A schema change needs a new format version and a migration, because
- * every later release must open existing files.
+ * The statements of a SQLite store. Its tables are in `formats.ts`.
  * @module
  */
-
-/** The schema version, stored in the file's `user_version`. */
-export const FORMAT_VERSION = 1;
-
-/** Marks a file as a store of Cinema: "CINE". */
-export const APPLICATION_ID = 0x43494e45;
-
-/** The statements that initialize an empty file. */
-export const TABLES: readonly string[] = [
-  // Must come before the first table.
-  "pragma auto_vacuum = incremental",
-  "pragma journal_mode = wal",
-  `begin immediate`,
-  // Who may write, and how many turns were stored.
-  "create table shard(shard integer primary key, epoch integer not null, claim text not null, position integer not null)",
-  "create table epoch(epoch integer primary key, ended_at integer not null)",
-  // A plain state, or the base state of an actor with events. An empty text marks a deleted actor.
-  `create table state(stream text primary key, seq integer not null, version integer not null, text text not null,
-    missing text not null)`,
-  `create table snapshot(stream text primary key, seq integer not null, version integer not null, text text not null,
-    missing text not null)`,
-  `create table event(id integer primary key, stream text not null, seq integer not null, version integer not null,
-    name text not null, text text not null, at integer not null)`,
-  "create unique index event_of on event(stream, seq)",
-  `create table answered(stream text not null, id text not null, content text not null, answer text not null,
-    at integer not null, until integer not null, primary key (stream, id)) without rowid`,
-  "create index answered_until on answered(until)",
-  `create table timer(stream text not null, name text not null, due_at integer not null, text text not null,
-    primary key (stream, name)) without rowid`,
-  "create index timer_due on timer(due_at, stream, name)",
-  `create table tell(position integer not null, n integer not null, target text not null, text text not null,
-    primary key (position, n)) without rowid`,
-  "create table cursor(projection text primary key, id integer not null) without rowid",
-  // Actors whose events up to `seq` can be removed once every projection has processed them.
-  "create table obsolete(stream text primary key, seq integer not null) without rowid",
-  "insert into shard values(0, 0, '', 0)",
-  `pragma application_id = ${APPLICATION_ID}`,
-  `pragma user_version = ${FORMAT_VERSION}`,
-  "commit",
-];
 
 /**
  * Connection settings: checkpoint the write-ahead log at 16 MB, and truncate it if it has grown beyond 64 MB. On macOS

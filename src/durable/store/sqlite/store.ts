@@ -6,7 +6,8 @@
 import { StoreError } from "../../errors.ts";
 import type { ProgressOptions, Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
-import { APPLICATION_ID, FORMAT_VERSION, SETTINGS, STATEMENTS, TABLES } from "./statements.ts";
+import { APPLICATION_ID, FORMAT_VERSION, migrationFrom } from "./formats.ts";
+import { SETTINGS, STATEMENTS } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { SqliteThread } from "./thread.ts";
 
@@ -268,7 +269,7 @@ export class SqliteStore implements Store {
     };
     const sink: UnderlyingSink<Uint8Array> = {
       async write(bytes, controller) {
-        if (!(bytes instanceof Uint8Array)) throw new TypeError("Cannot import what is no stream of bytes");
+        if (!ArrayBuffer.isView(bytes)) throw new TypeError("Cannot import what is no stream of bytes");
         // Bounded slices let commits run in between, and do not block the event loop.
         for (let from = 0; from < bytes.length; from += STEP_BYTES) {
           chunks.push(bytes.slice(from, from + STEP_BYTES));
@@ -310,19 +311,19 @@ export class SqliteStore implements Store {
   }
 }
 
-/** Initializes an empty file. Rejects a file of another program or with an unknown format version. */
+/** Initializes an empty file, or migrates an old one. Rejects a file of another program or of an unknown format. */
 async function prepare(file: string, thread: SqliteThread, durability: "power-cut" | "crash"): Promise<void> {
   const header =
     "select (select application_id from pragma_application_id), (select user_version from pragma_user_version), " +
     "(select count(*) from sqlite_schema)";
-  const [application, version, tables] = (await thread.ask("query", header)).split("\0").map(Number);
-  if (tables === 0) await thread.ask("run", TABLES);
+  const [application, version = 0, tables] = (await thread.ask("query", header)).split("\0").map(Number);
+  if (tables === 0) await thread.ask("run", migrationFrom(0));
   else if (application !== APPLICATION_ID) {
     throw new StoreError("foreign", `Cannot open ${file}: it is a SQLite file of another program`);
-  } else if (version !== FORMAT_VERSION) {
-    const text = `Cannot open ${file}: it has format ${version}, and this version of Cinema knows ${FORMAT_VERSION}`;
-    throw new StoreError("version", text);
-  }
+  } else if (version < 1 || version > FORMAT_VERSION) {
+    const known = `this version of Cinema reads formats 1 to ${FORMAT_VERSION}; upgrade Cinema`;
+    throw new StoreError("version", `Cannot open ${file}: it has format ${version}, but ${known}`);
+  } else if (version < FORMAT_VERSION) await thread.ask("run", migrationFrom(version));
   // An interrupted import may have left its staging table.
   await thread.ask("run", ["drop table if exists incoming"]);
   // A no-op write, to fail early if the file is read-only.

@@ -14,13 +14,13 @@
  * ```
  *
  * A deleted actor has the state `null`. Events are in chronological order, and each projection follows the last event
- * that it processed. These functions are sent to the store's thread as source text (see `thread.ts`), so they must use
- * nothing from outside but types.
+ * that it processed.
  * @module
  */
 
 import type { DatabaseSync } from "node:sqlite";
-import type { newLineReader } from "../exported_lines.ts";
+import { EVENT_ID_STEP } from "../../../limits.ts";
+import { newLineReader } from "../../exported_lines.ts";
 
 /** A row, without the names of its columns. */
 export type Row = readonly (string | number)[];
@@ -132,10 +132,7 @@ export interface Import {
  * Stages lines in a table, and moves them into the store once all have arrived and are valid. Errors are named
  * "Invalid", or "Exists" if the store already has one of the actors.
  */
-export function newImport(database: DatabaseSync, newReader: typeof newLineReader): Import {
-  /** A copy of the constant in `limits.ts`. */
-  const EVENT_ID_STEP = 1_024;
-
+export function newImport(database: DatabaseSync): Import {
   run(
     "drop table if exists incoming",
     `create table incoming(line integer primary key, part text not null, stream text not null, name text not null,
@@ -149,7 +146,7 @@ export function newImport(database: DatabaseSync, newReader: typeof newLineReade
     for (const sql of texts) database.prepare(sql).run();
   }
 
-  const reader = newReader((row) => {
+  const reader = newLineReader((row) => {
     try {
       insert.run(...(row as Row));
     } catch (error) {

@@ -1,0 +1,55 @@
+/**
+ * The tables of a SQLite store, as numbered migrations. A released format is never edited: every later release must
+ * open its files.
+ * @module
+ */
+
+/** Marks a file as a store of Cinema: "CINE". */
+export const APPLICATION_ID = 0x43494e45;
+
+const FORMAT_1: readonly string[] = [
+  // Who may write, and how many turns were stored.
+  "create table shard(shard integer primary key, epoch integer not null, claim text not null, position integer not null)",
+  "create table epoch(epoch integer primary key, ended_at integer not null)",
+  // A plain state, or the base state of an actor with events. An empty text marks a deleted actor.
+  `create table state(stream text primary key, seq integer not null, version integer not null, text text not null,
+    missing text not null)`,
+  `create table snapshot(stream text primary key, seq integer not null, version integer not null, text text not null,
+    missing text not null)`,
+  `create table event(id integer primary key, stream text not null, seq integer not null, version integer not null,
+    name text not null, text text not null, at integer not null)`,
+  "create unique index event_of on event(stream, seq)",
+  `create table answered(stream text not null, id text not null, content text not null, answer text not null,
+    at integer not null, until integer not null, primary key (stream, id)) without rowid`,
+  "create index answered_until on answered(until)",
+  `create table timer(stream text not null, name text not null, due_at integer not null, text text not null,
+    primary key (stream, name)) without rowid`,
+  "create index timer_due on timer(due_at, stream, name)",
+  `create table tell(position integer not null, n integer not null, target text not null, text text not null,
+    primary key (position, n)) without rowid`,
+  "create table cursor(projection text primary key, id integer not null) without rowid",
+  // Actors whose events up to `seq` can be removed once every projection has processed them.
+  "create table obsolete(stream text primary key, seq integer not null) without rowid",
+  "insert into shard values(0, 0, '', 0)",
+  `pragma application_id = ${APPLICATION_ID}`,
+];
+
+const FORMAT_2: readonly string[] = [];
+
+/** The statements at index `n` take a file from format `n` to the next. An empty file has format 0. */
+export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2];
+
+/** The format that this release writes. A file has its own in `user_version`. */
+export const FORMAT_VERSION: number = FORMATS.length;
+
+/** The statements that bring a file up to date. They are one transaction, so a kill leaves the old format whole. */
+export function migrationFrom(version: number): readonly string[] {
+  return [
+    // These cannot be part of a transaction, and must come before the first table.
+    ...(version === 0 ? ["pragma auto_vacuum = incremental", "pragma journal_mode = wal"] : []),
+    "begin immediate",
+    ...FORMATS.slice(version).flat(),
+    `pragma user_version = ${FORMAT_VERSION}`,
+    "commit",
+  ];
+}
