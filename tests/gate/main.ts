@@ -92,7 +92,7 @@ const steps: readonly Step[] = [
     args: ["test", "--no-check", "--config", "tests/properties/deno.json", "tests/properties/"],
     countsTests: true,
   },
-  // They download clients of PostgreSQL, and a server where none is installed or named by `DATABASE_URL`.
+  // They download clients of PostgreSQL, and need a server that is installed or named by `DATABASE_URL`.
   {
     name: "PostgreSQL, types",
     args: ["check", "--quiet", "--config", "tests/postgres/deno.json", "tests/postgres/"],

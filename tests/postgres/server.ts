@@ -4,7 +4,7 @@
  * @module
  */
 
-import { binariesFor, succeed } from "./binaries.ts";
+import { binariesFolder, succeed } from "./binaries.ts";
 
 /** Who has the server where the tests run as root: PostgreSQL refuses to. */
 const NOBODY = 65_534;
@@ -68,7 +68,7 @@ export class PostgresServer implements AsyncDisposable {
   static async start(options: ServerOptions = {}): Promise<PostgresServer> {
     const folder = await Deno.makeTempDir({ prefix: "cinema-postgres-" });
     try {
-      const bin = await binariesFor(folder);
+      const bin = binariesFolder();
       await Deno.mkdir(`${folder}/small`);
       const password = crypto.randomUUID();
       await Deno.writeTextFile(`${folder}/password`, password);
