@@ -21,12 +21,14 @@ export type { Peers, PeersListener, Request as EntityRequest } from "./durable/s
 export { CinemaError } from "./errors.ts";
 export { Events, type Trouble, type TroubleListener } from "./events.ts";
 export { onAbort } from "./internal/abort_listeners.ts";
+export { type Backoff, backoffMs } from "./internal/backoff.ts";
 export { brand } from "./internal/brand.ts";
 export { checkNumber, type NumberRule, refuseText } from "./internal/check_number.ts";
 export { Deadline, Deadlines } from "./internal/deadlines.ts";
 export { Delay } from "./internal/delay.ts";
 export { askActor, endOf, offerTo } from "./internal/delivery.ts";
 export { Heap, isDueBefore } from "./internal/heap.ts";
+export { ignore } from "./internal/ignore.ts";
 export { type ActorStatus, type ActorView, Inspection, type MailboxTotals } from "./internal/inspection.ts";
 export {
   type ActorProbe,

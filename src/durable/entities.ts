@@ -26,8 +26,7 @@ import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
-import { sharedStoreOf } from "./store/shared_store.ts";
-import { engineOf, type Store } from "./store/store.ts";
+import { backendOf, type Store } from "./store/store.ts";
 import { streamOf } from "./store/turn.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
 import { type WorkflowHost, workflowRef } from "./workflow/ref.ts";
@@ -367,18 +366,14 @@ function isWorkflow(kind: Kind): boolean {
 }
 
 async function homeOf(context: HomeContext, { store, node }: EntitiesOptions): Promise<EntitiesHome> {
-  const engine = store && engineOf(store);
-  const shared = store && sharedStoreOf(store, context.clock);
-  if (node !== undefined) {
-    if (store === undefined || shared !== undefined) return await ShardedHome.open(context, node, shared);
-    throw new TypeError(
-      `Cannot share ${
-        engine!.name
-      } with other nodes, because each would have a history of its own: use a PostgresStore, ` +
-        "or leave the node out",
-    );
+  if (store === undefined) {
+    return await (node === undefined ? LocalHome.open(context) : ShardedHome.open(context, node));
   }
-  // A shared store only has the sharded interface, so a single process acts as a cluster of one.
-  if (engine !== undefined && "shard" in engine) return await ShardedHome.open(context, aloneNode, shared);
-  return await LocalHome.open(context, engine);
+  const { name, exclusive, shared } = backendOf(store);
+  if (node === undefined && exclusive !== undefined) return await LocalHome.open(context, exclusive);
+  // With a store that can only be shared, a single process acts as a cluster of one.
+  if (shared !== undefined) return await ShardedHome.open(context, node ?? aloneNode, shared(context.clock));
+  throw new TypeError(
+    `Cannot share ${name} with other nodes, because each would have its own data: use a PostgresStore, or omit the node`,
+  );
 }

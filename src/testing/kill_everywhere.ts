@@ -7,7 +7,8 @@ import type { Clock, ClockTimer } from "../clock.ts";
 import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
 import { MemoryStore } from "../durable/store/memory/store.ts";
-import { type Commit, engineOf, type EngineStore } from "../durable/store/store.ts";
+import type { Store } from "../durable/store/store.ts";
+import { interceptedStore } from "./intercepted_store.ts";
 import { ActorSystem } from "../system.ts";
 import { ManualClock } from "./manual_clock.ts";
 
@@ -190,21 +191,15 @@ class KillableProcess implements Clock {
   }
 
   /** Wraps the store with a kill point before and after each commit. */
-  storeOf(store: MemoryStore): { readonly "~engine": unknown; [Symbol.asyncDispose](): Promise<void> } {
-    const engine = engineOf(store);
-    const commit: EngineStore["commit"] = async (claim, batch): Promise<Commit> => {
-      await this.#place();
-      const result = await engine.commit(claim, batch);
-      await this.#place();
-      return result;
-    };
-    // The other methods have no kill points.
-    const wrapped: Record<string, unknown> = { forgets: engine.forgets, name: engine.name };
-    for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(engine))) {
-      const value: unknown = engine[name as keyof EngineStore];
-      if (typeof value === "function") wrapped[name] = value.bind(engine);
-    }
-    return { "~engine": { ...wrapped, commit }, [Symbol.asyncDispose]: () => Promise.resolve() };
+  storeOf(store: MemoryStore): Store {
+    return interceptedStore(store, {
+      commit: async (commit) => {
+        await this.#place();
+        const result = await commit();
+        await this.#place();
+        return result;
+      },
+    });
   }
 
   async #place(): Promise<void> {

@@ -35,7 +35,7 @@
  * @module
  */
 
-export { distantStore, type StoreLink } from "./distant_store.ts";
+export { distantStore, type StoreLink } from "./intercepted_store.ts";
 export { given, type GivenActor, type Handled, type SentMessage, type WhenOptions } from "./given.ts";
 export { killEverywhere, type KillOptions, type Story } from "./kill_everywhere.ts";
 export { ManualClock, type RunOptions } from "./manual_clock.ts";

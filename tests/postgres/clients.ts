@@ -9,6 +9,7 @@ import pg from "pg";
 import postgres from "postgres";
 import { PostgresStore, type PostgresStoreOptions } from "@cinema/cinema/durable";
 import type { SharedStore } from "../../src/durable/store/shared_store.ts";
+import { sharedStoreOf } from "../src/durable/engines.ts";
 
 /** A client of a program, which ends with the test. */
 export interface TestClient extends AsyncDisposable {
@@ -62,7 +63,7 @@ export async function inStore<T>(act: (trial: Trial) => Promise<T>, options: Tri
   const { client: connect = CLIENTS["npm:postgres"]!, url = serverUrl(), schema = newSchema(), ...rest } = options;
   await using client = connect(url);
   await using store = await PostgresStore.open(client.client, { schema, ...rest });
-  return await act({ ...client, store, engine: store["~engine"] as SharedStore, schema });
+  return await act({ ...client, store, engine: sharedStoreOf(store), schema });
 }
 
 /** A name that no other test uses. `main.ts` removes the database with all that is in it. */

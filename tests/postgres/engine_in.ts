@@ -1,9 +1,9 @@
 import { assert } from "@std/assert";
 import type { SharedStore } from "../../src/durable/store/shared_store.ts";
-import type { Claim, EngineStore } from "../../src/durable/store/store.ts";
+import type { Claim, ExclusiveStore } from "../../src/durable/store/store.ts";
 
 /** One shard as a store of its own. */
-export function engineIn(store: SharedStore): EngineStore {
+export function engineIn(store: SharedStore): ExclusiveStore {
   const shard = store.shard("k", 0);
   return Object.assign(shard, {
     async claim(): Promise<Claim> {

@@ -1,40 +1,13 @@
 // What users rely on is true of durable actors in PostgreSQL, too.
 
-import type { Batch } from "../../src/durable/store/batch.ts";
-import type { Store } from "../../src/durable/store/store.ts";
-import type { SharedStore } from "../../src/durable/store/shared_store.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { MessageError, systemClock } from "@cinema/cinema";
 import { NotStoredError, PostgresStore, type StoreError } from "@cinema/cinema/durable";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
-import type { Fault } from "../src/durable/faulty_store.ts";
+import { FaultyStore } from "../src/durable/faulty_store.ts";
 import { GUARANTEES } from "../src/durable/guarantees.ts";
 import { inStore, isLong } from "./clients.ts";
-
-/** A store whose commits are refused when the test says so. */
-class RefusingStore implements Store {
-  fault: (batch: Batch) => Fault | undefined = () => undefined;
-  readonly "~engine": SharedStore;
-
-  constructor(store: SharedStore) {
-    const shard = store.shard.bind(store);
-    this["~engine"] = Object.assign(store, {
-      shard: (kind: string, index: number) => {
-        const one = shard(kind, index);
-        const commit = one.commit.bind(one);
-        return Object.assign(one, {
-          commit: (...args: Parameters<typeof commit>) =>
-            args[1].turns > 0 && this.fault(args[1]) === "full"
-              ? Promise.resolve({ kind: "failed", error: new Error("The disk is full") })
-              : commit(...args),
-        });
-      },
-    });
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {}
-}
 
 for (const [sentence, check] of GUARANTEES) {
   // Some move the virtual time by days, and here each second of it is a question to a real server. And whoever loses a
@@ -42,7 +15,7 @@ for (const [sentence, check] of GUARANTEES) {
   if (check.length > 2 || /whoever has lost the store/i.test(sentence)) continue;
   for (const kind of isLong ? [Plain, Kept] : [Kept]) {
     Deno.test(`${sentence} (${kind.name})`, () =>
-      inStore(({ engine }) => check(kind, new RefusingStore(engine), new ManualClock())));
+      inStore(({ store }) => check(kind, new FaultyStore(store), new ManualClock())));
   }
 }
 

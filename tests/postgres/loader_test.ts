@@ -77,7 +77,7 @@ Deno.test("The heartbeat does not queue behind the loads of large actors", async
   const engine = engineWith(clock, () => new Promise((resolve) => clock.schedule(100, () => resolve(ALL_LARGE))));
   const loads = Array.from({ length: 100 }, (_, n) => engine.load(`k/${n}`));
   await clock.advance(150);
-  const heardAt = engine.heard("a").then(() => clock.now());
+  const heardAt = engine.renewLease("a").then(() => clock.now());
   await Promise.all([...loads, clock.advance(5_000)]);
   assertEquals(await heardAt, 300);
 });

@@ -7,10 +7,9 @@ import { clientFrom } from "../../src/durable/store/postgres/client.ts";
 import { Database } from "../../src/durable/store/postgres/database.ts";
 import { prepareTables } from "../../src/durable/store/postgres/setup.ts";
 import { FORMATS } from "../../src/durable/store/postgres/tables.ts";
-import type { SharedStore } from "../../src/durable/store/shared_store.ts";
 import { engineIn } from "./engine_in.ts";
 import { CLIENTS, inStore, newSchema, postgresJs, serverUrl, type TestClient } from "./clients.ts";
-import { state, turn, Writer } from "../src/durable/engines.ts";
+import { sharedStoreOf, state, turn, Writer } from "../src/durable/engines.ts";
 
 /** Opens a store that is refused, and returns why. */
 async function refusal({ client }: TestClient, options: PostgresStoreOptions): Promise<string> {
@@ -18,14 +17,14 @@ async function refusal({ client }: TestClient, options: PostgresStoreOptions): P
   return `${error.reason}: ${error.message}`;
 }
 
-const shardsOf = (store: PostgresStore): number => (store["~engine"] as SharedStore).shards;
+const shardsOf = (store: PostgresStore): number => (sharedStoreOf(store)).shards;
 
 Deno.test("Nodes that open a new store at the same time make its tables once", async () => {
   const schema = newSchema();
   await using client = postgresJs(serverUrl());
   const stores = await Promise.all(Array.from({ length: 8 }, () => PostgresStore.open(client.client, { schema })));
   for (const store of stores) {
-    await (await Writer.of(engineIn(store["~engine"] as SharedStore))).write(turn("k/a", { state: state("1") }));
+    await (await Writer.of(engineIn(sharedStoreOf(store)))).write(turn("k/a", { state: state("1") }));
     await store.close();
   }
 });
@@ -57,7 +56,7 @@ Deno.test("Nodes that know a later format bring the tables to it once, and those
 Deno.test("Two clusters share a database, each in a schema of its own", () =>
   inStore(async ({ engine, client }) => {
     await using other = await PostgresStore.open(client, { schema: newSchema() });
-    for (const [at, store] of [engine, other["~engine"] as SharedStore].entries()) {
+    for (const [at, store] of [engine, sharedStoreOf(other)].entries()) {
       const writer = await Writer.of(engineIn(store));
       assertEquals(writer.claim.epoch, 1);
       await writer.write(turn("k/a", { state: state(`${at}`) }));
@@ -96,7 +95,7 @@ Deno.test("Who may not make tables is told so, and uses those that somebody else
     await owner.run(`grant select, insert, update, delete on all tables in schema "${schema}" to "${role}"`);
     await using store = await PostgresStore.open(user.client, { schema });
     assertEquals(shardsOf(store), 3);
-    const writer = await Writer.of(engineIn(store["~engine"] as SharedStore));
+    const writer = await Writer.of(engineIn(sharedStoreOf(store)));
     assertEquals(await writer.write(turn("k/a", { state: state("1") })), "stored");
   } finally {
     await owner.run(`drop owned by "${role}"; drop role "${role}"`);
@@ -146,7 +145,7 @@ for (const [name, client] of Object.entries(CLIENTS)) {
       await store.close();
       await store.close();
       assertEquals(await written, "stored");
-      assertEquals((await assertRejects(() => engine.heard("a"), StoreError)).reason, "closed");
+      assertEquals((await assertRejects(() => engine.renewLease("a"), StoreError)).reason, "closed");
       assertEquals(await writer.write(turn("k/a", { state: state("2") })), "failed");
       await run("select 1");
     }, { client }));

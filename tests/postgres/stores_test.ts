@@ -43,7 +43,7 @@ for (const [at, name] of Object.keys(CLIENTS).entries()) {
 Deno.test("Of two living nodes that take a free shard at the same time, only the first gets it", () =>
   inEmptyStore("npm:postgres", async ({ engine, client, schema }) => {
     const shard = engine.shard("k", 0);
-    await engine.heard("first");
+    await engine.renewLease("first");
     await shard.release((await shard.take("first")).claim!);
     const { second } = await (client as postgres.Sql).begin(async (first) => {
       await first.unsafe(`update "${schema}".shard set epoch = 2, claim = 'new', owner = 'first'`);

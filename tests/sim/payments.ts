@@ -3,10 +3,11 @@
 
 import { ActorSystem, MessageError, type Random } from "../../mod.ts";
 import { Entities, MemoryStore, NotStoredError, type Store } from "../../src/durable/mod.ts";
-import { engineOf, type EngineStore } from "../../src/durable/store/store.ts";
+import type { ExclusiveStore } from "../../src/durable/store/store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { type AccountMessage, Kept, KeptAccount, Plain, PlainAccount } from "../src/durable/accounts.ts";
 import { type Fault, FaultyStore } from "../src/durable/faulty_store.ts";
+import { engineOf } from "../src/durable/engines.ts";
 
 const FAULTS: readonly Fault[] = ["full", "refused", "lost before", "lost after", "late"];
 const KINDS = [Plain, Kept];
@@ -155,7 +156,7 @@ class World {
   }
 
   /** What was paid has arrived, once, and nothing is left over. */
-  async #judge(engine: EngineStore): Promise<void> {
+  async #judge(engine: ExclusiveStore): Promise<void> {
     for (const kind of KINDS) {
       let paid = 0;
       let received = 0;

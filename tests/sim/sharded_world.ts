@@ -3,7 +3,6 @@
 
 import { ActorSystem } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../src/durable/store/shared_store.ts";
 import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { FaultyLink } from "../src/durable/sharding/faulty_shared_store.ts";
 import { Network } from "../src/durable/sharding/network.ts";
@@ -19,6 +18,7 @@ import {
   send,
   TARGETS,
 } from "../support/consistency/workload.ts";
+import { sharedStoreOf } from "../src/durable/engines.ts";
 
 interface Node {
   readonly entities: Entities;
@@ -36,7 +36,7 @@ export async function play(seed: number, isFenced = true): Promise<string[]> {
   const random = new SeededRandom(seed);
   const clock = new ManualClock(1_000);
   const network = new Network(clock, random);
-  const shared = sharedStoreOf(new MemoryStore({ forgets: seed % 4 === 0, shards: 8 }), clock)!;
+  const shared = sharedStoreOf(new MemoryStore({ forgets: seed % 4 === 0, shards: 8 }), clock);
   const systems: ActorSystem[] = [];
   const nodes = new Map<string, Node>();
   const problems: string[] = [];

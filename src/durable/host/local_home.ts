@@ -6,7 +6,7 @@
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { unixMs } from "../../clock.ts";
 import type { AnyMessage } from "../../message.ts";
-import type { Claim, EngineStore, KeyRange } from "../store/store.ts";
+import type { Claim, ExclusiveStore, KeyRange } from "../store/store.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { EntitiesHome, HomeContext } from "./home.ts";
@@ -20,13 +20,13 @@ import type { Routes } from "./routes.ts";
 export class LocalHome implements EntitiesHome {
   readonly now: () => number;
   readonly #context: HomeContext;
-  readonly #store: EngineStore | undefined;
+  readonly #store: ExclusiveStore | undefined;
   /** The whole store is a single shard. */
   readonly #open: OpenShard | undefined;
   /** Ordinary actors, by their kind. */
   readonly #keyed: Map<string, InMemoryActors> = new Map();
 
-  private constructor(context: HomeContext, store?: { readonly engine: EngineStore; readonly claim: Claim }) {
+  private constructor(context: HomeContext, store?: { readonly engine: ExclusiveStore; readonly claim: Claim }) {
     const { system, clock, emit, probe, recoveries } = context;
     this.#context = context;
     // A virtual clock is used as is. Otherwise the wall clock is read only once, because it may be set back.
@@ -42,7 +42,7 @@ export class LocalHome implements EntitiesHome {
   }
 
   /** Takes a store over; without one there are only ordinary actors. */
-  static async open(context: HomeContext, engine: EngineStore | undefined): Promise<LocalHome> {
+  static async open(context: HomeContext, engine?: ExclusiveStore): Promise<LocalHome> {
     return new LocalHome(context, engine && { engine, claim: await engine.claim() });
   }
 

@@ -6,7 +6,7 @@
 import type { Clock } from "../../clock.ts";
 import type { DurableEvent } from "../events.ts";
 import { LEASE_MS } from "../limits.ts";
-import type { Heard, SharedShard, SharedStore } from "../store/shared_store.ts";
+import type { Lease, SharedShard, SharedStore } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
 
 /** This node's lease, and its view of the store's health. */
@@ -16,7 +16,7 @@ export class Heartbeat {
   readonly #clock: Clock;
   readonly #emit: (event: DurableEvent) => void;
   #living: ReadonlySet<string> = new Set();
-  #heardAt = -Infinity;
+  #renewedAt = -Infinity;
   #isBeating = false;
   #isSilent = false;
   /** The offset from the local clock to the store's time. */
@@ -48,12 +48,12 @@ export class Heartbeat {
 
   /** Whether the store has not answered for so long that others may take the shards of this node. */
   get isLeaseExpired(): boolean {
-    return this.#clock.now() - this.#heardAt >= LEASE_MS;
+    return this.#clock.now() - this.#renewedAt >= LEASE_MS;
   }
 
   /** Whether half of the lease has passed without an answer of the store. */
   get isLeaseExpiring(): boolean {
-    return this.#clock.now() - this.#heardAt >= LEASE_MS / 2;
+    return this.#clock.now() - this.#renewedAt >= LEASE_MS / 2;
   }
 
   /** The time of the store in ms since 1970. It never goes back. */
@@ -64,7 +64,7 @@ export class Heartbeat {
   /** Sends the first heartbeat. It rejects where the store cannot be used. */
   async begin(): Promise<void> {
     const askedAt = this.#clock.now();
-    this.#take(await this.#store.heard(this.#node), askedAt);
+    this.#take(await this.#store.renewLease(this.#node), askedAt);
   }
 
   /** Sends a heartbeat, unless the previous one is still pending. */
@@ -76,7 +76,7 @@ export class Heartbeat {
       // Where statements arrive and answers do not, heartbeats would renew the lease of a node that cannot work.
       // So a read has to succeed first.
       if (this.isLeaseExpired) await this.#store.owned([]);
-      this.#take(await this.#store.heard(this.#node), startedAt);
+      this.#take(await this.#store.renewLease(this.#node), startedAt);
       this.answered();
     } catch (error) {
       this.failed(error);
@@ -101,12 +101,12 @@ export class Heartbeat {
 
   /** The node ends: others can take its shards at once. */
   async end(): Promise<void> {
-    await this.#store.left(this.#node).catch(letLeaseExpire);
+    await this.#store.endLease(this.#node).catch(letLeaseExpire);
   }
 
   /** The lease counts from when the store was asked: it cannot have begun earlier. */
-  #take({ now, nodes }: Heard, askedAt: number): void {
-    this.#heardAt = askedAt;
+  #take({ now, nodes }: Lease, askedAt: number): void {
+    this.#renewedAt = askedAt;
     this.#ahead = now - this.#clock.now();
     this.#living = new Set(nodes);
   }

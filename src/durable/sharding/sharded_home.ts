@@ -73,7 +73,7 @@ export class ShardedHome implements EntitiesHome {
   }
 
   /** Joins the other nodes that use the store. */
-  static async open(context: HomeContext, node: EntityNode, store: SharedStore | undefined): Promise<ShardedHome> {
+  static async open(context: HomeContext, node: EntityNode, store?: SharedStore): Promise<ShardedHome> {
     const home = new ShardedHome(context, node, store);
     try {
       await home.#stored?.heartbeat.begin();

@@ -3,16 +3,7 @@
  * @module
  */
 
-import type { Clock } from "../../clock.ts";
-import { type Claim, engineOf, type KeyRange, type ShardStore, type Store } from "./store.ts";
-
-/** The shared interface of a store; undefined for a single-process store. */
-export function sharedStoreOf(store: Store, clock: Clock): SharedStore | undefined {
-  const engine: object = engineOf(store);
-  if ("shard" in engine) return engine as SharedStore;
-  // A `MemoryStore` supports both modes.
-  return (store as { readonly "~shared"?: (clock: Clock) => SharedStore })["~shared"]?.(clock);
-}
+import type { Claim, KeyRange, ShardStore } from "./store.ts";
 
 /**
  * A store that several nodes share. Each kind of actor has the same number of shards, so that a kind can live on the
@@ -29,17 +20,17 @@ export interface SharedStore {
   /** A handle for a shard, from 0 to `shards` - 1. The shard is only created in the store when a node takes it. */
   shard(kind: string, index: number): SharedShard;
   /** Records a heartbeat of this node, and returns the live nodes. */
-  heard(node: string): Promise<Heard>;
+  renewLease(node: string): Promise<Lease>;
   /** Records that this node has left, so that others can take its shards at once. */
-  left(node: string): Promise<void>;
+  endLease(node: string): Promise<void>;
   /** The shards of some kinds that were ever taken, and who has them. */
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
   /** The next page of the keys of a kind over all of its shards, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
 }
 
-/** What a store knows of its nodes. */
-export interface Heard {
+/** The answer to a heartbeat. */
+export interface Lease {
   /** The time of the store, in ms since 1970: the clocks of the nodes may be hours apart. */
   readonly now: number;
   /** The live nodes, including the caller. */

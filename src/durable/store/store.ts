@@ -1,11 +1,13 @@
 /**
- * The interface between the engine and a store. It is internal: users choose one of the provided stores.
+ * The contract of a store. It is internal: users choose one of the provided stores.
  * @module
  */
 
+import type { Clock } from "../../clock.ts";
 import { systemRandom } from "../../random.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import type { Batch, PlacedEvent } from "./batch.ts";
+import type { SharedStore } from "./shared_store.ts";
 import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
 /**
@@ -28,13 +30,22 @@ export interface ProgressOptions {
   readonly onProgress?: ((done: number) => void) | undefined;
 }
 
-/** The engine of a store. */
-export function engineOf(store: Store): EngineStore {
-  const engine: unknown = store?.["~engine"];
-  if (typeof engine !== "object" || engine === null) {
-    throw new TypeError("Cannot use this as a store: make a SqliteStore, a PostgresStore or a MemoryStore");
-  }
-  return engine as EngineStore;
+/** The ways in which a store can be used. It has at least one. */
+export interface Backend {
+  /** The display name. */
+  readonly name: string;
+  /** By one process. */
+  readonly exclusive?: ExclusiveStore | undefined;
+  /** By several nodes. Only a store without a clock of its own uses `clock`. */
+  readonly shared?: ((clock: Clock) => SharedStore) | undefined;
+}
+
+/** The backend of a store. Its public type hides it, so that the contract can change. */
+export function backendOf(store: Store): Backend {
+  const backend: unknown = store?.["~engine"];
+  if (typeof backend === "object" && backend !== null) return backend as Backend;
+  const remedy = store instanceof Promise ? "await it first" : "use a SqliteStore, a PostgresStore or a MemoryStore";
+  throw new TypeError(`The store option is not a store: ${remedy}`);
 }
 
 /** A fencing token. A commit must match all its fields, so a former owner of the shard cannot write. */
@@ -60,7 +71,7 @@ export function newClaimId(): string {
  *   idempotency key that has an answer;
  * - `fenced`: nothing was stored, because another owner has the shard;
  * - `went-back`: nothing was stored, because the store has lost confirmed turns, as after a failover to a stale copy;
- * - `unknown`: nobody knows; {@linkcode EngineStore.settle} finds out.
+ * - `unknown`: nobody knows; {@linkcode ExclusiveStore.settle} finds out.
  */
 export type Commit =
   | { readonly kind: "stored" | "handled" | "fenced" | "went-back" }
@@ -142,7 +153,7 @@ export interface ShardStore {
 }
 
 /** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
-export interface EngineStore extends ShardStore {
+export interface ExclusiveStore extends ShardStore {
   /** Takes the shard over from its previous owner. */
   claim(): Promise<Claim>;
   /**

@@ -1,8 +1,22 @@
 // The stores as the engine sees them, and turns to write.
 
-import type { Claim, EngineStore } from "../../../src/durable/store/store.ts";
+import { type Clock, systemClock } from "../../../src/clock.ts";
+import type { SharedStore } from "../../../src/durable/store/shared_store.ts";
+import { backendOf, type Claim, type ExclusiveStore, type Store } from "../../../src/durable/store/store.ts";
 import { Batch } from "../../../src/durable/store/batch.ts";
 import { type EventRow, type StateRow, Turn } from "../../../src/durable/store/turn.ts";
+
+/** A store as one process uses it. */
+export const engineOf = (store: Store): ExclusiveStore => backendOf(store).exclusive!;
+
+/** A store as nodes share it. */
+export const sharedStoreOf = (store: Store, clock: Clock = systemClock): SharedStore => backendOf(store).shared!(clock);
+
+/** A store that can only be shared, like PostgreSQL. */
+export const onlyShared = (shared: SharedStore): Store => ({
+  "~engine": { name: shared.name, shared: () => shared },
+  [Symbol.asyncDispose]: () => Promise.resolve(),
+});
 
 /** Runs a test in a folder that is removed afterwards. */
 export async function inFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
@@ -38,15 +52,15 @@ export const event = (seq: number, text = `{"n":${seq}}`, name = "added"): Event
 
 /** Commits turns one after the other, as the owner of the shard. */
 export class Writer {
-  readonly engine: EngineStore;
+  readonly engine: ExclusiveStore;
   claim: Claim;
 
-  private constructor(engine: EngineStore, claim: Claim) {
+  private constructor(engine: ExclusiveStore, claim: Claim) {
     this.engine = engine;
     this.claim = claim;
   }
 
-  static async of(engine: EngineStore): Promise<Writer> {
+  static async of(engine: ExclusiveStore): Promise<Writer> {
     return new Writer(engine, await engine.claim());
   }
 

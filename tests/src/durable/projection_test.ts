@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
-import { engineOf } from "../../../src/durable/store/store.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Balance, Kept, live, Plain } from "./accounts.ts";
+import { engineOf } from "./engines.ts";
 
 const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 

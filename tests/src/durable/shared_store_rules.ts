@@ -32,7 +32,7 @@ rule(
   "A shard has one owner: others hear who that is, until it was silent for its lease",
   async ({ store, silence }) => {
     const shard = store.shard("cart", 3);
-    await store.heard("a");
+    await store.renewLease("a");
     const { epoch } = await taken(shard, "a");
     assertEquals(await shard.take("b"), { owner: "a", epoch });
     await silence();
@@ -44,11 +44,11 @@ rule(
   "An owner that has ended loses its shards at once: where it left, and where its epoch is named",
   async ({ store }) => {
     const [first, second] = [store.shard("cart", 0), store.shard("cart", 1)];
-    await store.heard("a");
+    await store.renewLease("a");
     const { epoch } = await taken(first, "a");
     await taken(second, "a");
     await taken(first, "b", epoch);
-    await store.left("a");
+    await store.endLease("a");
     await taken(second, "b");
   },
 );
@@ -57,7 +57,7 @@ rule(
   "A node that takes its own shard again gets another epoch, and the one before writes nothing",
   async ({ store }) => {
     const shard = store.shard("cart", 0);
-    await store.heard("a");
+    await store.renewLease("a");
     const before = await taken(shard, "a");
     const claim = await taken(shard, "a");
     assertEquals((await shard.commit(before, batch(before, written("cart/x")))).kind, "fenced");
@@ -67,8 +67,8 @@ rule(
 
 rule("A shard that was given back is free, unless somebody else has taken it", async ({ store }) => {
   const shard = store.shard("cart", 0);
-  await store.heard("a");
-  await store.heard("b");
+  await store.renewLease("a");
+  await store.renewLease("b");
   const old = await taken(shard, "a");
   await shard.release(old);
   await taken(shard, "b");
@@ -113,7 +113,7 @@ rule(
 );
 
 rule("The shards that were ever taken are known with their owners", async ({ store }) => {
-  await store.heard("a");
+  await store.renewLease("a");
   const claim = await taken(store.shard("cart", 5), "a");
   const free = await taken(store.shard("cart", 6), "a");
   await store.shard("cart", 6).release(free);
@@ -126,13 +126,13 @@ rule("The shards that were ever taken are known with their owners", async ({ sto
 });
 
 rule("The nodes that live are known, and the time of the store", async ({ store, silence }) => {
-  await store.heard("a");
-  const { now, nodes } = await store.heard("b");
+  await store.renewLease("a");
+  const { now, nodes } = await store.renewLease("b");
   assertEquals([...nodes].sort(), ["a", "b"]);
-  await store.left("b");
-  assertEquals((await store.heard("a")).nodes, ["a"]);
+  await store.endLease("b");
+  assertEquals((await store.renewLease("a")).nodes, ["a"]);
   await silence();
-  const later = await store.heard("c");
+  const later = await store.renewLease("c");
   assertEquals(later.nodes, ["c"]);
   assertEquals(later.now > now, true);
 });

@@ -3,10 +3,9 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError, StoreLostError } from "../../../src/durable/mod.ts";
-import { engineOf } from "../../../src/durable/store/store.ts";
 import { hasOwnDisks, runText } from "../../support/own_disk.ts";
 import { add, live, Plain } from "./accounts.ts";
-import { inFolder, state, turn, Writer } from "./engines.ts";
+import { engineOf, inFolder, state, turn, Writer } from "./engines.ts";
 
 /** Opens a store that is refused, and returns why. */
 async function refusal(path: string | URL): Promise<string> {

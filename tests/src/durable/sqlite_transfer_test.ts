@@ -2,11 +2,11 @@
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
-import { engineOf, type EngineStore } from "../../../src/durable/store/store.ts";
+import type { ExclusiveStore } from "../../../src/durable/store/store.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
-import { event, inFolder, state, turn, Writer } from "./engines.ts";
+import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
 
 /** Runs a test with as many empty stores as it takes. */
 async function withStores(act: (...stores: SqliteStore[]) => Promise<void>): Promise<void> {
@@ -30,7 +30,7 @@ function streamOf(lines: readonly string[] | string): ReadableStream<Uint8Array>
 }
 
 /** Everything that can be in a store. */
-async function fill(engine: EngineStore): Promise<void> {
+async function fill(engine: ExclusiveStore): Promise<void> {
   const writer = await Writer.of(engine);
   const odd = JSON.stringify({ half: "\ud800", zero: "\0", line: "\n", face: "😀" });
   const answered = { id: "add k", content: "c", answer: '{"reply":"1"}', at: 5, until: 9 };

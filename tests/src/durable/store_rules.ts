@@ -1,14 +1,14 @@
-// What the engine relies on, for every store: the rules of `EngineStore`.
+// What the engine relies on, for every store: the rules of `ExclusiveStore`.
 
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/durable/limits.ts";
 import type { PlacedEvent } from "../../../src/durable/store/batch.ts";
-import { type DueTimer, type EngineStore, isLastPage } from "../../../src/durable/store/store.ts";
+import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../src/durable/store/store.ts";
 import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "./engines.ts";
 
 /** What must be true of a store, as a sentence, and what finds out. */
-export const STORE_RULES: [sentence: string, check: (engine: EngineStore) => Promise<void>][] = [];
+export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [];
 
 function rule(...rule: typeof STORE_RULES[number]): void {
   STORE_RULES.push(rule);
@@ -24,7 +24,7 @@ const answer = (id: string, at: number, text = "1"): AnsweredRow => ({
   until: at + 100,
 });
 
-rule("EngineStore.commit stores nothing for another epoch, claim id or position", async (engine) => {
+rule("ExclusiveStore.commit stores nothing for another epoch, claim id or position", async (engine) => {
   const old = await Writer.of(engine);
   assertEquals(await old.write(turn("k/a", { state: state("1") })), "stored");
   const { claim, write } = await Writer.of(engine).then((writer) => ({
@@ -43,7 +43,7 @@ rule("EngineStore.commit stores nothing for another epoch, claim id or position"
   assertEquals(await write(late), "stored");
 });
 
-rule("EngineStore.commit stores everything of a batch, and of each row the last word", async (engine) => {
+rule("ExclusiveStore.commit stores everything of a batch, and of each row the last word", async (engine) => {
   const writer = await Writer.of(engine);
   const timer = (name: string, dueAt: number, text = "{}") => [name, { name, dueAt, text }] as const;
   await writer.write(
@@ -201,7 +201,7 @@ rule("An answer that is spent goes with the turn that says so, whoever gave it",
 });
 
 rule(
-  "EngineStore.settle says at which position an epoch ended, and gives the next claim to its owner alone",
+  "ExclusiveStore.settle says at which position an epoch ended, and gives the next claim to its owner alone",
   async (engine) => {
     const first = await Writer.of(engine);
     await first.write(turn("k/a", { state: state("1") }));
@@ -295,7 +295,7 @@ async function pages<Row extends { readonly text: string }>(
   }
 }
 
-async function checkPages(engine: EngineStore, count: number): Promise<readonly number[]> {
+async function checkPages(engine: ExclusiveStore, count: number): Promise<readonly number[]> {
   const seqs = Array.from({ length: count }, (_, at) => at + 1);
   const events = await pages((after: PlacedEvent | undefined) => engine.eventsAfter("k/a", after?.seq ?? 0));
   assertEquals(events.flat().map(({ seq }) => seq), seqs);

@@ -1,6 +1,5 @@
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
-import { engineOf } from "../../../src/durable/store/store.ts";
-import { inFolder } from "./engines.ts";
+import { engineOf, inFolder } from "./engines.ts";
 import { STORE_RULES } from "./store_rules.ts";
 
 for (const [sentence, check] of STORE_RULES) {

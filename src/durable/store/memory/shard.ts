@@ -10,7 +10,7 @@ import {
   type Claim,
   type Commit,
   type DueTimer,
-  type EngineStore,
+  type ExclusiveStore,
   type HistoryPage,
   isLastPage,
   type KeyRange,
@@ -47,7 +47,7 @@ interface Kept {
 }
 
 /** See the module. */
-export class MemoryShard implements EngineStore {
+export class MemoryShard implements ExclusiveStore {
   readonly name = "memory";
   readonly #commons: MemoryCommons;
   readonly #actors: Map<string, Kept> = new Map();

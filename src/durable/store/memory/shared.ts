@@ -6,7 +6,7 @@
 import { type Clock, unixMs } from "../../../clock.ts";
 import { LEASE_MS } from "../../limits.ts";
 import { keysIn } from "../key_range.ts";
-import type { Heard, OwnedShard, SharedShard, SharedStore, Taken } from "../shared_store.ts";
+import type { Lease, OwnedShard, SharedShard, SharedStore, Taken } from "../shared_store.ts";
 import type { Claim, KeyRange } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 
@@ -18,7 +18,7 @@ export class SharedMemory implements SharedStore {
   readonly #now: () => number;
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
   /** The time of each node's last heartbeat. */
-  readonly #heardAt: Map<string, number> = new Map();
+  readonly #renewedAt: Map<string, number> = new Map();
 
   /** Creates an empty store that uses `clock`. */
   constructor(commons: MemoryCommons, shards: number, clock: Clock) {
@@ -38,14 +38,14 @@ export class SharedMemory implements SharedStore {
     return shard;
   }
 
-  heard(node: string): Promise<Heard> {
+  renewLease(node: string): Promise<Lease> {
     const now = this.#now();
-    this.#heardAt.set(node, now);
-    return Promise.resolve({ now, nodes: [...this.#heardAt.keys()].filter((one) => this.#lives(one)) });
+    this.#renewedAt.set(node, now);
+    return Promise.resolve({ now, nodes: [...this.#renewedAt.keys()].filter((one) => this.#lives(one)) });
   }
 
-  left(node: string): Promise<void> {
-    this.#heardAt.delete(node);
+  endLease(node: string): Promise<void> {
+    this.#renewedAt.delete(node);
     return Promise.resolve();
   }
 
@@ -60,7 +60,7 @@ export class SharedMemory implements SharedStore {
   }
 
   #lives(node: string): boolean {
-    return this.#now() - (this.#heardAt.get(node) ?? -Infinity) < LEASE_MS;
+    return this.#now() - (this.#renewedAt.get(node) ?? -Infinity) < LEASE_MS;
   }
 }
 

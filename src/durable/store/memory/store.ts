@@ -6,7 +6,7 @@
 import type { Clock } from "../../../clock.ts";
 import { checkNumber } from "../../../internal/check_number.ts";
 import { SHARDS } from "../../limits.ts";
-import type { Store } from "../store.ts";
+import type { Backend, Store } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 import { SharedMemory } from "./shared.ts";
 
@@ -71,14 +71,10 @@ export class MemoryStore implements Store {
     this.#engine = new MemoryShard(this.#commons);
   }
 
-  /** For `Entities`. */
+  /** For `Entities`. Nodes that share the store all use the clock of the first one. */
   get "~engine"(): unknown {
-    return this.#engine;
-  }
-
-  /** For `Entities` with a node. All nodes use the clock of the first one. */
-  "~shared"(clock: Clock): unknown {
-    return this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
+    const shared = (clock: Clock) => this.#shared ??= new SharedMemory(this.#commons, this.#shards, clock);
+    return { name: this.#engine.name, exclusive: this.#engine, shared } satisfies Backend;
   }
 
   /**

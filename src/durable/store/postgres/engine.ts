@@ -6,7 +6,7 @@
 import type { Clock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
 import { COMMIT_LENGTH_MAX } from "../../limits.ts";
-import type { Heard, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
+import type { Lease, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
 import type { Commit, KeyRange } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
 import { Batcher } from "./batcher.ts";
@@ -65,12 +65,12 @@ export class PostgresEngine implements SharedStore {
     return new PostgresShard(this, `${kind}/${index}`);
   }
 
-  async heard(node: string): Promise<Heard> {
+  async renewLease(node: string): Promise<Lease> {
     const rows = await this.ask("say that this node lives", sql.HEARD, node);
     return { now: Number(rows[0]![0]), nodes: rows.map(([, name]) => `${name}`) };
   }
 
-  async left(node: string): Promise<void> {
+  async endLease(node: string): Promise<void> {
     await this.ask("say that this node has ended", sql.LEFT, node);
   }
 

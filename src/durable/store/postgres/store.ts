@@ -5,7 +5,7 @@
 
 import { systemClock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
-import type { ProgressOptions, Store } from "../store.ts";
+import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { clientFrom, type PgPool, type PostgresJsClient } from "./client.ts";
 import { Database } from "./database.ts";
 import { PostgresEngine } from "./engine.ts";
@@ -112,7 +112,7 @@ export class PostgresStore implements Store {
 
   /** For `Entities`. */
   get "~engine"(): unknown {
-    return this.#engine;
+    return { name: this.#engine.name, shared: () => this.#engine } satisfies Backend;
   }
 
   /**

@@ -9,7 +9,7 @@ import {
   type Claim,
   type Commit,
   type DueTimer,
-  type EngineStore,
+  type ExclusiveStore,
   type HistoryPage,
   isLastPage,
   type KeyRange,
@@ -43,7 +43,7 @@ const IO_CODE = 10;
 const ACTORS_AT_A_TIME = 100;
 
 /** See the module. */
-export class SqliteEngine implements EngineStore {
+export class SqliteEngine implements ExclusiveStore {
   readonly forgets = false;
   readonly name: string;
   readonly #thread: SqliteThread;

@@ -4,7 +4,7 @@
  */
 
 import { StoreError } from "../../errors.ts";
-import type { ProgressOptions, Store } from "../store.ts";
+import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
 import { APPLICATION_ID, FORMAT_VERSION, migrationFrom } from "./formats.ts";
 import { SETTINGS, STATEMENTS } from "./statements.ts";
@@ -97,7 +97,7 @@ export class SqliteStore implements Store {
 
   /** For `Entities`. */
   get "~engine"(): unknown {
-    return this.#engine;
+    return { name: this.#engine.name, exclusive: this.#engine } satisfies Backend;
   }
 
   /**

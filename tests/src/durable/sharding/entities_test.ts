@@ -1,11 +1,11 @@
 // Durable actors on several nodes, in virtual time.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, type Clock, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { DurableActor, Entities, type Entity, entity, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../../../src/durable/store/shared_store.ts";
+import { ActorSystem, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { DurableActor, Entities, type Entity, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "./nodes.ts";
+import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 interface Add extends Message<number> {
   readonly type: "add";
@@ -30,18 +30,9 @@ Deno.test("each node reaches the one actor of a key", async () => {
   }
 });
 
-/** A store that several processes use without a cluster, as PostgreSQL. */
-class OnlyShared implements Store {
-  readonly "~engine": unknown;
-  constructor(store: MemoryStore, clock: Clock) {
-    this["~engine"] = sharedStoreOf(store, clock);
-  }
-  async [Symbol.asyncDispose](): Promise<void> {}
-}
-
 Deno.test("without a cluster the last process has the store, and the one before ends", async () => {
   const clock = new ManualClock(1_000);
-  const store = new OnlyShared(new MemoryStore(), clock);
+  const store = onlyShared(sharedStoreOf(new MemoryStore(), clock));
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   const open = async () => {
     const entities = await Entities.open(system, { store });
@@ -63,7 +54,7 @@ Deno.test("without a cluster the last process has the store, and the one before 
 
 Deno.test("without a cluster an idle process does not take the store back from its successor", async () => {
   const clock = new ManualClock(1_000);
-  const store = new OnlyShared(new MemoryStore({ shards: 4 }), clock);
+  const store = onlyShared(sharedStoreOf(new MemoryStore({ shards: 4 }), clock));
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   await using first = await Entities.open(system, { store });
   host(first);

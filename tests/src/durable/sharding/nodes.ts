@@ -2,10 +2,10 @@
 
 import { ActorSystem } from "../../../../mod.ts";
 import { type DurableEvent, Entities, MemoryStore, type Store } from "../../../../src/durable/mod.ts";
-import { sharedStoreOf } from "../../../../src/durable/store/shared_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { FaultyLink, type Link } from "./faulty_shared_store.ts";
 import { Network } from "./network.ts";
+import { sharedStoreOf } from "../engines.ts";
 
 /** See above. They end with it. */
 export class Nodes implements AsyncDisposable {
@@ -60,7 +60,7 @@ export class Nodes implements AsyncDisposable {
 
   #linkOf(id: string): Store | undefined {
     if (this.store === undefined) return undefined;
-    const link = new FaultyLink(sharedStoreOf(this.store, this.clock)!, this.clock, new SeededRandom(7));
+    const link = new FaultyLink(sharedStoreOf(this.store, this.clock), this.clock, new SeededRandom(7));
     this.#links.set(id, link);
     return link;
   }

@@ -3,10 +3,10 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { MemoryStore, type StepContext } from "../../../../src/durable/mod.ts";
-import { engineOf } from "../../../../src/durable/store/store.ts";
 import { killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { FaultyStore } from "../faulty_store.ts";
 import { at, type Code, Counters, hang, Jobs, live, type Note, test } from "./jobs.ts";
+import { engineOf } from "../engines.ts";
 
 /** What a promise rejects with, the test looks at later. */
 function isSeenBelow(): void {}
