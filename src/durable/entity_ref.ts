@@ -67,15 +67,15 @@ export class KeyedRef {
   }
 
   async send(msg: AnyMessage, options?: SendOptions): Promise<unknown> {
-    return await this.#routes.send(this.#stream, this.#copy(msg), options);
+    return await this.#routes.to(this.#stream).send(this.#stream, this.#copy(msg), options);
   }
 
   async doSend(msg: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    return await this.#routes.tell(this.#stream, this.#copy(msg), options);
+    return await this.#routes.to(this.#stream).doSend(this.#stream, this.#copy(msg), options);
   }
 
   trySend(msg: AnyMessage): TrySendResult {
-    return this.#routes.tryTell(this.#stream, this.#copy(msg));
+    return this.#routes.to(this.#stream).trySend(this.#stream, this.#copy(msg));
   }
 
   writable(): WritableStream<AnyMessage> {

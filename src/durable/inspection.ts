@@ -7,8 +7,8 @@ import type { ActorSystem } from "../system.ts";
 import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome } from "./host/home.ts";
 import type { KeyedKind } from "./host/keyed_actors.ts";
-import type { Hosting, OpenShard } from "./host/open_shard.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
+import type { Hosting, Shard } from "./host/shard.ts";
 import { Journal } from "./workflow/history.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 
@@ -158,7 +158,7 @@ export class EntitiesView implements DurableView {
   }
 
   get waiting(): number {
-    return sumOf(this.#shards, ({ shard }) => shard.gate.waiting);
+    return sumOf(this.#shards, (shard) => shard.gate.waiting);
   }
 
   get recoveries(): number {
@@ -166,7 +166,7 @@ export class EntitiesView implements DurableView {
   }
 
   get deliveries(): number {
-    return sumOf(this.#shards, ({ shard }) => shard.deliveries);
+    return sumOf(this.#shards, (shard) => shard.deliveries);
   }
 
   get shardCount(): number {
@@ -201,7 +201,7 @@ export class EntitiesView implements DurableView {
     return { shown: found.map(({ view }) => view()), total: sumOf(kinds, ({ underWayCount }) => underWayCount) };
   }
 
-  get #shards(): readonly OpenShard[] {
+  get #shards(): readonly Shard[] {
     return this.#parts.home().shards;
   }
 }

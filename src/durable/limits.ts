@@ -3,6 +3,8 @@
  * @module
  */
 
+import type { Backoff } from "../internal/backoff.ts";
+
 /** Characters in the name of a kind: it is a part of each row. */
 export const KIND_LENGTH_MAX = 100;
 
@@ -86,11 +88,8 @@ export const DELIVERIES_MAX = 1_000;
  */
 export const TIMERS_MAX = 500;
 
-/** The first delay before a failed delivery is retried. It doubles with each try, up to `RETRY_MAX_MS`. */
-export const RETRY_MIN_MS = 1_000;
-
-/** See {@linkcode RETRY_MIN_MS}. */
-export const RETRY_MAX_MS = 60_000;
+/** The back-off of a failed delivery, step or projection. */
+export const RETRY: Backoff = { minMs: 1_000, maxMs: 60_000 };
 
 /** Ms after which a message between actors of two nodes is tried again. */
 export const DELIVERY_TIMEOUT_MS = 30_000;
@@ -172,9 +171,6 @@ export const TRIED_MAX = 1_000;
  * but their node may hang.
  */
 export const STRAGGLERS_MS = 1_000;
-
-/** Ms after which a remote wait for a workflow's end returns, so that the caller polls again. */
-export const END_WAIT_MS = 20_000;
 
 /** Shards per in-memory kind. They cost nothing until they are used. */
 export const SHARDS_IN_MEMORY = 256;

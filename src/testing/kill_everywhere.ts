@@ -8,8 +8,8 @@ import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
 import { MemoryStore } from "../durable/store/memory/store.ts";
 import type { Store } from "../durable/store/store.ts";
-import { interceptedStore } from "./intercepted_store.ts";
 import { ActorSystem } from "../system.ts";
+import { interceptedStore } from "./intercepted_store.ts";
 import { ManualClock } from "./manual_clock.ts";
 
 /** A test scenario that must end correctly wherever the process is killed. */

@@ -4,7 +4,8 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { DELIVERIES_MAX, RETRY_MAX_MS, RETRY_MIN_MS, ROWS_PER_MACROTASK } from "../limits.ts";
+import { backoffMs } from "../../internal/backoff.ts";
+import { DELIVERIES_MAX, RETRY, ROWS_PER_MACROTASK } from "../limits.ts";
 import { isLastPage } from "../store/store.ts";
 
 /** What a backlog needs to know of its rows. */
@@ -90,7 +91,7 @@ export class Backlog<Row extends { readonly text: string }> {
     }, () => {
       // Store errors are reported through commits, so this read is only retried.
       this.#isReading = false;
-      this.#restartIn(RETRY_MIN_MS);
+      this.#restartIn(RETRY.minMs);
     });
   }
 
@@ -112,25 +113,25 @@ export class Backlog<Row extends { readonly text: string }> {
     const id = this.#options.idOf(row);
     if (this.#isClosed || this.#inFlight.has(id) || !this.#options.isOurs(row)) return;
     this.#inFlight.set(id, undefined);
-    this.#try(row, id, RETRY_MIN_MS);
+    this.#try(row, id, 1);
   }
 
-  #try(row: Row, id: string, pauseMs: number): void {
-    this.#options.deliver(row).then(() => this.#drop(id), () => this.#tryLater(row, id, pauseMs));
+  #try(row: Row, id: string, tries: number): void {
+    this.#options.deliver(row).then(() => this.#drop(id), () => this.#tryLater(row, id, tries));
   }
 
-  #tryLater(row: Row, id: string, pauseMs: number): void {
+  #tryLater(row: Row, id: string, tries: number): void {
     if (this.#isClosed) return;
     if (this.#paused >= DELIVERIES_MAX / 2) {
       // Failing rows would crowd out the others, so this one is left in the store for a later scan.
-      this.#restartIn(RETRY_MAX_MS);
+      this.#restartIn(RETRY.maxMs);
       return this.#drop(id);
     }
     this.#paused++;
-    const pause = this.#options.clock.schedule(pauseMs, () => {
+    const pause = this.#options.clock.schedule(backoffMs(tries, RETRY), () => {
       this.#paused--;
       this.#inFlight.set(id, undefined);
-      this.#try(row, id, Math.min(2 * pauseMs, RETRY_MAX_MS));
+      this.#try(row, id, tries + 1);
     });
     this.#inFlight.set(id, pause);
   }

@@ -12,9 +12,9 @@ import type { DurableEvent } from "../events.ts";
 import type { KeyRange } from "../store/store.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
-import type { Hosting, OpenShard, ProjectionPlan } from "./open_shard.ts";
-import type { Projection } from "./projection.ts";
+import type { Projection, ProjectionPlan } from "./projection.ts";
 import type { Routes } from "./routes.ts";
+import type { Hosting, Shard } from "./shard.ts";
 
 /** What a home needs of its entities. */
 export interface HomeContext {
@@ -27,14 +27,14 @@ export interface HomeContext {
   readonly recoveries: Semaphore;
 }
 
-/** See the module. */
+/** Runs the hosted kinds, and routes messages to their actors. */
 export interface EntitiesHome extends Routes {
   /** The display name of the store. */
   readonly name: string;
   /** Whether durable actors can be hosted. */
   readonly isStored: boolean;
   /** The shards that this process has now. */
-  readonly shards: readonly OpenShard[];
+  readonly shards: readonly Shard[];
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** Runs a kind of durable actors or workflows from now on. */

@@ -7,6 +7,7 @@ import type { Addr, SendOptions, SendResult, TrySendResult } from "../../addr.ts
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { SystemClosedError } from "../../errors.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
+import { backoffMs } from "../../internal/backoff.ts";
 import { askActor } from "../../internal/delivery.ts";
 import { cellOf } from "../../internal/sending.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -14,10 +15,11 @@ import { ActorFailedError, MailboxClosedError, MessageError } from "../../messag
 import type { ActorSystem } from "../../system.ts";
 import type { Terminated } from "../../watch.ts";
 import { Delivery } from "../actor/delivery.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
+import { RETRY } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
+import type { Mailboxes } from "./routes.ts";
 
 /** Actors that are told to stop between two turns of the event loop. */
 const STOPS_AT_A_TIME = 100;
@@ -28,11 +30,11 @@ export interface KeyedSendOptions extends SendOptions {
   readonly admitted?: (() => void) | undefined;
 }
 
-/** See the module. */
-export class LivingActors {
+/** Delivers messages to actors by key, and starts an actor when a message finds none running. */
+export class LivingActors implements Mailboxes {
   readonly #living: Map<string, Addr<AnyMessage>> = new Map();
   readonly #start: (stream: string) => Addr<AnyMessage>;
-  readonly #ended: (stream: string) => void;
+  readonly #ended: ((stream: string) => void) | undefined;
   /** The restart timers of actors that always run. */
   readonly #pauses: Map<string, ClockTimer> = new Map();
   #isClosed = false;
@@ -40,7 +42,7 @@ export class LivingActors {
   /**
    * `start` spawns the actor of a stream, or throws if its kind is not hosted. `ended` is called when an actor stops.
    */
-  constructor(start: (stream: string) => Addr<AnyMessage>, ended: (stream: string) => void = isNotTold) {
+  constructor(start: (stream: string) => Addr<AnyMessage>, ended?: (stream: string) => void) {
     this.#start = start;
     this.#ended = ended;
   }
@@ -71,7 +73,7 @@ export class LivingActors {
   }
 
   /** Tells an actor. */
-  async tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
     for (;;) {
       const addr = this.find(stream);
       const result = await addr.doSend(message, options);
@@ -80,7 +82,7 @@ export class LivingActors {
   }
 
   /** Tells an actor without waiting. */
-  tryTell(stream: string, message: AnyMessage): TrySendResult {
+  trySend(stream: string, message: AnyMessage): TrySendResult {
     return this.find(stream).trySend(message);
   }
 
@@ -105,7 +107,7 @@ export class LivingActors {
   readonly #forget = ({ addr }: Terminated): void => {
     const stream = addr.id.slice(1);
     if (this.#living.get(stream) === addr) this.#living.delete(stream);
-    this.#ended(stream);
+    this.#ended?.(stream);
   };
 
   /** The keys of the running actors. */
@@ -115,16 +117,16 @@ export class LivingActors {
 
   /** Starts an actor, and restarts it whenever it stops. The backoff resets after a long run. */
   keep(stream: string, clock: Clock): void {
-    const start = (pauseMs: number): void => {
+    const start = (failuresBefore: number): void => {
       const addr = this.#isClosed ? undefined : this.#findOrNone(stream);
       const startedAt = clock.now();
       addr?.closed.then(() => {
         if (this.#isClosed) return;
-        const pause = clock.now() - startedAt > RETRY_MAX_MS ? RETRY_MIN_MS : pauseMs;
-        this.#pauses.set(stream, clock.schedule(pause, () => start(Math.min(2 * pause, RETRY_MAX_MS))));
+        const failures = clock.now() - startedAt > RETRY.maxMs ? 1 : failuresBefore + 1;
+        this.#pauses.set(stream, clock.schedule(backoffMs(failures, RETRY), () => start(failures)));
       });
     };
-    start(RETRY_MIN_MS);
+    start(0);
   }
 
   /** Undefined where the system is shut down. */
@@ -156,20 +158,18 @@ export class InMemoryActors extends LivingActors {
     return super.send(stream, unwrap(message), options);
   }
 
-  override tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    return super.tell(stream, unwrap(message), options);
+  override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    return super.doSend(stream, unwrap(message), options);
   }
 
-  override tryTell(stream: string, message: AnyMessage): TrySendResult {
-    return super.tryTell(stream, unwrap(message));
+  override trySend(stream: string, message: AnyMessage): TrySendResult {
+    return super.trySend(stream, unwrap(message));
   }
 }
 
 function unwrap(received: AnyMessage): AnyMessage {
   return received instanceof Delivery ? received.message : received;
 }
-
-function isNotTold(): void {}
 
 /** Why nothing can be sent to a stream. */
 export function closedError(stream: string, why: string): MailboxClosedError {

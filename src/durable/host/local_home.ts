@@ -3,26 +3,25 @@
  * @module
  */
 
-import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import type { SendOptions } from "../../addr.ts";
 import { unixMs } from "../../clock.ts";
-import type { AnyMessage } from "../../message.ts";
 import type { Claim, ExclusiveStore, KeyRange } from "../store/store.ts";
-import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { EntitiesHome, HomeContext } from "./home.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import { closedError, InMemoryActors } from "./living_actors.ts";
-import { type Hosting, OpenShard, type ProjectionPlan } from "./open_shard.ts";
-import type { Projection } from "./projection.ts";
-import type { Routes } from "./routes.ts";
+import type { Projection, ProjectionPlan } from "./projection.ts";
+import type { Mailboxes } from "./routes.ts";
+import { type Hosting, Shard } from "./shard.ts";
 
-/** See the module. */
+/** The home of entities without a cluster: the whole store is one shard. */
 export class LocalHome implements EntitiesHome {
   readonly now: () => number;
   readonly #context: HomeContext;
   readonly #store: ExclusiveStore | undefined;
   /** The whole store is a single shard. */
-  readonly #open: OpenShard | undefined;
+  readonly #shard: Shard | undefined;
   /** Ordinary actors, by their kind. */
   readonly #keyed: Map<string, InMemoryActors> = new Map();
 
@@ -35,10 +34,10 @@ export class LocalHome implements EntitiesHome {
     if (store === undefined) return;
     const { engine, claim } = store;
     const closed = (error: unknown) => emit({ kind: "closed", error });
-    const open = new OpenShard({ system, clock, store: engine, claim, now: this.now, emit, closed, probe, recoveries });
-    engine.onImport((imported) => open.shard.imported(imported));
+    const shard = new Shard({ system, clock, store: engine, claim, now: this.now, emit, closed, probe, recoveries });
+    engine.onImport((imported) => shard.imported(imported));
     this.#store = engine;
-    this.#open = open;
+    this.#shard = shard;
   }
 
   /** Takes a store over; without one there are only ordinary actors. */
@@ -54,12 +53,12 @@ export class LocalHome implements EntitiesHome {
     return this.#store !== undefined;
   }
 
-  get shards(): readonly OpenShard[] {
-    return this.#open === undefined ? [] : [this.#open];
+  get shards(): readonly Shard[] {
+    return this.#shard === undefined ? [] : [this.#shard];
   }
 
   host(hosting: Hosting): void {
-    this.#open!.host(hosting);
+    this.#shard!.host(hosting);
   }
 
   hostInMemory(kind: KeyedKind): void {
@@ -70,23 +69,18 @@ export class LocalHome implements EntitiesHome {
   }
 
   project(plan: ProjectionPlan): Projection {
-    return this.#open!.project(plan);
+    return this.#shard!.project(plan);
   }
 
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
-    return this.#open!.workflows.get(kindOf(stream))!.operate(keyOf(stream), operation, options?.signal);
+    return this.#shard!.operate(stream, operation, options);
   }
 
-  send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    return this.#routesTo(stream).send(stream, message, options);
-  }
-
-  tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    return this.#routesTo(stream).tell(stream, message, options);
-  }
-
-  tryTell(stream: string, message: AnyMessage): TrySendResult {
-    return this.#routesTo(stream).tryTell(stream, message);
+  to(stream: string): Mailboxes {
+    const kind = kindOf(stream);
+    const actors = this.#keyed.get(kind) ?? this.#shard?.actors;
+    if (actors === undefined) throw closedError(stream, `"${kind}" is not hosted here`);
+    return actors;
   }
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
@@ -95,13 +89,6 @@ export class LocalHome implements EntitiesHome {
 
   async close(): Promise<void> {
     const { system } = this.#context;
-    await Promise.all([this.#open?.close(), ...[...this.#keyed.values()].map((actors) => actors.close(system))]);
-  }
-
-  #routesTo(stream: string): Routes {
-    const kind = kindOf(stream);
-    const routes = this.#keyed.get(kind) ?? this.#open?.shard;
-    if (routes === undefined) throw closedError(stream, `nobody hosts "${kind}" here`);
-    return routes;
+    await Promise.all([this.#shard?.close(), ...[...this.#keyed.values()].map((actors) => actors.close(system))]);
   }
 }

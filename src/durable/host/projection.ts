@@ -4,10 +4,11 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { backoffMs } from "../../internal/backoff.ts";
 import type { EventOf } from "../actor/durable_actor.ts";
 import type { HostedKind, MigratedEvent } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
+import { RETRY } from "../limits.ts";
 import type { RecordedEvent, ShardStore } from "../store/store.ts";
 import { DELETED, keyOf } from "../store/turn.ts";
 
@@ -52,6 +53,15 @@ export interface Projection extends AsyncDisposable {
 
 /** The events of a kind, and how far projections have come. */
 export type HistoryStore = Pick<ShardStore, "history" | "cursor" | "moveCursor" | "forgetCursor">;
+
+/** The definition of a projection. */
+export interface ProjectionPlan {
+  readonly name: string;
+  readonly kind: string;
+  readonly into: (events: readonly Told<MigratedEvent>[]) => unknown;
+  /** Called when the projection has stopped. */
+  readonly closed: () => void;
+}
 
 /** What a projection needs. */
 export interface ProjectionOptions {
@@ -140,7 +150,7 @@ export class RunningProjection implements Projection {
   async #run(): Promise<void> {
     const { store, name, kind, emit } = this.#options;
     let isOpen = false;
-    let pauseMs = RETRY_MIN_MS;
+    let failures = 0;
     while (!this.#isClosed) {
       this.#isWoken = false;
       const waiting = this.#waiting.splice(0);
@@ -156,13 +166,12 @@ export class RunningProjection implements Projection {
         if (isDelivered && lastId > this.#toldId) await this.#move(lastId);
         isAtEnd = isLast;
         if (isLast) this.#behindSince = undefined;
-        pauseMs = RETRY_MIN_MS;
+        failures = 0;
       } catch (error) {
         // `#failed` reports errors of the consumer. Any other error comes from the store.
         const isReported = this.#failing !== undefined && this.#failing !== failing;
         if (!isReported) emit({ kind: "projection-failed", name, id: this.#toldId, error });
-        await this.#sleep(pauseMs);
-        pauseMs = Math.min(2 * pauseMs, RETRY_MAX_MS);
+        await this.#sleep(backoffMs(++failures, RETRY));
       }
       if (!isAtEnd) this.#waiting.unshift(...waiting);
       else {

@@ -1,17 +1,20 @@
 /**
- * Routes messages to actors by key, within this process or across a cluster.
+ * How messages reach actors by key, within this process or across a cluster. An actor's `stream` is its kind and key.
  * @module
  */
 
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 
-/** See the module. A stream is the kind and the key of an actor. */
-export interface Routes {
-  /** Asks an actor. */
+/** The mailboxes of a group of actors. The methods are those of an address, with the actor as their first argument. */
+export interface Mailboxes {
   send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown>;
-  /** Tells an actor. */
-  tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult>;
-  /** Tells an actor without waiting. */
-  tryTell(stream: string, message: AnyMessage): TrySendResult;
+  doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult>;
+  trySend(stream: string, message: AnyMessage): TrySendResult;
+}
+
+/** Finds the group to which an actor belongs. */
+export interface Routes {
+  /** @throws {MailboxClosedError} If no process can host the actor's kind. */
+  to(stream: string): Mailboxes;
 }

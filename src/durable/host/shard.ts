@@ -1,30 +1,50 @@
 /**
- * The durable actors of one shard. Starts them on demand, unloads idle ones, and delivers their tells and timers. A
- * single-process store is one shard.
+ * A shard that this process owns. A store for one process is a single shard.
  * @module
  */
 
-import type { Addr, SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import type { Addr, SendOptions } from "../../addr.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { Rejection } from "../../errors.ts";
 import { CLASS_NAME, type Described, LABEL } from "../../internal/described.ts";
+import { ignore } from "../../internal/ignore.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";
-import type { ActorSystem } from "../../system.ts";
+import { type ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
-import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, TIMERS_MAX } from "../limits.ts";
+import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
 import { AT_START, idOf, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
+import type { Operation } from "../workflow/ref.ts";
+import { type WorkflowPlan, Workflows } from "../workflow/workflows.ts";
 import { Backlog } from "./backlog.ts";
 import { Gate } from "./gate.ts";
-import { closedError, type KeyedSendOptions, LivingActors } from "./living_actors.ts";
+import { closedError, LivingActors } from "./living_actors.ts";
+import { type HistoryStore, type ProjectionPlan, RunningProjection } from "./projection.ts";
 import type { Routes } from "./routes.ts";
+
+/** A kind that this process hosts: a kind of durable actor, or of workflow. */
+export type Hosting = HostedKind | WorkflowPlan;
+
+/** What a shard of a shared store needs besides. */
+export interface Sharing {
+  /** The id of the shard in the store. */
+  readonly id: string;
+  /** The routes to the actors of all shards. */
+  readonly routes: Routes;
+  /** Limits the due timers of all shards of its kind together. */
+  readonly dueTimers: Semaphore;
+  /** Where projections read events. */
+  readonly history: HistoryStore;
+  /** Gives up the claim, so that another node can take the shard. */
+  readonly release: (claim: Claim) => Promise<void>;
+}
 
 /** What a shard needs. */
 export interface ShardOptions {
@@ -32,21 +52,14 @@ export interface ShardOptions {
   readonly clock: Clock;
   readonly store: ShardStore;
   readonly claim: Claim;
-  /** Only with a shared store: the id of this shard, the routes to others, and its kind's limit on due timers. */
-  readonly shared?: { readonly id: string; readonly routes: Routes; readonly dueTimers: Semaphore };
+  readonly shared?: Sharing;
   /** Limits how many actors this process loads concurrently. */
   readonly recoveries: Semaphore;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
-  /** The kinds that this process hosts. */
-  readonly kinds: ReadonlyMap<string, HostedKind>;
   readonly emit: (event: DurableEvent) => void;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
-  /** A commit was stored. */
-  readonly committed: () => void;
-  /** A commit with events was stored. */
-  readonly happened: () => void;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
@@ -54,35 +67,46 @@ export interface ShardOptions {
 /** A cursor that sorts after all `AT_START` timers. */
 const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: "", text: "" };
 
-/** See the module. */
-export class Shard implements EntityHost, Routes {
+/** Runs everything that one claim covers: actors, their tells and timers, workflows and projections. */
+export class Shard implements EntityHost {
   readonly store: ShardStore;
   readonly gate: Gate;
   readonly clock: Clock;
   readonly recoveries: Semaphore;
   readonly now: () => number;
   readonly probe: DurableProbe | undefined;
-  readonly #options: ShardOptions;
-  readonly #actors: LivingActors = new LivingActors(
+  /** The routes to all actors, including those of other shards. */
+  readonly routes: Routes;
+  readonly kinds: Map<string, HostedKind> = new Map();
+  readonly workflows: Map<string, Workflows> = new Map();
+  readonly projections: Map<string, RunningProjection> = new Map();
+  readonly actors: LivingActors = new LivingActors(
     (stream) => this.#start(stream),
-    (stream) => this.#options.kinds.get(kindOf(stream))!.loaded--,
+    (stream) => this.kinds.get(kindOf(stream))!.loaded--,
   );
+  readonly #options: ShardOptions;
   readonly #tells: Backlog<TellRow>;
   readonly #timers: Backlog<DueTimer>;
   /** The `AT_START` timers, which fire when a process starts hosting their kind. */
   readonly #starts: Backlog<DueTimer>;
   readonly #dueTimers: Semaphore;
   #nextTimer: { readonly at: number; readonly timer: ClockTimer } | undefined;
+  #tidiedAt: number;
+  #isLeaving = false;
 
   /** Creates a shard that this process has claimed. */
   constructor(options: ShardOptions) {
-    const { store, clock, now, claim, emit, kinds, probe } = options;
+    const { store, clock, now, claim, emit, probe, shared } = options;
+    const { kinds } = this;
     this.#options = options;
     this.store = store;
     this.clock = clock;
     this.recoveries = options.recoveries;
     this.now = now;
     this.probe = probe;
+    this.routes = shared?.routes ?? { to: () => this.actors };
+    // A node that takes many shards at once must not tidy them at once.
+    this.#tidiedAt = shared === undefined ? -Infinity : now() - HOUSEKEEPING_MS / 2;
     this.gate = new Gate(store, clock, claim, {
       writing: probe && (({ turns }) => {
         const startedAt = clock.now();
@@ -91,20 +115,24 @@ export class Shard implements EntityHost, Routes {
       }),
       committed: ({ turns, actors }) => {
         emit({ kind: "committed", turns });
-        options.committed();
-        for (const { events } of actors.values()) if (events.length > 0) return options.happened();
+        this.#tidy();
+        for (const { events } of actors.values()) if (events.length > 0) return this.#wakeProjections();
       },
       failed: ({ kind, error }) => emit({ kind: "not-stored", isRetried: kind !== "failed", error }),
-      closed: options.closed,
-    }, options.shared !== undefined);
+      closed: (cause) => {
+        // Another process may continue the workflows now.
+        this.#closeWorkflows();
+        options.closed(cause);
+      },
+    }, shared !== undefined);
     this.#tells = new Backlog<TellRow>({
       clock,
       read: (after) => store.tells(after),
       idOf,
-      isOurs: ({ target }) => options.shared !== undefined || kinds.has(kindOf(target)),
+      isOurs: ({ target }) => shared !== undefined || kinds.has(kindOf(target)),
       deliver: (tell) => this.#deliverTell(tell),
     });
-    this.#dueTimers = options.shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
+    this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const timers = {
       clock,
       idOf: ({ stream, name, dueAt }: DueTimer) => `${dueAt} ${name}\0${stream}`,
@@ -118,18 +146,8 @@ export class Shard implements EntityHost, Routes {
   /** Continues under a new claim after an import. */
   imported(claim: Claim): void {
     this.gate.imported(claim);
-    this.begin();
-    this.#options.happened();
-  }
-
-  /** The routes to all actors, including those of other shards. */
-  get routes(): Routes {
-    return this.#options.shared?.routes ?? this;
-  }
-
-  /** How many actors are in memory. */
-  get size(): number {
-    return this.#actors.size;
+    this.#deliverPending();
+    this.#wakeProjections();
   }
 
   /** How many messages between actors and due timers are being delivered. */
@@ -137,42 +155,57 @@ export class Shard implements EntityHost, Routes {
     return this.#tells.size + this.#timers.size;
   }
 
-  /** Delivers pending tells and timers, after a kind was hosted. */
-  begin(): void {
-    this.#starts.restart();
-    this.#tells.restart();
-    this.#scanTimers();
+  /** Whether it accepts messages. */
+  get isOpen(): boolean {
+    return !this.#isLeaving && this.gate.closed === undefined;
   }
 
-  /** Asks an actor. */
-  send(stream: string, message: AnyMessage | Delivery, options?: KeyedSendOptions): Promise<unknown> {
-    return this.#actors.send(stream, message, options);
+  /** Hosts a kind, and delivers its pending messages and timers. */
+  host(hosting: Hosting): void {
+    const { system, emit } = this.#options;
+    if ("codes" in hosting) {
+      // Each step has a timeout, so workflows use the system's shared timers.
+      const workflows = new Workflows(hosting, this, runtimeOf(system).timers, emit);
+      this.workflows.set(hosting.name, workflows);
+      this.kinds.set(hosting.name, workflows.kind);
+    } else this.kinds.set(hosting.name, hosting);
+    this.#deliverPending();
   }
 
-  /** Tells an actor. */
-  tell(stream: string, message: AnyMessage | Delivery, options?: SendOptions): Promise<SendResult> {
-    return this.#actors.tell(stream, message, options);
+  /** Starts a projection of a hosted kind. */
+  project({ name, kind, into, closed: stopped }: ProjectionPlan): RunningProjection {
+    const { store, shared, clock, emit } = this.#options;
+    const closed = () => {
+      this.projections.delete(name);
+      stopped();
+    };
+    const source = { kind: this.kinds.get(kind)!, store: shared?.history ?? store };
+    const projection = new RunningProjection({ ...source, name, clock, into, emit, closed });
+    this.projections.set(name, projection);
+    return projection;
   }
 
-  /** Tells an actor without waiting. */
-  tryTell(stream: string, message: AnyMessage | Delivery): TrySendResult {
-    return this.#actors.tryTell(stream, message);
+  /** Runs an operation on a workflow. */
+  async operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    const workflows = this.workflows.get(kindOf(stream));
+    if (workflows === undefined) throw notWorkflowError(stream);
+    return await workflows.operate(keyOf(stream), operation, options?.signal);
   }
 
   /** See {@linkcode EntityHost.again}. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown> {
     // The original sender has its own timeout.
-    return this.routes.send(stream, received, { timeout: Infinity, signal });
+    return this.routes.to(stream).send(stream, received, { timeout: Infinity, signal });
   }
 
   /** See {@linkcode EntityHost.isClosing}. */
   get isClosing(): boolean {
-    return this.#actors.isClosed;
+    return this.actors.isClosed;
   }
 
   /** See {@linkcode EntityHost.notify}. */
   notify(stream: string, message: AnyMessage): void {
-    this.#actors.running(stream)?.doSend(message);
+    this.actors.running(stream)?.doSend(message);
   }
 
   /** See {@linkcode EntityHost.stored}. */
@@ -187,22 +220,48 @@ export class Shard implements EntityHost, Routes {
     this.#options.emit({ kind: "unreadable", entity: kindOf(stream), key: keyOf(stream), what, error });
   }
 
-  /** Drains all actors, and stores their changes. */
+  /** Stops projections and workflows, drains the actors, stores their changes, and releases a shared shard. */
   async close(): Promise<void> {
+    this.#isLeaving = true;
+    await Promise.all([...this.projections.values()].map((projection) => projection[Symbol.asyncDispose]()));
+    this.#closeWorkflows();
     this.#nextTimer?.timer.cancel();
     this.#tells.close();
     this.#timers.close();
     this.#starts.close();
-    await this.#actors.close(this.#options.system);
+    await this.actors.close(this.#options.system);
     await this.gate.idle();
     this.gate.close(new Error("The entities are closed"));
+    await this.#options.shared?.release(this.gate.claim);
+  }
+
+  #closeWorkflows(): void {
+    for (const workflows of this.workflows.values()) workflows.close();
+  }
+
+  #wakeProjections(): void {
+    for (const projection of this.projections.values()) projection.wake();
+  }
+
+  #deliverPending(): void {
+    this.#starts.restart();
+    this.#tells.restart();
+    this.#scanTimers();
+  }
+
+  /** Removes expired data periodically. Commits trigger this, because a timer would keep an idle process alive. */
+  #tidy(): void {
+    const now = this.now();
+    if (now - this.#tidiedAt < HOUSEKEEPING_MS) return;
+    this.#tidiedAt = now;
+    this.store.tidy(now).catch(ignore("The next round removes what this one could not"));
   }
 
   #start(stream: string): Addr<AnyMessage> {
-    const { kinds, system } = this.#options;
-    const kind = kinds.get(kindOf(stream));
-    if (kind === undefined) throw closedError(stream, `nobody hosts "${kindOf(stream)}" here`);
-    const isCrowded = this.#actors.size >= CROWD && kind.idleTimeout !== Infinity;
+    const { system } = this.#options;
+    const kind = this.kinds.get(kindOf(stream));
+    if (kind === undefined) throw closedError(stream, `"${kindOf(stream)}" is not hosted here`);
+    const isCrowded = this.actors.size >= CROWD && kind.idleTimeout !== Infinity;
     const options: SpawnOptions<AnyMessage> & Described = {
       strategy: SupervisorStrategy.resume,
       idleTimeout: isCrowded ? Math.min(kind.idleTimeout, CROWDED_IDLE_MS) : kind.idleTimeout,
@@ -221,7 +280,7 @@ export class Shard implements EntityHost, Routes {
     // A remote delivery times out and is retried, so that it does not block others in the backlog.
     const timeout = shared === undefined ? Infinity : DELIVERY_TIMEOUT_MS;
     try {
-      await this.routes.send(target, new Delivery(JSON.parse(text), { kind: "tell", id }), { timeout });
+      await this.routes.to(target).send(target, new Delivery(JSON.parse(text), { kind: "tell", id }), { timeout });
     } catch (error) {
       this.#deliveryFailed(error);
     }
@@ -232,8 +291,8 @@ export class Shard implements EntityHost, Routes {
     const queued = this.#dueTimers.acquire();
     if (queued !== undefined) await queued;
     try {
-      await this.send(stream, new Delivery(JSON.parse(text), { kind: "timer", timer }), { timeout: Infinity });
-      await this.#options.kinds.get(kindOf(stream))?.timerPassed?.(stream);
+      await this.actors.send(stream, new Delivery(JSON.parse(text), { kind: "timer", timer }), { timeout: Infinity });
+      await this.kinds.get(kindOf(stream))?.timerPassed?.(stream);
     } catch (error) {
       this.#deliveryFailed(error);
     } finally {
@@ -244,13 +303,13 @@ export class Shard implements EntityHost, Routes {
   /** A `Rejection` counts as handled. Other errors are rethrown, so that the backlog retries. */
   #deliveryFailed(error: unknown): void {
     if (error instanceof Rejection) return;
-    if (!this.#actors.isClosed) this.probe?.deliveredAgain();
+    if (!this.actors.isClosed) this.probe?.deliveredAgain();
     throw error;
   }
 
   /** Schedules a scan for due timers, unless an earlier one is scheduled. */
   #wakeAt(at: number): void {
-    if (this.#actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
+    if (this.actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
     this.#nextTimer?.timer.cancel();
     const timer = this.clock.schedule(Math.max(0, at - this.now()), () => {
       this.#nextTimer = undefined;
@@ -272,4 +331,9 @@ export class Shard implements EntityHost, Routes {
       () => this.#wakeAt(this.now() + 1_000),
     );
   }
+}
+
+/** The error for a workflow operation on an actor. */
+export function notWorkflowError(stream: string): TypeError {
+  return new TypeError(`Cannot use /${stream} as a workflow: "${kindOf(stream)}" is hosted as a kind of actor`);
 }

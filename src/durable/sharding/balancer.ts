@@ -4,15 +4,16 @@
  */
 
 import type { ClockTimer } from "../../clock.ts";
+import { ignore } from "../../internal/ignore.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import { ShardLostError } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
-import type { Hosting } from "../host/open_shard.ts";
+import { type Hosting, Shard } from "../host/shard.ts";
 import { BEAT_MS, BEATS_PER_SEARCH, LEASE_MS, MOVING_SHARE, TAKES_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { Stored } from "./claims.ts";
-import { DurableShard, InMemoryShard } from "./local_shards.ts";
+import { InMemoryShard } from "./in_memory_shard.ts";
 import { shardsToGiveUp, shardsToTake } from "./moves.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
@@ -104,7 +105,7 @@ export class Balancer {
     const moves = [...kinds].flatMap(([name, { own }]) =>
       own.held.map((index) =>
         few.run(async () => {
-          await own.take(index).catch(isElsewhereThen);
+          await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
           await this.#giveUp(name, index);
         })
       )
@@ -126,7 +127,7 @@ export class Balancer {
     for (const [name, { own, places, stableMs }] of kinds) {
       const { open, leaving } = own;
       for (const index of shardsToGiveUp({ self, places }, { open, leaving, stableMs })) {
-        this.#giveUp(name, index).catch(isTriedAgain);
+        this.#giveUp(name, index).catch(ignore("A later round retries"));
       }
     }
     if (!this.#needsReconcile && ++this.#beats % BEATS_PER_SEARCH !== 0) return;
@@ -184,7 +185,7 @@ export class Balancer {
       const wanted = peers.isAlone ? places.map((owner, index) => ({ kind: name, index, epoch: 0, owner })) : rows;
       const free = wanted.filter(({ index }) => !held.has(index) && !own.has(index));
       for (const { index, over } of shardsToTake({ self: peers.self, places }, free, { living, hasEnded })) {
-        this.#takes.run(() => own.take(index, over)).catch(isTriedAgain);
+        this.#takes.run(() => own.take(index, over)).catch(ignore("A later round retries"));
       }
     }
   }
@@ -195,7 +196,7 @@ export class Balancer {
     const error = new ShardLostError("The store no longer names this node as the owner of the shard", false);
     this.#needsReconcile = true;
     // A gate that closes reports the loss itself.
-    if (shard instanceof DurableShard) return shard.open.shard.gate.close(error);
+    if (shard instanceof Shard) return shard.gate.close(error);
     emit({ kind: "shard-lost", entity: name, shard: index, error });
     kinds.get(name)!.own.lost(index, shard);
   }
@@ -204,7 +205,9 @@ export class Balancer {
   #followPlaces(): void {
     const { peers: { self }, kinds } = this.#options;
     for (const [name, { own, places }] of kinds) {
-      for (const index of own.open) if (places[index] !== self) this.#giveUp(name, index).catch(isTriedAgain);
+      for (const index of own.open) {
+        if (places[index] !== self) this.#giveUp(name, index).catch(ignore("A later round retries"));
+      }
     }
   }
 
@@ -215,7 +218,7 @@ export class Balancer {
       if (!(hosting instanceof KeyedKind)) continue;
       const { own, places } = kinds.get(name)!;
       for (const index of hosting.always.map((key) => shardOf(key, shards))) {
-        if (places[index] === self && !own.has(index)) own.take(index).catch(isTriedAgain);
+        if (places[index] === self && !own.has(index)) own.take(index).catch(ignore("A later round retries"));
       }
     }
   }
@@ -230,9 +233,3 @@ export class Balancer {
     if (to !== undefined) peers.tryTell(to, { type: "released", kind: name, index });
   }
 }
-
-/** Ignores the error: a later balancing round retries. */
-function isTriedAgain(): void {}
-
-/** A shard that could not be taken need not be given up. */
-function isElsewhereThen(): void {}

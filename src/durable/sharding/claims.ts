@@ -7,14 +7,15 @@ import { Semaphore } from "../../internal/semaphore.ts";
 import { ShardLostError } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
-import { type Hosting, OpenShard } from "../host/open_shard.ts";
+import type { HistoryStore } from "../host/projection.ts";
 import type { Routes } from "../host/routes.ts";
+import { type Hosting, Shard } from "../host/shard.ts";
 import { TIMERS_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
-import type { SharedStore } from "../store/shared_store.ts";
+import type { SharedShard, SharedStore } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import { DurableShard, historyOf, InMemoryShard } from "./local_shards.ts";
+import { InMemoryShard } from "./in_memory_shard.ts";
 import type { Elsewhere, LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
@@ -69,26 +70,48 @@ export class Claims {
     return new InMemoryShard(context, kind, (key) => shardOf(key, shards) === index, release);
   }
 
-  #openDurable(hosting: Hosting, index: number, claim: Claim): DurableShard {
+  #openDurable(hosting: Hosting, index: number, claim: Claim): Shard {
     const { context, stored, shards, routes, projections, lost } = this.#options;
     const { store, heartbeat } = stored!;
     const shard = store.shard(hosting.name, index);
     const dueTimers = this.#dueTimers.get(hosting.name) ?? new Semaphore(TIMERS_MAX);
     this.#dueTimers.set(hosting.name, dueTimers);
-    const open = new OpenShard({
+    const opened: Shard = new Shard({
       ...context,
       store: shard,
       claim,
       now: () => heartbeat.now(),
-      shared: { id: shard.id, routes, dueTimers },
-      history: historyOf(shard, index, shards),
+      shared: {
+        id: shard.id,
+        routes,
+        dueTimers,
+        history: historyOf(shard, index, shards),
+        release: (last) => heartbeat.release(shard, last),
+      },
       closed: (cause) => {
-        if (cause instanceof ShardLostError) lost(hosting.name, index, durable, cause);
+        if (cause instanceof ShardLostError) lost(hosting.name, index, opened, cause);
       },
     });
-    const durable = new DurableShard(open, (last) => heartbeat.release(shard, last));
-    open.host(hosting);
-    for (const projection of projections) if (projection.kind === hosting.name) projection.add(open);
-    return durable;
+    opened.host(hosting);
+    for (const projection of projections) if (projection.kind === hosting.name) projection.add(opened);
+    return opened;
   }
+}
+
+/**
+ * One shard's events, for projections. A projection covers all shards, so ids are mapped to be unique across shards
+ * while keeping their order within each.
+ */
+function historyOf(store: SharedShard, index: number, shards: number): HistoryStore {
+  const outside = (id: number) => id * shards + index;
+  const inside = (id: number) => Math.floor(id / shards);
+  return {
+    history: async (kind, afterId) => {
+      const { events, lastId, isLast } = await store.history(kind, inside(afterId));
+      return { events: events.map((event) => ({ ...event, id: outside(event.id) })), lastId: outside(lastId), isLast };
+    },
+    cursor: async (projection) => outside(await store.cursor(projection)),
+    moveCursor: (projection, id) => store.moveCursor(projection, inside(id)),
+    forgetCursor: (projection) => store.forgetCursor(projection),
+  };
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { ignore } from "../../internal/ignore.ts";
 import type { DurableEvent } from "../events.ts";
 import { LEASE_MS } from "../limits.ts";
 import type { Lease, SharedShard, SharedStore } from "../store/shared_store.ts";
@@ -101,7 +102,7 @@ export class Heartbeat {
 
   /** The node ends: others can take its shards at once. */
   async end(): Promise<void> {
-    await this.#store.endLease(this.#node).catch(letLeaseExpire);
+    await this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
   }
 
   /** The lease counts from when the store was asked: it cannot have begun earlier. */
@@ -111,6 +112,3 @@ export class Heartbeat {
     this.#living = new Set(nodes);
   }
 }
-
-/** Ignores the error: the lease expires anyway. */
-function letLeaseExpire(): void {}

@@ -4,6 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
+import { type Backoff, backoffMs } from "../../internal/backoff.ts";
 import { STRAGGLERS_MS } from "../limits.ts";
 
 /** The result of a delivery attempt: finished, or safe to retry. */
@@ -44,11 +45,8 @@ interface Item<T> {
 /** How many retries are immediate, which covers a shard that has moved twice. Later ones back off. */
 const QUICK_TRIES = 3;
 
-/** Ms of the first pause. Each further one is twice as long, up to the most. */
-const PAUSE_MIN_MS = 10;
-
-/** See {@linkcode PAUSE_MIN_MS}. */
-const PAUSE_MAX_MS = 500;
+/** The pauses between later retries. */
+const RESEND: Backoff = { minMs: 10, maxMs: 500 };
 
 /** The queue length from which expired and aborted items are pruned. */
 const PRUNE_MIN = 64;
@@ -174,7 +172,7 @@ export class Lane<in out T> {
   #retry(): void {
     if (this.#line.length === 0 || this.#behind > 0 || this.#pause !== undefined) return;
     if (this.#tries < QUICK_TRIES) return this.#sendLine();
-    const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** (this.#tries - QUICK_TRIES), PAUSE_MAX_MS);
+    const pauseMs = backoffMs(this.#tries - QUICK_TRIES + 1, RESEND);
     this.#pause = this.#clock.schedule(pauseMs, () => {
       this.#pause = undefined;
       this.#sendLine();

@@ -4,20 +4,18 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
-import type { AnyMessage } from "../../message.ts";
-import type { KeyedSendOptions } from "../host/living_actors.ts";
-import type { Routes } from "../host/routes.ts";
+import type { LivingActors } from "../host/living_actors.ts";
 import type { Operation } from "../workflow/ref.ts";
 
 /** A shard whose actors run in this process. */
-export interface LocalShard extends Routes {
-  send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown>;
+export interface LocalShard {
+  readonly actors: LivingActors;
   /** Runs an operation on a workflow. */
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
   /** Whether it takes messages. */
   readonly isOpen: boolean;
   /** Stops accepting messages, drains the actors, and releases the shard for other nodes. */
-  giveUp(): Promise<void>;
+  close(): Promise<void>;
 }
 
 /** The result for a shard that this node could not take. */
@@ -91,7 +89,7 @@ export class OwnShards {
   /** Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent there. */
   async giveUp(index: number, next: string | undefined): Promise<void> {
     const shard = this.get(index);
-    if (shard !== undefined) await this.#hold(index, "leaving", shard.giveUp().then(() => ({ owner: next })));
+    if (shard !== undefined) await this.#hold(index, "leaving", shard.close().then(() => ({ owner: next })));
   }
 
   /** Drops a shard that has another owner or cannot be written. Its actors pass on their queued messages, and end. */
@@ -99,7 +97,7 @@ export class OwnShards {
     const held = this.#held.get(index);
     const isKnown = held?.kind === "open" && held.shard === shard;
     if (isKnown) this.#held.delete(index);
-    const ending = shard.giveUp().finally(() => this.#ending.delete(ending));
+    const ending = shard.close().finally(() => this.#ending.delete(ending));
     this.#ending.add(ending);
     if (isKnown) this.#options.settled(index, undefined);
   }

@@ -3,14 +3,14 @@
  * @module
  */
 
-import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
-import type { AnyMessage } from "../../message.ts";
+import type { SendOptions } from "../../addr.ts";
+import { ignore } from "../../internal/ignore.ts";
 import { runtimeOf } from "../../system.ts";
 import { StoreError } from "../errors.ts";
 import type { EntitiesHome, HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
-import type { Hosting, OpenShard, ProjectionPlan } from "../host/open_shard.ts";
-import type { Projection } from "../host/projection.ts";
+import type { Projection, ProjectionPlan } from "../host/projection.ts";
+import { type Hosting, Shard } from "../host/shard.ts";
 import { durableStoresOf, type ShardOwners } from "../inspection.ts";
 import { SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
@@ -22,7 +22,7 @@ import type { Answer } from "./answer.ts";
 import { Balancer } from "./balancer.ts";
 import { Claims, type Stored } from "./claims.ts";
 import { Heartbeat } from "./heartbeat.ts";
-import { DurableShard, InMemoryShard } from "./local_shards.ts";
+import { InMemoryShard } from "./in_memory_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
 import { type Call, type EntityNode, openPeers, type Peers, type Request } from "./peers.ts";
 import { receivedFrom, ShardedKind } from "./sharded_kind.ts";
@@ -95,8 +95,8 @@ export class ShardedHome implements EntitiesHome {
     return this.#stored !== undefined;
   }
 
-  get shards(): readonly OpenShard[] {
-    return this.#open().flatMap((shard) => shard instanceof DurableShard ? [shard.open] : []);
+  get shards(): readonly Shard[] {
+    return this.#open().filter((shard) => shard instanceof Shard);
   }
 
   now(): number {
@@ -122,21 +122,12 @@ export class ShardedHome implements EntitiesHome {
     return projection;
   }
 
-  send(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
-    const { timeout = runtimeOf(this.#context.system).askTimeoutMs } = options;
-    return this.#kind(kindOf(stream)).send(stream, message, { ...options, timeout });
-  }
-
-  tell(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    return this.#kind(kindOf(stream)).tell(stream, message, options);
-  }
-
-  tryTell(stream: string, message: AnyMessage): TrySendResult {
-    return this.#kind(kindOf(stream)).tryTell(stream, message);
+  to(stream: string): ShardedKind {
+    return this.#kind(kindOf(stream));
   }
 
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
-    return this.#kind(kindOf(stream)).operate(stream, operation, options);
+    return this.to(stream).operate(stream, operation, options);
   }
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
@@ -180,7 +171,7 @@ export class ShardedHome implements EntitiesHome {
     if (this.#isLeaving) return;
     this.#context.emit({ kind: "closed", error });
     this.#closeKinds();
-    this.close().catch(isClosedAnyway);
+    this.close().catch(ignore("The entities are closed either way"));
   }
 
   #host(hosting: Hosting | KeyedKind): void {
@@ -194,10 +185,10 @@ export class ShardedHome implements EntitiesHome {
   #kind(name: string): ShardedKind {
     let kind = this.#kinds.get(name);
     if (kind !== undefined) return kind;
-    const { clock } = this.#context;
+    const { clock, system } = this.#context;
     const peers = this.#peers;
     kind = new ShardedKind({
-      ...{ name, shards: this.#shards, clock, peers },
+      ...{ name, shards: this.#shards, clock, peers, askTimeoutMs: runtimeOf(system).askTimeoutMs },
       claim: (index, over) => {
         const hosting = this.#isLeaving ? undefined : this.#hosted.get(name);
         return hosting && this.#claims.take(hosting, index, over);
@@ -241,9 +232,7 @@ export class ShardedHome implements EntitiesHome {
     if (call.isAsk || request.type !== "deliver") return await kind.receive(request, call);
     // In earlier versions `trySend` awaits no answer and does not retry, so this node routes the message itself.
     call.accepted();
-    const value = await kind.tell(request.stream, receivedFrom(request), { timeout: TRIED_KEPT_MS });
+    const value = await kind.doSend(request.stream, receivedFrom(request), { timeout: TRIED_KEPT_MS });
     return { kind: "reply", value };
   }
 }
-
-function isClosedAnyway(): void {}

@@ -6,11 +6,12 @@
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
+import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageError, MessageRefusedError } from "../../message_errors.ts";
 import { Delivery } from "../actor/delivery.ts";
 import { OwnerLostError } from "../errors.ts";
-import type { Routes } from "../host/routes.ts";
+import type { Mailboxes } from "../host/routes.ts";
 import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
 import { keyOf } from "../store/turn.ts";
@@ -45,13 +46,15 @@ export interface ShardedKindOptions {
   /** Into how many shards it is divided. */
   readonly shards: number;
   readonly clock: Clock;
+  /** The time-out of an ask that has none. */
+  readonly askTimeoutMs: number;
   readonly peers: Peers;
   /** Takes a shard for this node, unless somebody else has it; undefined where this node takes none. */
   readonly claim: (index: number, over?: number) => Promise<LocalShard | Elsewhere> | undefined;
 }
 
 /** Routes the messages of one kind. */
-export class ShardedKind implements Routes {
+export class ShardedKind implements Mailboxes {
   readonly own: OwnShards;
   readonly #options: ShardedKindOptions;
   readonly #lanes: Map<number, Lane<Place>> = new Map();
@@ -63,7 +66,7 @@ export class ShardedKind implements Routes {
   readonly #placedAt: Map<number, number> = new Map();
   /** Why the last node that was asked for a shard has not confirmed that it has it. */
   readonly #unconfirmed: Map<number, unknown> = new Map();
-  /** The messages of `tryTell` that no mailbox has accepted yet, by shard. */
+  /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
   readonly #tried: Map<number, Set<Promise<unknown>>> = new Map();
   readonly #closed: AbortController = new AbortController();
   #hosts: ReadonlySet<string> = new Set();
@@ -107,10 +110,11 @@ export class ShardedKind implements Routes {
   }
 
   send(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
-    return this.#post(taskOf(stream, message, false), options);
+    const { timeout = this.#options.askTimeoutMs } = options;
+    return this.#post(taskOf(stream, message, false), { ...options, timeout });
   }
 
-  async tell(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<SendResult> {
+  async doSend(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<SendResult> {
     try {
       return await this.#post(taskOf(stream, message, true), options) as SendResult;
     } catch (error) {
@@ -118,11 +122,11 @@ export class ShardedKind implements Routes {
     }
   }
 
-  tryTell(stream: string, message: AnyMessage): TrySendResult {
+  trySend(stream: string, message: AnyMessage): TrySendResult {
     if (this.#closed.signal.aborted) return "closed";
     const lane = this.#laneOf(stream);
     const to = lane.place;
-    if (typeof to === "object") return to.tryTell(stream, message);
+    if (typeof to === "object") return to.actors.trySend(stream, message);
     const index = this.#indexOf(stream);
     let tried = this.#tried.get(index);
     if (tried === undefined) this.#tried.set(index, tried = new Set());
@@ -252,7 +256,7 @@ export class ShardedKind implements Routes {
     if (open !== undefined || this.own.has(index) || this.#blocked.has(index)) return open;
     const node = this.#owners.get(index) ?? this.#places[index];
     if (node !== this.#options.peers.self) return node;
-    this.own.take(index).catch(isTriedAgain);
+    this.own.take(index).catch(ignore("The next message retries the claim"));
     return undefined;
   }
 
@@ -360,8 +364,8 @@ async function doHere(
     }
     const { stream, isTell = false } = request;
     const received = receivedFrom(request);
-    if (!isTell) return await shard.send(stream, received, { timeout, signal, admitted });
-    const result = await shard.tell(stream, received, { timeout, signal });
+    if (!isTell) return await shard.actors.send(stream, received, { timeout, signal, admitted });
+    const result = await shard.actors.doSend(stream, received, { timeout, signal });
     return result === "closed" && !shard.isOpen ? new Undelivered(undefined) : result;
   } catch (error) {
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
@@ -379,6 +383,3 @@ function resultOf(error: unknown, signal: AbortSignal | undefined): SendResult {
   // If the node was lost, the message may have reached its mailbox and been lost with the process.
   return signal?.aborted ? "aborted" : "sent";
 }
-
-/** Ignores the error: the next message to the shard retries the claim. */
-function isTriedAgain(): void {}

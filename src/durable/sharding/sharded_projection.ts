@@ -3,8 +3,8 @@
  * @module
  */
 
-import type { OpenShard, ProjectionPlan } from "../host/open_shard.ts";
-import type { Projection, ProjectionStatus, RunningProjection } from "../host/projection.ts";
+import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";
+import type { Shard } from "../host/shard.ts";
 
 /** Combines the projections of this node's shards. */
 export class ShardedProjection implements Projection {
@@ -33,7 +33,7 @@ export class ShardedProjection implements Projection {
   }
 
   /** Also delivers the events of `shard`, for as long as this node owns it. */
-  add(shard: OpenShard): void {
+  add(shard: Shard): void {
     if (this.#isClosed) return;
     const part = shard.project({ ...this.#plan, closed: () => this.#parts.delete(part) });
     this.#parts.add(part);

@@ -38,7 +38,7 @@ export interface WorkflowHost {
 export function workflowRef(host: WorkflowHost, kind: string, key: string): WorkflowRef<unknown, unknown, AnyMessage> {
   const stream = streamOf(kind, key);
   const ask = (message: object, options?: SendOptions): Promise<unknown> =>
-    host.routes.send(stream, message as AnyMessage, options);
+    host.routes.to(stream).send(stream, message as AnyMessage, options);
   return {
     id: `/${stream}`,
     key,

@@ -8,7 +8,7 @@ import { queueInRootContext } from "../../internal/root_context.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
-import { KEPT_ENTRIES_MIN, RETRY_MIN_MS } from "../limits.ts";
+import { KEPT_ENTRIES_MIN, RETRY } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import type { Beginning, Entry, History, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
 import type { WorkflowCode } from "./kind.ts";
@@ -402,14 +402,14 @@ export class Run implements StepsOwner {
   async tell<R>(message: JournalMessage): Promise<R> {
     while (!this.#isStopped) {
       try {
-        const reply = await this.#host.shard.send(this.#stream, message, { timeout: Infinity }) as R;
+        const reply = await this.#host.shard.actors.send(this.#stream, message, { timeout: Infinity }) as R;
         if (!this.#isStopped) return reply;
       } catch (error) {
         // Without the store, this process must not continue the workflow.
         if (error instanceof StoreLostError) this.stop();
         else if (!(error instanceof NotStoredError) && !this.#isStopped) throw error;
         // The message had no effect, so retrying it cannot record a step twice.
-        else await new Promise<void>((resolve) => void this.#host.clock.schedule(RETRY_MIN_MS, resolve));
+        else await new Promise<void>((resolve) => void this.#host.clock.schedule(RETRY.minMs, resolve));
       }
     }
     return await never();

@@ -14,7 +14,7 @@ import { KeyedRef } from "../entity_ref.ts";
 import type { Routes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { checkKey, type Entity } from "../kind.ts";
-import { RESULT_LENGTH_MAX, RETRY_MAX_MS, RETRY_MIN_MS } from "../limits.ts";
+import { RESULT_LENGTH_MAX, RETRY } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Answer, lengthOf } from "./history.ts";
 import type { StepContext } from "./kind.ts";
@@ -88,7 +88,7 @@ export class Task {
 
   async #run(): Promise<void> {
     const { step, isUndo, tries } = this.#options;
-    let pauseMs = RETRY_MIN_MS;
+    let pauseMs = RETRY.minMs;
     for (let count = 1;; count++) {
       const result = await this.#try(count);
       if (this.#isOver) return;
@@ -100,7 +100,7 @@ export class Task {
       if (count >= tries && !isUndo) return this.#end(undefined);
       await this.#pause(pauseMs);
       if (this.#isOver) return;
-      pauseMs = Math.min(2 * pauseMs, RETRY_MAX_MS);
+      pauseMs = Math.min(2 * pauseMs, RETRY.maxMs);
     }
   }
 

@@ -13,14 +13,7 @@ import type { DurableEvent } from "../events.ts";
 import { closedError } from "../host/living_actors.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
-import {
-  IDLE_TIMEOUT_MS,
-  KEPT_ENTRIES_MIN,
-  REPLAYS_MAX,
-  RETRY_MIN_MS,
-  STEPS_MAX,
-  WAITING_SHOWN_MAX,
-} from "../limits.ts";
+import { IDLE_TIMEOUT_MS, KEPT_ENTRIES_MIN, REPLAYS_MAX, RETRY, STEPS_MAX, WAITING_SHOWN_MAX } from "../limits.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
 import { type History, Journal, type JournalHost, type Progress, type Summary } from "./history.ts";
 import type { WorkflowCode, WorkflowOptions, WorkflowStatus } from "./kind.ts";
@@ -218,7 +211,7 @@ export class Workflows implements RunHost {
   }
 
   #summaryOf(key: string): Promise<Summary> {
-    return this.shard.send(streamOf(this.name, key), LOOK, { timeout: Infinity }) as Promise<Summary>;
+    return this.shard.actors.send(streamOf(this.name, key), LOOK, { timeout: Infinity }) as Promise<Summary>;
   }
 
   async #waitForEnd(key: string, signal: AbortSignal | undefined): Promise<Summary> {
@@ -238,7 +231,7 @@ export class Workflows implements RunHost {
       } catch (error) {
         if (!(error instanceof NotStoredError) || this.#isClosed || signal?.aborted) throw error;
         // The read was queued behind a commit that the store refused. The workflow continues, and so does the wait.
-        retry = this.clock.schedule(RETRY_MIN_MS, () => wake(undefined));
+        retry = this.clock.schedule(RETRY.minMs, () => wake(undefined));
         await promise;
       } finally {
         retry?.cancel();

@@ -73,7 +73,7 @@ Deno.test("a durable actor is not hosted without a store, and the error says wha
   }
   const host = () => entities.host(Sums, () => new Kept({ n: 0 }));
   assertThrows(host, TypeError, "open the entities with a store, or use hostInMemory()");
-  await assertRejects(() => entities.at(Sums, "a").send(add(1)), MailboxClosedError, 'nobody hosts "sum" here');
+  await assertRejects(() => entities.at(Sums, "a").send(add(1)), MailboxClosedError, '"sum" is not hosted here');
 });
 
 Deno.test("beside durable actors there can be ordinary ones; no name is used twice", async () => {
