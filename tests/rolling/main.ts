@@ -30,7 +30,7 @@ async function checkOut(commit: string, folder: string): Promise<void> {
   });
   const { success, stderr } = await shell.output();
   if (!success) throw new Error(`Cannot check out ${commit}: ${new TextDecoder().decode(stderr)}`);
-  await Deno.copyFile(PROGRAM, `${folder}/${PROGRAM}`);
+  for (const file of [PROGRAM, "tests/support/to_lines.ts"]) await Deno.copyFile(file, `${folder}/${file}`);
 }
 
 /** The processes of a cluster, by their ids. */
