@@ -52,7 +52,7 @@ Deno.test("Of two living nodes that take a free shard at the same time, only the
       while ((await first.unsafe(waiting)).length === 0);
       return { second };
     });
-    assertEquals(await second, { owner: "first", epoch: 2 });
+    assertEquals(await second, { owner: "first", epoch: 2, version: 0 });
   }));
 
 Deno.test("A timer is stored however far away it is", () =>

@@ -56,8 +56,10 @@ export class Claims {
     const { name } = hosting;
     if (stored === undefined) return this.#openInMemory(hosting as KeyedKind, index, () => Promise.resolve());
     const shard = stored.store.shard(name, index);
-    let taken = await shard.take(peers.self, over);
-    if (taken.claim === undefined && peers.hasEnded(taken.owner)) taken = await shard.take(peers.self, taken.epoch);
+    let taken = await shard.take(peers.self, { over });
+    if (taken.owner !== undefined && peers.hasEnded(taken.owner)) {
+      taken = await shard.take(peers.self, { over: taken.epoch });
+    }
     const { claim } = taken;
     if (claim === undefined) return { owner: taken.owner };
     emit({ kind: "shard-taken", entity: name, shard: index });

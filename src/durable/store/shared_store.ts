@@ -35,6 +35,11 @@ export interface Lease {
   readonly now: number;
   /** The live nodes, including the caller. */
   readonly nodes: readonly string[];
+  /**
+   * Changes whenever the store may have lost confirmed commits, as in a failover. Whatever a node remembers from an
+   * earlier timeline may be gone, so all claims end with theirs.
+   */
+  readonly timeline: string;
 }
 
 /** A shard of which the store knows. */
@@ -44,6 +49,8 @@ export interface OwnedShard {
   readonly epoch: number;
   /** The owner, alive or not; undefined if the shard was released. */
   readonly owner: string | undefined;
+  /** The newest version of code that has owned it, and so may have written its data. */
+  readonly version: number;
 }
 
 /**
@@ -53,21 +60,38 @@ export interface OwnedShard {
  *   must not come from a node that has lost the shard. Commits of several shards may travel together.
  * - A batch may handle messages that actors of other shards have sent: `TellId.shard` says which. Their rows go in the
  *   same commit.
- * - `moveCursor` only moves forward: an owner that has lost the shard may be late.
+ * - A commit under a claim of an earlier timeline is `went-back`. `settle` keeps the timeline of the claim.
  */
 export interface SharedShard extends ShardStore {
   /** Unique within the store. Used as `TellId.shard` for the messages that this shard's actors send. */
   readonly id: string;
   /**
-   * Claims the shard under a new epoch if it is free, its owner is dead or is `node` itself, or its epoch equals
-   * `over`, whose owner is known to have ended. Otherwise returns the current owner.
+   * Claims the shard under a new epoch if it is free, or its owner is dead or is `node` itself, and the terms allow it.
+   * Otherwise returns the current owner.
    */
-  take(node: string, over?: number): Promise<Taken>;
+  take(node: string, terms?: TakeTerms): Promise<Taken>;
+  /** Moves a cursor forward, never back. Does nothing unless `claim` holds, at its position or a later one. */
+  moveCursor(projection: string, id: number, claim?: Claim): Promise<void>;
   /** Releases the shard, unless another node has taken it. */
   release(claim: Claim): Promise<void>;
 }
 
-/** The answer to {@linkcode SharedShard.take}. */
+/** The conditions of {@linkcode SharedShard.take}. */
+export interface TakeTerms {
+  /** An epoch whose owner is known to have ended, although its lease has not. */
+  readonly over?: number | undefined;
+  /** The version of the node's code, 0 by default. It cannot take a shard of a higher one, and raises a lower one. */
+  readonly version?: number;
+  /** Whether no host has newer code, as after a rollback. The node then takes a shard of any version. */
+  readonly isNewest?: boolean;
+}
+
+/** The answer to {@linkcode SharedShard.take}, with the shard's version. A refusal names the owner if it is alive. */
 export type Taken =
-  | { readonly claim: Claim; readonly owner?: undefined }
-  | { readonly claim?: undefined; readonly owner: string; readonly epoch: number };
+  | { readonly claim: Claim; readonly owner?: undefined; readonly version: number }
+  | {
+    readonly claim?: undefined;
+    readonly owner: string | undefined;
+    readonly epoch: number;
+    readonly version: number;
+  };

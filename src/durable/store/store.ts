@@ -54,6 +54,8 @@ export interface Claim {
   readonly id: string;
   /** How many turns the shard has stored. */
   readonly position: number;
+  /** Only in a shared store: its timeline when the shard was taken. See `Lease.timeline`. */
+  readonly timeline?: string | undefined;
 }
 
 /** A random id, so that claims differ even between two copies of a file. */

@@ -21,7 +21,7 @@ function rule(...one: typeof SHARED_RULES[number]): void {
 
 /** Takes a shard that can be taken. */
 async function taken(shard: SharedShard, node: string, over?: number): Promise<Claim> {
-  const { claim } = await shard.take(node, over);
+  const { claim } = await shard.take(node, { over });
   assertExists(claim, `${node} does not get the shard`);
   return claim;
 }
@@ -34,7 +34,7 @@ rule(
     const shard = store.shard("cart", 3);
     await store.renewLease("a");
     const { epoch } = await taken(shard, "a");
-    assertEquals(await shard.take("b"), { owner: "a", epoch });
+    assertEquals(await shard.take("b"), { owner: "a", epoch, version: 0 });
     await silence();
     assertNotEquals((await taken(shard, "b")).epoch, epoch);
   },
@@ -75,6 +75,19 @@ rule("A shard that was given back is free, unless somebody else has taken it", a
   await shard.release(old);
   assertEquals((await shard.take("a")).owner, "b");
 });
+
+rule(
+  "Older code takes a shard of newer code only if there is no newer host, and never lowers its version",
+  async ({ store }) => {
+    const shard = store.shard("cart", 0);
+    const { claim } = await shard.take("new", { version: 2 });
+    await shard.release(claim!);
+    assertEquals(await shard.take("old", { version: 1 }), { owner: undefined, epoch: claim!.epoch, version: 2 });
+    const { claim: last, version } = await shard.take("old", { version: 1, isNewest: true });
+    assertExists(last);
+    assertEquals([version, (await store.owned(["cart"]))[0]!.version], [2, 2]);
+  },
+);
 
 rule("A commit of nothing says whether the claim holds", async ({ store }) => {
   const shard = store.shard("cart", 0);
@@ -120,8 +133,8 @@ rule("The shards that were ever taken are known with their owners", async ({ sto
   await taken(store.shard("order", 1), "a");
   const owned = [...await store.owned(["cart"])].sort((a, b) => a.index - b.index);
   assertEquals(owned, [
-    { kind: "cart", index: 5, epoch: claim.epoch, owner: "a" },
-    { kind: "cart", index: 6, epoch: free.epoch, owner: undefined },
+    { kind: "cart", index: 5, epoch: claim.epoch, owner: "a", version: 0 },
+    { kind: "cart", index: 6, epoch: free.epoch, owner: undefined, version: 0 },
   ]);
 });
 

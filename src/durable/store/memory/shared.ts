@@ -5,17 +5,19 @@
 
 import { type Clock, unixMs } from "../../../clock.ts";
 import { LEASE_MS } from "../../limits.ts";
+import type { Batch } from "../batch.ts";
 import { keysIn } from "../key_range.ts";
-import type { Lease, OwnedShard, SharedShard, SharedStore, Taken } from "../shared_store.ts";
-import type { Claim, KeyRange } from "../store.ts";
+import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
+import { type Claim, type Commit, type KeyRange, newClaimId } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 
-/** See the module. */
+/** The shards of a `MemoryStore` and the leases of their nodes. */
 export class SharedMemory implements SharedStore {
   readonly name = "memory";
   readonly shards: number;
   readonly #commons: MemoryCommons;
   readonly #now: () => number;
+  readonly #timeline: string = newClaimId();
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
   /** The time of each node's last heartbeat. */
   readonly #renewedAt: Map<string, number> = new Map();
@@ -32,7 +34,8 @@ export class SharedMemory implements SharedStore {
     const id = `${kind}/${index}`;
     let shard = this.#shards.get(id);
     if (shard === undefined) {
-      shard = new OwnedMemoryShard(this.#commons, id, { kind, index, lives: (node) => this.#lives(node) });
+      const lives = (node: string) => this.#lives(node);
+      shard = new OwnedMemoryShard(this.#commons, id, { kind, index, timeline: this.#timeline, lives });
       this.#shards.set(id, shard);
     }
     return shard;
@@ -41,7 +44,11 @@ export class SharedMemory implements SharedStore {
   renewLease(node: string): Promise<Lease> {
     const now = this.#now();
     this.#renewedAt.set(node, now);
-    return Promise.resolve({ now, nodes: [...this.#renewedAt.keys()].filter((one) => this.#lives(one)) });
+    return Promise.resolve({
+      now,
+      nodes: [...this.#renewedAt.keys()].filter((one) => this.#lives(one)),
+      timeline: this.#timeline,
+    });
   }
 
   endLease(node: string): Promise<void> {
@@ -68,6 +75,7 @@ export class SharedMemory implements SharedStore {
 interface Place {
   readonly kind: string;
   readonly index: number;
+  readonly timeline: string;
   readonly lives: (node: string) => boolean;
 }
 
@@ -75,6 +83,7 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
   readonly id: string;
   readonly #place: Place;
   #node: string | undefined;
+  #version = 0;
 
   constructor(commons: MemoryCommons, id: string, place: Place) {
     super(commons, id);
@@ -84,15 +93,35 @@ class OwnedMemoryShard extends MemoryShard implements SharedShard {
 
   get owned(): OwnedShard {
     const { kind, index } = this.#place;
-    return { kind, index, epoch: this.owner.epoch, owner: this.#node };
+    return { kind, index, epoch: this.owner.epoch, owner: this.#node, version: this.#version };
   }
 
-  async take(node: string, over?: number): Promise<Taken> {
+  async take(node: string, { over, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
     const { epoch } = this.owner;
-    const owner = this.#node;
-    if (owner !== undefined && owner !== node && epoch !== over && this.#place.lives(owner)) return { owner, epoch };
+    const { lives, timeline } = this.#place;
+    const isOwned = this.#node !== undefined && this.#node !== node && epoch !== over && lives(this.#node);
+    if (isOwned || (version < this.#version && !isNewest)) {
+      return { owner: isOwned ? this.#node : undefined, epoch, version: this.#version };
+    }
     this.#node = node;
-    return { claim: await this.claim() };
+    this.#version = Math.max(this.#version, version);
+    return { version: this.#version, claim: { ...await this.claim(), timeline } };
+  }
+
+  override commit(claim: Claim, batch: Batch): Promise<Commit> {
+    return claim.timeline === this.#place.timeline
+      ? super.commit(claim, batch)
+      : Promise.resolve({ kind: "went-back" });
+  }
+
+  override async settle(claim: Claim): ReturnType<SharedShard["settle"]> {
+    const { endedAt, next } = await super.settle(claim);
+    return { endedAt, next: next && { ...next, timeline: claim.timeline } };
+  }
+
+  override moveCursor(projection: string, id: number, claim?: Claim): Promise<void> {
+    const holds = claim === undefined || (claim.id === this.owner.id && claim.timeline === this.#place.timeline);
+    return holds ? super.moveCursor(projection, id) : Promise.resolve();
   }
 
   release({ id }: Claim): Promise<void> {

@@ -67,7 +67,7 @@ export class PostgresEngine implements SharedStore {
 
   async renewLease(node: string): Promise<Lease> {
     const rows = await this.ask("say that this node lives", sql.HEARD, node);
-    return { now: Number(rows[0]![0]), nodes: rows.map(([, name]) => `${name}`) };
+    return { now: Number(rows[0]![0]), nodes: rows.map(([, name]) => `${name}`), timeline: `${rows[0]![2]}` };
   }
 
   async endLease(node: string): Promise<void> {
@@ -76,11 +76,12 @@ export class PostgresEngine implements SharedStore {
 
   async owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
     const rows = await this.ask("read the shards", sql.OWNED, kinds.join("/"));
-    return rows.map(([shard, epoch, owner]) => ({
+    return rows.map(([shard, epoch, owner, version]) => ({
       kind: kindOf(`${shard}`),
       index: Number(keyOf(`${shard}`)),
       epoch: Number(epoch),
       owner: owner === null ? undefined : `${owner}`,
+      version: Number(version),
     }));
   }
 

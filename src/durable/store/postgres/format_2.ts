@@ -17,6 +17,8 @@ export const FORMAT_2: string = `-- Timers.
 -- Cursors.
 
 -- Shards and nodes.
+-- The newest version of code that has owned the shard.
+alter table cinema.shard add version int not null default 0;
 
 -- Workflow runs.
 

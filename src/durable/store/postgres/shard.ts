@@ -5,7 +5,7 @@
 
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent } from "../batch.ts";
-import type { SharedShard, Taken } from "../shared_store.ts";
+import type { SharedShard, Taken, TakeTerms } from "../shared_store.ts";
 import {
   type Claim,
   type Commit,
@@ -40,16 +40,25 @@ export class PostgresShard implements SharedShard {
     this.id = id;
   }
 
-  async take(node: string, over = -1): Promise<Taken> {
+  async take(node: string, { over = -1, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
     const id = newClaimId();
     for (;;) {
-      const [row] = await this.#ask("take the shard", sql.TAKE, node, id, over);
+      const [row] = await this.#ask(
+        "take the shard",
+        sql.TAKE,
+        node,
+        id,
+        over,
+        version,
+        isNewest ? 2 ** 31 - 1 : version,
+      );
       if (row === undefined) {
         await this.#ask("add the shard", sql.ADD_SHARD);
         continue;
       }
       const claim = claimFrom(row);
-      return claim.id === id ? { claim } : { owner: String(row[3]), epoch: claim.epoch };
+      if (claim.id === id) return { claim: { ...claim, timeline: `${row[5]}` }, version: Number(row[4]) };
+      return { owner: row[3] === null ? undefined : `${row[3]}`, epoch: claim.epoch, version: Number(row[4]) };
     }
   }
 
@@ -65,7 +74,7 @@ export class PostgresShard implements SharedShard {
     const { endedAt, next } = await this.#endEpoch(claim);
     // After a failover the store may lack confirmed turns, and a new claim would let the caller build on them. It keeps
     // the ended claim instead, so that its next commit stores nothing and reports `went-back`.
-    return { endedAt, next: endedAt < claim.position ? claim : next };
+    return { endedAt, next: endedAt < claim.position ? claim : next && { ...next, timeline: claim.timeline } };
   }
 
   async #endEpoch(claim: Claim): Promise<Settled> {

@@ -9,6 +9,9 @@ import { LISTS } from "./commit_function.ts";
 /** A node's lease after a heartbeat, as an SQL interval. */
 const LEASE = `interval '${LEASE_MS} ms'`;
 
+/** Identifies this run of the server. A promoted replica or a restored backup is another one. */
+const TIMELINE = "extract(epoch from pg_postmaster_start_time())::text";
+
 /** The columns of a commit, one after the other. */
 const COLUMNS = Object.values(LISTS).flatMap((columns) => Object.keys(columns));
 
@@ -43,14 +46,17 @@ export const ADD_SHARD: string = statement(
  * the row is locked, because another node may take the shard during the wait.
  */
 export const TAKE: string = statement(
-  `with locked as materialized (select epoch, claim, position, owner from cinema.shard where shard = $1 for update),
-  old as (select s.*, s.claim <> $3 and (s.owner is null or s.owner = $2 or s.epoch = $4 or n.name is null) as is_free
-    from locked as s left join cinema.node as n on n.name = s.owner and n.heard_at > now() - ${LEASE}),
+  `with locked as materialized (select epoch, claim, position, owner, version from cinema.shard where shard = $1
+    for update),
+  old as (select s.*, n.name as living, s.claim <> $3 and n.name is null and s.version <= $6 as is_free
+    from locked as s left join cinema.node as n on n.name = s.owner and n.heard_at > now() - ${LEASE}
+      and s.owner <> $2 and s.epoch <> $4),
   ended as (insert into cinema.epoch select $1, epoch, claim, position from old where is_free),
-  taken as (update cinema.shard as s set epoch = s.epoch + 1, claim = $3, owner = $2 from old
-    where s.shard = $1 and is_free returning s.epoch, s.claim, s.position, s.owner)
-  select epoch, claim, position, owner from taken
-  union all select epoch, claim, position, owner from old where not is_free`,
+  taken as (update cinema.shard as s set epoch = s.epoch + 1, claim = $3, owner = $2,
+    version = greatest(s.version, $5) from old
+    where s.shard = $1 and is_free returning s.epoch, s.claim, s.position, s.owner, s.version)
+  select epoch, claim, position, owner, version, ${TIMELINE} from taken
+  union all select epoch, claim, position, living, version, ${TIMELINE} from old where not is_free`,
 );
 export const RELEASE: string = statement(
   "update cinema.shard set owner = null where shard = $1 and epoch = $2 and claim = $3",
@@ -66,13 +72,13 @@ export const SETTLE: string = statement(
 /** A shard's current claim and position, and where its epoch $2 ended. */
 export const SHARD: string = statement(`select s.epoch, s.claim, s.position, e.claim, e.ended_at from cinema.shard as s
   left join cinema.epoch as e on e.shard = s.shard and e.epoch = $2 where s.shard = $1`);
-export const OWNED: string = statement(`select shard, epoch, owner from cinema.shard
+export const OWNED: string = statement(`select shard, epoch, owner, version from cinema.shard
   where split_part(shard, '/', 1) = any (string_to_array($1, '/')) and epoch > 0`);
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const HEARD: string = statement(
   `with heard as (insert into cinema.node values ($1, now()) on conflict (name) do update set heard_at = now())
-  select (extract(epoch from now()) * 1000)::bigint, name from (select name from cinema.node
+  select (extract(epoch from now()) * 1000)::bigint, name, ${TIMELINE} from (select name from cinema.node
     where name <> $1 and heard_at > now() - ${LEASE} union all select $1) as living order by name`,
 );
 export const LEFT: string = statement("delete from cinema.node where name = $1");

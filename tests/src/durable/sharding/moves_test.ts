@@ -25,7 +25,7 @@ Deno.test("a node takes the shards that it should have and that nobody has", () 
     { kind: "cart", index: 4, epoch: 5, owner: "silent for longer than its lease" },
     { kind: "cart", index: 15, epoch: 6, owner: undefined },
     { kind: "cart", index: 16, epoch: 7, owner: "a" },
-  ];
+  ].map((row) => ({ ...row, version: 0 }));
   const living = new Set(["a", "b", "ended"]);
   assertEquals(shardsToTake({ self: "a", places }, owned, { living, hasEnded: (node) => node === "ended" }), [
     { index: 0 },
