@@ -27,6 +27,12 @@ export const EVENT_BUFFER = 1_024;
 /** Characters of a name, and of an error, in a line that is logged: what fits on a screen; the rest is cut off. */
 export const LOGGED_CHARS_MAX = 500;
 
+/** Different failures that the default logger tells apart at a time. Further ones are counted together. */
+export const LOGGED_GROUPS_MAX = 100;
+
+/** Ms after which the default logger sums up a failure that keeps repeating: six lines an hour. */
+export const LOGGED_REPEATS_MS = 600_000;
+
 /**
  * Turns after which actors let timers and sockets run. The ceiling for cheap handlers (at 0.3 us a turn this is below
  * 1 ms); costly ones are caught by {@linkcode YIELD_AFTER_MS}.

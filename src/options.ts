@@ -192,9 +192,9 @@ export interface ActorSystemOptions {
    * Called for each failure that nobody observed. A failure is observed if an asker gets it, the events have a
    * subscriber, it is escalated to a parent, or it ends the actor and reaches the `terminated` hook of a parent or
    * watcher. Awaiting the actor's `closed` does not count, because callers often ignore its result. The system logs
-   * nothing else.
+   * nothing else. Failures of durable actors that have no caller come here unless `entities.events` has a reader.
    *
-   * @default {one line of `console.error`, in which control characters are visible and long texts are cut}
+   * @default {`console.error`: the first failure with its causes and stack, and then only counts of its repeats}
    */
   readonly onUnobservedFailure?: (failure: UnobservedFailure) => void;
   /**

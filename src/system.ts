@@ -6,28 +6,21 @@
 import type { ActorClass, Factory } from "./actor.ts";
 import type { Addr, AnyAddr } from "./addr.ts";
 import { type Clock, systemClock } from "./clock.ts";
-import { firstCauseOf, SystemClosedError } from "./errors.ts";
+import { SystemClosedError } from "./errors.ts";
 import { Events, type SystemEvent } from "./events.ts";
 import { checkNumber } from "./internal/check_number.ts";
 import { Children } from "./internal/children.ts";
 import { type Cell, checkStopOrder, spawnCell } from "./internal/cell.ts";
 import { Deadlines } from "./internal/deadlines.ts";
+import { FailureLog } from "./internal/failure_log.ts";
 import { currentInstrument } from "./internal/instrument.ts";
 import type { Runtime } from "./internal/runtime.ts";
 import { Scheduler } from "./internal/scheduler.ts";
 import { cellOf, checkTimeout } from "./internal/sending.ts";
 import { SharedClock } from "./internal/shared_clock.ts";
-import { lineOf } from "./internal/short_text.ts";
-import { ASK_TIMEOUT_MS, LOGGED_CHARS_MAX, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
+import { ASK_TIMEOUT_MS, SHUTDOWN_TIMEOUT_MS } from "./limits.ts";
 import type { AnyMessage } from "./message.ts";
-import type {
-  ActorSystemOptions,
-  ShutdownOptions,
-  SpawnOptions,
-  StopOrder,
-  SystemStopOptions,
-  UnobservedFailure,
-} from "./options.ts";
+import type { ActorSystemOptions, ShutdownOptions, SpawnOptions, StopOrder, SystemStopOptions } from "./options.ts";
 import { Registry } from "./registry.ts";
 import { checkRuntime } from "./internal/requirements.ts";
 
@@ -66,6 +59,7 @@ export class ActorSystem implements AsyncDisposable {
   readonly clock: Clock;
   readonly #runtime: Runtime;
   readonly #stopOrder: StopOrder;
+  #log: FailureLog | undefined;
   #shutdown: Promise<void> | undefined;
 
   static {
@@ -79,7 +73,7 @@ export class ActorSystem implements AsyncDisposable {
    * @throws {TypeError} When `stopOrder` is invalid.
    */
   constructor(options?: ActorSystemOptions) {
-    const { askTimeout = ASK_TIMEOUT_MS, clock = systemClock, onUnobservedFailure = logFailure } = options ?? {};
+    const { askTimeout = ASK_TIMEOUT_MS, clock = systemClock, onUnobservedFailure } = options ?? {};
     checkNumber("askTimeout", askTimeout, { orInfinity: true });
     checkStopOrder(options?.stopOrder);
     this.clock = clock;
@@ -100,7 +94,7 @@ export class ActorSystem implements AsyncDisposable {
       isForced: false,
       living: 0,
       nextSerial: () => ++serial,
-      unobserved: onUnobservedFailure,
+      unobserved: onUnobservedFailure ?? ((failure) => (this.#log ??= new FailureLog(clock)).add(failure)),
     };
   }
 
@@ -234,31 +228,12 @@ export class ActorSystem implements AsyncDisposable {
     timer?.cancel();
     deadlines.close();
     events.close();
+    this.#log?.flush();
   }
 
   #local(addr: AnyAddr, action: string): Cell {
     const cell = cellOf(addr);
     if (cell?.runtime === this.#runtime) return cell;
     throw new TypeError(`Cannot ${action} ${addr?.id}: it is no actor of this system`);
-  }
-}
-
-/** Logs one line, even if names and errors contain untrusted text. `onUnobservedFailure` gets the full failure. */
-function logFailure({ addr, reason, error, isFatal }: UnobservedFailure): void {
-  const what = isFatal === false ? "failed" : `ended (${reason})`;
-  const text = textOf(error);
-  const cause = firstCauseOf(error);
-  const why = text.includes(cause) ? text : `${text} (${cause})`;
-  console.error(
-    `Actor ${lineOf(addr.id, LOGGED_CHARS_MAX)} ${what}: ${lineOf(why, LOGGED_CHARS_MAX)}`,
-  );
-}
-
-/** Converts any thrown value to text, without throwing. */
-function textOf(error: unknown): string {
-  try {
-    return String(error);
-  } catch {
-    return "(unreadable)";
   }
 }

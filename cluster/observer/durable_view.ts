@@ -118,12 +118,21 @@ function troubleOf(
       };
     case "projection-failed":
       return { kind, about: idText(event.name), error: `event ${event.id}: ${errorText(event.error)}` };
+    case "projection-incomplete":
+      return { kind, about: idText(event.name), error: `misses the compacted events of ${event.actors} actors` };
+    case "delivery-failed":
+      return {
+        kind,
+        about: idText(`/${event.entity}/${event.key}`),
+        error: `${event.source} "${event.messageType}": ${errorText(event.error)}`,
+      };
     case "held":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.error.message };
     case "shard-lost":
       return { kind, about: idText(`/${event.entity}`), error: `shard ${event.shard}: ${errorText(event.error)}` };
     case "strangers":
       return { kind, about: "", error: `the store is used by nodes of another cluster: ${event.nodes.join(", ")}` };
+    case "scan-failed":
     case "not-stored":
     case "store-silent":
     case "closed":

@@ -48,6 +48,12 @@ export class OpenDurableProbe implements DurableProbe {
     this.#record((meters) => meters.retries.add(1));
   }
 
+  failed(event: string, kind: string): void {
+    this.#record((meters) =>
+      meters.durableFailures.add(1, { "error.type": event, "cinema.durable.kind": nameText(kind) })
+    );
+  }
+
   began(workflow: string, key: string, starter: string | undefined): string | undefined {
     return this.#recorders.spans?.begin(workflow, starter, () => attributesOf(workflow, key));
   }

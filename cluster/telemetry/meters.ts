@@ -81,6 +81,8 @@ export class Meters implements Disposable {
   readonly recoveries: Histogram;
   /** Messages between durable actors, and timers of them, that are tried again. */
   readonly retries: Counter;
+  /** Failures of durable actors, workflows, projections and stores that have no caller. */
+  readonly durableFailures: Counter;
   readonly #guard: Guard;
   readonly #stores: Set<DurableCounts> = new Set();
   readonly #nodes: Set<NodeView> = new Set();
@@ -119,6 +121,7 @@ export class Meters implements Disposable {
       seconds("How long it took to read a durable actor from the store"),
     );
     this.retries = count("cinema.durable.delivery.retries", "{delivery}", "Messages and timers that are tried again");
+    this.durableFailures = count("cinema.durable.failures", "{failure}", "Durable failures that have no caller");
     this.#observe(meter);
     this.#observeStores(meter);
   }

@@ -6,7 +6,6 @@
 import type { Handlers, Spawnable } from "../actor.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
-import { Events } from "../events.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
 import type { AnyMessage } from "../message.ts";
@@ -23,6 +22,7 @@ import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { checkKey, type Entity, type Kind } from "./kind.ts";
 import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
+import { Reporter } from "./reporter.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
@@ -111,13 +111,12 @@ export class Entities implements AsyncDisposable {
   /** The kinds that this process hosts. */
   readonly #hosted: Map<string, Hosting | KeyedKind> = new Map();
   readonly #projections: Map<string, Projection> = new Map();
-  readonly #events: Events<DurableEvent> = new Events();
+  readonly #reporter: Reporter;
   readonly #emit = (event: DurableEvent): void => {
     if (event.kind === "committed") this.#view.committed(event.turns);
     // An orderly shutdown needs no attention from an operator.
     if (event.kind === "closed" && this.#closing !== undefined) return;
-    this.#stores.emit(event);
-    if (this.#events.isObserved) this.#events.emit(event);
+    this.#reporter.emit(event);
   };
   #home!: EntitiesHome;
   /** For inspection, for example by the observer. */
@@ -138,6 +137,7 @@ export class Entities implements AsyncDisposable {
       hosted: this.#hosted,
     });
     this.#probe = runtimeOf(system).instrument?.durable(this.#view);
+    this.#reporter = new Reporter(system, this.#probe);
   }
 
   /**
@@ -164,9 +164,12 @@ export class Entities implements AsyncDisposable {
     return entities;
   }
 
-  /** A stream of operational events from now on. It ends when the entities are closed. */
+  /**
+   * A stream of operational events from now on. It ends when the entities are closed. Until it is cancelled, failures
+   * go to it instead of the system's `onUnobservedFailure`.
+   */
   get events(): ReadableStream<DurableEvent | { readonly kind: "missed"; readonly count: number }> {
-    return this.#events.subscribe();
+    return this.#reporter.events.subscribe();
   }
 
   /**
@@ -351,7 +354,7 @@ export class Entities implements AsyncDisposable {
 
   async #close(): Promise<void> {
     await this.#home.close();
-    this.#events.close();
+    this.#reporter.events.close();
     this.#shown?.[Symbol.dispose]();
     this.#probe?.closed();
   }

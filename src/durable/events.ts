@@ -9,10 +9,15 @@
  * - `"committed"`: the store has confirmed a commit of `turns` turns;
  * - `"not-stored"`: a commit failed with `error`. If `isRetried` is `false`, its senders got a
  *   {@linkcode NotStoredError};
+ * - `"delivery-failed"`: a message that nobody waits for failed with `error`, was rejected, or is for a kind that
+ *   nobody hosts. It came from a timer, `ctx.tell`, or `doSend` or `trySend`. If `isRetried` is `false`, it is gone;
+ * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped; otherwise the actor is
  *   held until compatible code is deployed;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event;
+ * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
+ *   `entity`, because they were compacted. It goes on with the events that are left;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
@@ -28,6 +33,17 @@ export type DurableEvent =
   | { readonly kind: "committed"; readonly turns: number }
   | { readonly kind: "not-stored"; readonly isRetried: boolean; readonly error: unknown }
   | {
+    readonly kind: "delivery-failed";
+    readonly entity: string;
+    readonly key: string;
+    readonly source: "timer" | "tell" | "doSend";
+    readonly messageType: string;
+    readonly tries: number;
+    readonly isRetried: boolean;
+    readonly error: unknown;
+  }
+  | { readonly kind: "scan-failed"; readonly what: "timers" | "tells" | "expired data"; readonly error: unknown }
+  | {
     readonly kind: "unreadable";
     readonly entity: string;
     readonly key: string;
@@ -35,6 +51,7 @@ export type DurableEvent =
     readonly error: unknown;
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }
+  | { readonly kind: "projection-incomplete"; readonly name: string; readonly entity: string; readonly actors: number }
   | { readonly kind: "held"; readonly workflow: string; readonly key: string; readonly error: Error }
   | { readonly kind: "shard-taken"; readonly entity: string; readonly shard: number }
   | {

@@ -128,6 +128,8 @@ export interface DurableProbe {
   storing(id: string): Answer;
   /** A message between actors, or a timer, is tried again. */
   deliveredAgain(): void;
+  /** Something has failed that has no caller. `event` is the kind of its event, and `kind` that of its actor. */
+  failed(event: string, kind: string): void;
   /**
    * A workflow begins, in the trace that `starter` names, or else in the active one. Returns a trace context to store
    * with the workflow, for its steps.

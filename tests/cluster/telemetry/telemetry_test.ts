@@ -226,6 +226,7 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.commit.size": "{turn}",
     "cinema.durable.recovery.duration": "s",
     "cinema.durable.delivery.retries": "{delivery}",
+    "cinema.durable.failures": "{failure}",
     "cinema.durable.pending_turns": "{turn}",
     "cinema.durable.actor.count": "{actor}",
     "cinema.workflow.held": "{workflow}",

@@ -1,0 +1,104 @@
+/**
+ * The one way by which events and failures of durable actors reach a program and its operators.
+ * @module
+ */
+
+import { CinemaError } from "../errors.ts";
+import { Events } from "../events.ts";
+import { textOf } from "../internal/error_text.ts";
+import type { DurableProbe } from "../internal/instrument.ts";
+import { type ActorSystem, runtimeOf } from "../system.ts";
+import { KeyedRef } from "./entity_ref.ts";
+import type { DurableEvent } from "./events.ts";
+import { closedError } from "./host/living_actors.ts";
+import type { Routes } from "./host/routes.ts";
+import { type DurableStores, durableStoresOf } from "./inspection.ts";
+import { kindOf, streamOf } from "./store/turn.ts";
+
+/** A failure that no caller is sure to see. */
+interface Failure {
+  /** Who has failed: an actor, a workflow, `~projection/<name>` or `~store/<part>`. */
+  readonly stream: string;
+  /** What has failed, for the log. */
+  readonly text: string;
+  readonly cause: unknown;
+}
+
+/** The address in a failure only names who has failed. */
+const NOWHERE: Routes = {
+  to(stream) {
+    throw closedError(stream, "the address in a failure takes no messages: use entities.at()");
+  },
+};
+
+/**
+ * Passes each event to the observer and the readers of `entities.events`. A failure is also counted in a metric and,
+ * if there is no reader, passed to `onUnobservedFailure`.
+ */
+export class Reporter {
+  readonly events: Events<DurableEvent> = new Events();
+  readonly #system: ActorSystem;
+  readonly #stores: DurableStores;
+  readonly #probe: DurableProbe | undefined;
+
+  constructor(system: ActorSystem, probe: DurableProbe | undefined) {
+    this.#system = system;
+    this.#stores = durableStoresOf(system);
+    this.#probe = probe;
+  }
+
+  /** Reports an event. Never throws, and calls no code of the program at once. */
+  emit(event: DurableEvent): void {
+    const { isObserved } = this.events;
+    this.#stores.emit(event);
+    if (isObserved) this.events.emit(event);
+    const failure = failureOf(event);
+    if (failure === undefined) return;
+    const { stream, text, cause } = failure;
+    this.#probe?.failed(event.kind, kindOf(stream));
+    if (isObserved) return;
+    const error = cause === undefined ? new CinemaError(text) : new CinemaError(`${text}: ${textOf(cause)}`, { cause });
+    const addr = KeyedRef.of(NOWHERE, stream);
+    queueMicrotask(() => runtimeOf(this.#system).unobserved({ addr, reason: "failed", error, isFatal: false }));
+  }
+}
+
+/** The failure that an event stands for, if any. */
+function failureOf(event: DurableEvent): Failure | undefined {
+  switch (event.kind) {
+    case "delivery-failed": {
+      const { entity, key, source, messageType, tries, isRetried, error: cause } = event;
+      const outcome = isRetried ? `failed on try ${tries}, and will be retried` : "failed, and will not be retried";
+      return { stream: streamOf(entity, key), text: `The ${source} "${messageType}" ${outcome}`, cause };
+    }
+    case "unreadable":
+      return { stream: streamOf(event.entity, event.key), text: `Cannot read ${event.what}`, cause: event.error };
+    case "held":
+      return { stream: streamOf(event.workflow, event.key), text: "The workflow is held", cause: event.error };
+    case "projection-failed":
+      return { stream: `~projection/${event.name}`, text: `Stuck at event ${event.id}`, cause: event.error };
+    case "projection-incomplete": {
+      const text = `The projection misses the early events of ${event.actors} actors of "${event.entity}", ` +
+        "which were compacted before it first started";
+      return { stream: `~projection/${event.name}`, text, cause: undefined };
+    }
+    case "scan-failed":
+      return { stream: `~store/${event.what}`, text: `The scan for ${event.what} failed`, cause: event.error };
+    case "store-silent":
+      return { stream: "~store/connection", text: "The store does not respond", cause: event.error };
+    case "strangers": {
+      const text = `Nodes of another cluster use the store (${event.nodes.join(", ")}): give each cluster a schema`;
+      return { stream: "~store/nodes", text, cause: undefined };
+    }
+    case "closed":
+      return { stream: "~store/connection", text: "Nothing can be stored any more", cause: event.error };
+    // What a failed commit or a lost shard does to a message goes to its sender, or is a failed delivery.
+    case "not-stored":
+    case "shard-lost":
+    case "committed":
+    case "shard-taken":
+    case "shard-given-up":
+    case "store-answers":
+      return undefined;
+  }
+}
