@@ -9,7 +9,7 @@ import { type ActorRef, ActorSystem } from "@cinema/cinema";
 import { ClusterClient, type ClusterEvent, ClusterNode, type Preset } from "@cinema/cinema/cluster";
 import { LocalNode, MessageRouter, RemoteClient, RemoteServer } from "@cinema/cinema/remote";
 import { compare, expectHandled, type Side, times } from "./compare.ts";
-import { isAllowed } from "./permissions.ts";
+import { mayBench } from "./permissions.ts";
 import { type Count, Counter, CounterProtocol, type Ping, type Tick } from "./remote_counter.ts";
 
 /** As many nodes as the original's benchmark has. */
@@ -25,7 +25,7 @@ type CounterRef = ActorRef<Tick | Ping | Count>;
 
 const body = new Uint8Array(BYTES);
 
-if (await isAllowed("nodes of a cluster", { run: false })) {
+if (mayBench("net")) {
   const floor = floorOfChain();
   chain(floor, "local");
   chain(floor, "lan");

@@ -8,7 +8,7 @@
 import type { GossipOptions } from "@cinema/cinema/cluster";
 import { meet, type NodeLine, NodeProcess, startCluster } from "../tests/support/node_process.ts";
 import { isSmoke } from "./compare.ts";
-import { isAllowed } from "./permissions.ts";
+import { mayBench } from "./permissions.ts";
 
 /** How often each is done. */
 const ROUNDS = isSmoke ? 1 : 5;
@@ -29,7 +29,7 @@ interface Delays {
   readonly ask: number[];
 }
 
-if (await isAllowed("processes of a cluster", { run: true })) {
+if (mayBench("net", "run")) {
   for (const size of KILL_SIZES) {
     bench(`cluster: kill -9 of one of ${size} processes, preset "local"`, size - 1, (delays) => kill(size, delays));
   }

@@ -5,9 +5,9 @@
  * @module
  */
 
-import { mayWrite } from "./permissions.ts";
+import { mayBench } from "./permissions.ts";
 
-if (await mayWrite("durable actors")) {
+if (mayBench("read", "write")) {
   await import("./durable.ts");
   await import("./workflows.ts");
 }

@@ -8,6 +8,7 @@
 import { RemoteClient, type TlsOptions } from "@cinema/cinema/remote";
 import { Authority } from "../tests/support/certificates.ts";
 import { compare, expectHandled, times } from "./compare.ts";
+import { mayBench } from "./permissions.ts";
 import { CounterProtocol } from "./remote_counter.ts";
 import { BENCH_KEY, type PeerPorts } from "./remote_peer.ts";
 
@@ -21,17 +22,7 @@ const body = new Uint8Array(BYTES);
 const frame = new Uint8Array(BYTES + 4);
 const buffer = new Uint8Array(262_144);
 
-if (await isAllowed()) await measure();
-else console.log("Skipping the remote benchmarks: they need --allow-net and --allow-run, which deno task bench gives");
-
-/** Whether this may start a process and talk to it. */
-async function isAllowed(): Promise<boolean> {
-  const states = await Promise.all([
-    Deno.permissions.query({ name: "run" }),
-    Deno.permissions.query({ name: "net", host: "127.0.0.1" }),
-  ]);
-  return states.every(({ state }) => state === "granted");
-}
+if (mayBench("net", "run")) await measure();
 
 /** Starts the other process and registers the benchmarks. */
 async function measure(): Promise<void> {

@@ -6,12 +6,12 @@
  */
 
 import { compare, isSmoke } from "./compare.ts";
-import { mayRun } from "./permissions.ts";
+import { mayBench } from "./permissions.ts";
 
 const MESSAGES = 400;
 
 // Each run starts the compiler, which is too slow to only see that it works.
-if (!isSmoke && await mayRun("the type checker")) {
+if (!isSmoke && mayBench("run")) {
   compare({
     name: `types: an actor with ${MESSAGES} messages, each asked once (floor: each told)`,
     operations: MESSAGES,

@@ -2,7 +2,11 @@
 // know nothing of this repository: no import map, no `@std`, none of its files.
 
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import config from "../deno.json" with { type: "json" };
 import { Consumer, listedFiles, withFullSpecifiers } from "./support/pack.ts";
+import { needs } from "./support/permissions.ts";
+
+needs("net", "read", "run");
 
 /** What a careful project asks of the compiler; some of it is the default of Deno. */
 const STRICT = {
@@ -16,7 +20,7 @@ const STRICT = {
   verbatimModuleSyntax: true,
 };
 
-const { name, version } = JSON.parse(await Deno.readTextFile(new URL("../deno.json", import.meta.url)));
+const { name, version } = config;
 
 /** What a page for browsers has: nothing of Deno. */
 const WEB = { ...STRICT, lib: ["esnext", "dom", "dom.iterable", "dom.asynciterable"] };

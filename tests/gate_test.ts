@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { exampleProblems } from "./gate/doc_examples.ts";
 import { snippetsOf } from "./gate/snippets.ts";
-import { countTests } from "./gate/tally.ts";
+import { countTests, permissionSkips } from "./gate/tally.ts";
 
 Deno.test("countTests() reads the last summary of deno test", () => {
   assertEquals(countTests("ok | 3 passed | 0 failed (5ms)\n"), { passed: 3, failed: 0 });
@@ -11,6 +11,11 @@ Deno.test("countTests() reads the last summary of deno test", () => {
     failed: 0,
   });
   assertEquals(countTests("error: Type checking failed."), { passed: 0, failed: 0 });
+});
+
+Deno.test("permissionSkips() finds what was skipped for a permission, and nothing else that was ignored", () => {
+  const skips = ["a port (needs --allow-net --allow-run) ... ignored", "Skipped for lack of permissions: 1 tests."];
+  assertEquals(permissionSkips(`a ... ok (1ms)\nb ... ignored (0ms)\n${skips[0]} (0ms)\n${skips[1]}\n`), skips);
 });
 
 Deno.test("snippetsOf() finds the code blocks of pages and doc comments, except ignored ones", () => {

@@ -12,9 +12,12 @@ import {
   type SendResult,
   SupervisorStrategy,
 } from "../mod.ts";
+import { needs } from "./support/permissions.ts";
 import { deadLetters, recordEvents } from "./support/record.ts";
 import { act, boom, type Do, hang, noting, parentOf, Scripted, Stage } from "./support/scripted.ts";
 import { forSeeds } from "./support/seeded.ts";
+
+needs("net");
 
 const strategy = SupervisorStrategy.restart(Infinity, 1_000);
 

@@ -4,7 +4,11 @@
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Authority } from "./support/certificates.ts";
+import config from "../deno.json" with { type: "json" };
+import { needs } from "./support/permissions.ts";
 import { Program, type Result, runProgram } from "./support/program.ts";
+
+needs("net", "read", "run");
 
 const TIMEOUT_MS = 30_000;
 
@@ -37,8 +41,6 @@ function freePort(): number {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   return listener.addr.port;
 }
-
-const config = JSON.parse(await Deno.readTextFile(new URL("../deno.json", import.meta.url)));
 
 for (const entry of Object.keys(config.exports)) {
   const name = config.name + entry.slice(1);

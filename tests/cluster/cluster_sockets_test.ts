@@ -9,9 +9,12 @@ import { CHANNEL_TYPE } from "../../remote/channel.ts";
 import { BindError, ConnectError, HandshakeError, json } from "../../remote/mod.ts";
 import { Authority } from "../support/certificates.ts";
 import { Desk, DeskProtocol, Gates } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
 import { RawPeer } from "../support/raw_peer.ts";
 import { recordOf, updateOf } from "../support/cluster_records.ts";
 import { recordAll } from "../support/record.ts";
+
+needs("net");
 
 /** A node on a free port of this machine. */
 function nodeOf(id: string, options: ClusterNodeOptions = {}): ClusterNode {

@@ -8,6 +8,9 @@ import { MemoryNetwork } from "../../remote/mod.ts";
 import { Cluster, membersOf } from "../support/cluster_nodes.ts";
 import { DeskProtocol } from "../support/desk.ts";
 import { among, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 const SEEDS = [1, 2, 3, 4, 5];
 

@@ -3,7 +3,10 @@ import { ClusterClient, ClusterNode, type ClusterNodeOptions } from "../../clust
 import { ActorSystem } from "../../mod.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, Gates } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
+
+needs("net");
 
 Deno.test("a call to a node that swallows everything delays no call to another, first calls included", async () => {
   await using cluster = new Cluster();

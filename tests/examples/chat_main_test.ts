@@ -4,7 +4,10 @@ import { cleanText } from "../../examples/chat/clean_text.ts";
 import { Client } from "../../examples/chat/client.ts";
 import { readCommandLine, USAGE } from "../../examples/chat/command_line.ts";
 import { LineLimit, LineTooLongError } from "../../examples/chat/line_limit.ts";
+import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
+
+needs("net", "run");
 
 const ROOT = new URL("../../", import.meta.url);
 

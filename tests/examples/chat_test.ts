@@ -14,6 +14,9 @@ import { Client } from "../../examples/chat/client.ts";
 import { OUTGOING_MAX } from "../../examples/chat/connection.ts";
 import { Chat } from "../../examples/chat/server.ts";
 import { LINE_BYTES_MAX } from "../../examples/chat/socket.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("net");
 
 const WELCOME = "* Welcome! What is your name?";
 const GOODBYE = "* The server closes this connection. Goodbye!";

@@ -1,5 +1,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
+import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
+
+needs("net", "read", "run");
 
 const SERVER = "examples/cluster_pingpong/server.ts";
 const CLIENT = "examples/cluster_pingpong/client.ts";

@@ -6,7 +6,10 @@ import { assertEquals } from "@std/assert";
 import { readCommandLine, USAGE } from "../../examples/distributed_kv/command_line.ts";
 import { HELP, Shell } from "../../examples/distributed_kv/shell.ts";
 import { Value, Values } from "../../examples/distributed_kv/values.ts";
+import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
+
+needs("run");
 
 const MAIN = "examples/distributed_kv/main.ts";
 

@@ -1,4 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
+import { needs } from "../support/permissions.ts";
+
+const isGranted = needs("read", "run");
 
 const ROOT = new URL("../../", import.meta.url);
 const EXAMPLES = new URL("examples/", ROOT);
@@ -69,7 +72,7 @@ async function run(args: readonly string[]): Promise<{ code: number; stdout: str
   return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
 }
 
-const texts = await readExamples();
+const texts = isGranted ? await readExamples() : new Map<string, string>();
 const runnable = [...texts].flatMap(([path, text]) => {
   const promised = promisedBy(text);
   return promised === undefined || RUN_BY.has(path) ? [] : [{ path, ...promised }];

@@ -3,7 +3,10 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
 import { Categories } from "../../examples/import/products.ts";
 import { hostImports } from "../../examples/import/products.ts";
+import { needs } from "../support/permissions.ts";
 import { Program } from "../support/program.ts";
+
+needs("read", "write");
 
 Deno.test("import/: it goes on where it was killed, and every product is there once", async () => {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });

@@ -3,7 +3,10 @@ import type { ActorState, ObserverState } from "@cinema/cinema/observer";
 import { Cable } from "../../examples/observer/cable.ts";
 import { readCommandLine, USAGE } from "../../examples/observer/command_line.ts";
 import { MemoryNetwork } from "@cinema/cinema/remote";
+import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
+
+needs("run");
 
 const MAIN = ["--allow-net", "examples/observer/main.ts"];
 

@@ -1,4 +1,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 Deno.test("examples/queens finds the 92 solutions of a chessboard with threads and without, and ends", async () => {
   const { code, stdout, stderr } = await new Deno.Command(Deno.execPath(), {

@@ -1,6 +1,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { deadline } from "@std/async";
+import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
+
+needs("net", "read", "run");
 
 const ROOT = new URL("../../", import.meta.url);
 

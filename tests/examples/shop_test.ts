@@ -1,5 +1,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
+
+needs("run");
 
 Deno.test("shop/: it is killed between charging and shipping, and each order ends shipped or refunded", async () => {
   const permissions = ["--allow-net", "--allow-run", "--allow-read", "--allow-write"];

@@ -3,7 +3,10 @@ import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { ManualClock } from "@cinema/cinema/testing";
 import { hostSignUps, SignUps } from "../../examples/signup/sign_up.ts";
+import { needs } from "../support/permissions.ts";
 import { Program } from "../support/program.ts";
+
+needs("read", "write");
 
 const DAY = 86_400_000;
 

@@ -1,7 +1,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { Collector } from "../../examples/tracing/collector.ts";
+import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { toLines } from "../support/to_lines.ts";
+
+needs("net", "read", "run");
 
 const MAIN = "examples/tracing/main.ts";
 

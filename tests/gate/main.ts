@@ -10,12 +10,15 @@
 
 import { exampleProblems } from "./doc_examples.ts";
 import { type Result, runDeno } from "./run_deno.ts";
-import { benchModule, testModules } from "./shared_isolates.ts";
+import { benchModules, declaringModule, testModules } from "./shared_isolates.ts";
 import { snippetModule } from "./snippets.ts";
-import { countTests, type Tally } from "./tally.ts";
+import { countTests, permissionSkips, type Tally } from "./tally.ts";
 
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
 const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--allow-run"];
+
+const UNDECLARED = "A test file gets permissions only if it calls needs() of tests/support/permissions.ts, and must " +
+  "not use them while it loads";
 
 /** One step: a `deno` command, and how to judge what it printed when its exit code alone does not tell. */
 interface Step {
@@ -53,6 +56,12 @@ const steps: readonly Step[] = [
       snippets,
     ],
     countsTests: true,
+  },
+  // The filter matches no test: what is checked is that files which skip their tests can be loaded.
+  {
+    name: "tests load without permissions",
+    args: ["test", "--no-check", "--config=deno.json", "--filter=/^$/", "tests/"],
+    modules: { "tests/": [await declaringModule(directory, config.exclude)] },
   },
   { name: "types without Deno", args: ["task", "check:web"] },
   // The tool looks at its environment; it reads the schema and nothing is written.
@@ -123,7 +132,7 @@ const steps: readonly Step[] = [
       "--",
       "--smoke",
     ],
-    modules: { "bench/": [await benchModule(directory)] },
+    modules: { "bench/": await benchModules(directory) },
   },
   { name: "growth, a short run", args: ["run", "bench/growth.ts", "--smoke"] },
   {
@@ -177,8 +186,8 @@ async function perform(step: Step): Promise<Tally> {
 
 function judge(step: Step, { success, timedOut, output }: Result): string[] {
   if (timedOut) return ["The step took too long and was ended"];
-  if (!success) return ["The command failed"];
-  return step.inspect?.(output) ?? [];
+  if (!success) return ["The command failed", ...output.includes("run again with the --allow-") ? [UNDECLARED] : []];
+  return [...permissionSkips(output), ...step.inspect?.(output) ?? []];
 }
 
 /** A step that failed counts at least one failure, also when it died before it could count. */

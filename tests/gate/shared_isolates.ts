@@ -5,6 +5,7 @@
  * @module
  */
 
+import type { SourceFile } from "../tidy/shape.ts";
 import { readSources, ROOT } from "../tidy/source_tree.ts";
 
 /** The test files of each folder in these share an isolate. The other tests mostly wait for processes. */
@@ -13,26 +14,49 @@ const SHARED = ["tests/src/", "tests/remote/", "tests/cluster/", "tests/sim/"];
 /** A file that begins with this keeps its own isolate, because it measures the heap or changes global state. */
 const OWN_ISOLATE = "// Needs its own isolate:";
 
-/** Returns modules that run every test of `tests/` once, except in `excluded`. New ones are written to `directory`. */
+/** How a file says that it needs permissions; see `tests/support/permissions.ts`. */
+const DECLARATION = /\b(?:needs|mayBench)\("/;
+
+/** Returns modules that run every test of `tests/` once, except in `excluded`. They are written to `directory`. */
 export async function testModules(directory: string, excluded: readonly string[]): Promise<string[]> {
-  const files = (await readSources("_test.ts")).filter(({ path }) => isIn(path, ["tests/"]) && !isIn(path, excluded));
   const groups = Map.groupBy(
-    files,
+    await testFiles(excluded),
     ({ path, text }) => isIn(path, SHARED) && !text.startsWith(OWN_ISOLATE) ? path.replace(/[^/]+$/, "") : path,
   );
-  return await Promise.all(groups.entries().map(([name, group]) => combine(directory, name, group)));
+  return (await Promise.all(groups.entries().map(([name, group]) => byPermissions(directory, name, group)))).flat();
 }
 
-/** Writes a module with all benchmarks to `directory`, and returns its path. */
-export async function benchModule(directory: string): Promise<string> {
+/** Writes modules with all benchmarks to `directory`, and returns their paths. */
+export async function benchModules(directory: string): Promise<string[]> {
   const files = (await readSources("_bench.ts")).filter(({ path }) => isIn(path, ["bench/"]));
-  return await combine(directory, "bench/", files);
+  return await byPermissions(directory, "bench/", files);
 }
 
-async function combine(directory: string, name: string, files: readonly { readonly path: string }[]): Promise<string> {
-  if (files.length === 1) return files[0]!.path;
-  const module = `${directory}/${name.replaceAll("/", "_")}all.ts`;
-  await Deno.writeTextFile(module, files.map(({ path }) => `import "${new URL(path, ROOT)}";\n`).join(""));
+/** Writes a module with the test files that need permissions to `directory`, and returns its path. */
+export async function declaringModule(directory: string, excluded: readonly string[]): Promise<string> {
+  const files = (await testFiles(excluded)).filter(({ text }) => DECLARATION.test(text));
+  return await combine(`${directory}/declaring.ts`, files.map(({ path }) => path));
+}
+
+async function testFiles(excluded: readonly string[]): Promise<SourceFile[]> {
+  return (await readSources("_test.ts")).filter(({ path }) => isIn(path, ["tests/"]) && !isIn(path, excluded));
+}
+
+/** Files that declare no permissions get none, so that they fail here if they would fail in plain `deno test`. */
+async function byPermissions(directory: string, name: string, files: readonly SourceFile[]): Promise<string[]> {
+  const stem = `${directory}/${name.replaceAll(/\W/g, "_")}`;
+  const groups = Map.groupBy(files, ({ text }) => DECLARATION.test(text));
+  return await Promise.all(
+    groups.entries().map(([declares, group]) => {
+      const paths = group.map(({ path }) => path);
+      return declares ? combine(`${stem}.ts`, paths) : combine(`${stem}.bare.ts`, ["tests/gate/revoke.ts", ...paths]);
+    }),
+  );
+}
+
+async function combine(module: string, paths: readonly string[]): Promise<string> {
+  if (paths.length === 1) return paths[0]!;
+  await Deno.writeTextFile(module, paths.map((path) => `import "${new URL(path, ROOT)}";\n`).join(""));
   return module;
 }
 

@@ -4,6 +4,11 @@ export interface Tally {
   readonly failed: number;
 }
 
+/** The lines of `output` that show that a test or a benchmark was skipped for lack of a permission. */
+export function permissionSkips(output: string): string[] {
+  return output.match(/^(?:Skipped for lack of permissions: .*|.* \(needs --allow-.*\) \.\.\. ignored)/gm) ?? [];
+}
+
 /** Reads from the output of `deno test` how many tests passed and failed; all zero when it never got to the end. */
 export function countTests(output: string): Tally {
   // `ok | 12 passed (3 steps) | 0 failed (2s)`; the last such line counts, since tests may print one too.

@@ -4,6 +4,9 @@
 import { assertEquals } from "@std/assert";
 import { delay } from "@std/async/delay";
 import { among, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 /** Several rounds of probing: each node probes one other per second. */
 const QUIET_MS = 3_000;

@@ -3,6 +3,9 @@
 import { assert } from "@std/assert";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { payUnderKills } from "../support/payments_kills.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("read", "write", "run");
 
 for (const durability of ["power-cut", "crash"] as const) {
   Deno.test(`An answered change is there after kill -9, and everything has happened once (${durability})`, async () => {

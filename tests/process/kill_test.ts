@@ -2,6 +2,9 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { among, type NodeError, type NodeProcess, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 const LOCAL = { options: { preset: "local" } } as const;
 

@@ -2,6 +2,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { among, NodeProcess, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("net", "run");
 
 Deno.test("among ends every process of a test that fails, and the failure shows what they have said", async () => {
   const pids: number[] = [];

@@ -4,7 +4,10 @@
 
 import { assertEquals } from "@std/assert";
 import { among, type NodeProcess } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
 import { startProxied } from "./proxied.ts";
+
+needs("net");
 
 const FAST = { gossip: { interval: 50, suspectTimeout: 600 } };
 

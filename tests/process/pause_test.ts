@@ -3,6 +3,9 @@
 
 import { assertEquals } from "@std/assert";
 import { among, type NodeProcess, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 /**
  * Both are slow enough that a member which merely waits for a busy processor is not taken for one that stands still.

@@ -2,6 +2,9 @@
 
 import { assertEquals } from "@std/assert";
 import { among, NodeProcess, startCluster } from "../support/node_process.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("run");
 
 const LOCAL = { options: { preset: "local" } } as const;
 

@@ -1,5 +1,8 @@
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { orderUnderKills } from "../support/orders_kills.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("read", "write", "run");
 
 Deno.test("Orders end done or undone, whenever their process is killed, and a service outside does each thing once", async () => {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });

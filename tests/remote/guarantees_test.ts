@@ -4,8 +4,11 @@
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { ConnectError, NoRouteError } from "../../remote/mod.ts";
 import { DeskProtocol, Office } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 import { storm } from "../support/storm.ts";
+
+needs("net");
 
 const SEEDS = [1, 2, 3, 4, 5];
 

@@ -6,8 +6,11 @@ import type { ClientEvent } from "../../remote/mod.ts";
 import { KeyRing } from "../../remote/keys.ts";
 import { EncryptedConnection } from "../../remote/transport/encrypted.ts";
 import { DeskProtocol, Office } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
 import { pipe } from "../support/pipe.ts";
 import { recordAll } from "../support/record.ts";
+
+needs("net");
 
 const SECRET = new Uint8Array(32).fill(7);
 const NONE = new Uint8Array(0);

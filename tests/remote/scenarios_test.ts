@@ -6,9 +6,12 @@ import { ConnectionLostError, json, MemoryNetwork, protocol } from "../../remote
 import { encodeHandshake } from "../../remote/wire/handshake_codec.ts";
 import { framesOf } from "../support/frames.ts";
 import { DeskProtocol, type Echo, Office, roundTrip } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 import { ManualClock } from "../../src/testing/mod.ts";
 import { Seeded } from "../support/seeded.ts";
+
+needs("net", "run");
 
 /** Answers after a random number of turns of the event loop, so that replies come in any order. */
 class Dawdler extends Actor<Echo> {

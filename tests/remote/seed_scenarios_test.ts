@@ -3,6 +3,9 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { ConnectError, RemoteClient } from "../../remote/mod.ts";
 import { Office } from "../support/desk.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("net");
 
 Deno.test("a server that listens on 127.0.0.1 is reached there, and at no other address of its machine", async () => {
   await using office = await Office.open();

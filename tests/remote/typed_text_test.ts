@@ -11,6 +11,9 @@ import { checkOptions } from "../../remote/options.ts";
 import { tlsTransport } from "../../remote/transport/tls.ts";
 import { cleanAddress } from "../../remote/typed_text.ts";
 import { Authority, type Certificate } from "../support/certificates.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("net");
 
 const authority = await Authority.create("authority");
 const pair = await authority.issue("node");

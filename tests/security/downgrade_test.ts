@@ -16,7 +16,10 @@ import { Dialler, KeyRing } from "../../remote/spi.ts";
 import { DeskProtocol, Office } from "../support/desk.ts";
 import { Authority } from "../support/certificates.ts";
 import { framesOf } from "../support/frames.ts";
+import { needs } from "../support/permissions.ts";
 import { lostIsEnded } from "./stranger.ts";
+
+needs("net");
 
 const key = "a secret of 32 random bytes or more";
 const note = new TextEncoder().encode(JSON.stringify({ n: 1 }));

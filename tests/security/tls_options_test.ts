@@ -6,7 +6,10 @@ import { MemoryNetwork, MessageRouter, RemoteServer } from "../../remote/mod.ts"
 import { HANDSHAKES_MAX } from "../../remote/limits.ts";
 import { tlsTransport } from "../../remote/transport/tls.ts";
 import { Authority } from "../support/certificates.ts";
+import { needs } from "../support/permissions.ts";
 import { lostIsEnded } from "./stranger.ts";
+
+needs("net");
 
 const authority = await Authority.create("authority");
 const good = { ...await authority.issue("server"), ca: authority.cert };

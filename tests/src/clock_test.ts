@@ -4,6 +4,9 @@ import { assertEquals, assertGreaterOrEqual, assertLess } from "@std/assert";
 import { Actor, ActorSystem, type Context, type Message } from "../../mod.ts";
 import { type Clock, systemClock } from "../../src/clock.ts";
 import { DEADLINE_TICK_MS, TIMER_MAX_MS } from "../../src/limits.ts";
+import { needs } from "../support/permissions.ts";
+
+needs("read");
 
 /** A timer as the platform was asked for it. */
 interface PlatformTimer {

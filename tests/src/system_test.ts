@@ -263,7 +263,7 @@ Deno.test("onUnobservedFailure may throw: the actor ends all the same, and the e
     };
     await using system = new ActorSystem({ onUnobservedFailure });
     const events = () => system.actors.length;
-    system.spawn(() => new Scripted({ started: boom }));
+    await system.spawn(() => new Scripted({ started: boom })).closed;
     await new Promise((resolve) => setTimeout(resolve, 0));
     assertEquals([told.length, uncaught, events()], [1, ["of the caller"], 0]);
   } finally {

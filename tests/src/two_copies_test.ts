@@ -1,6 +1,11 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as first from "../../mod.ts";
 import { Consumer } from "../support/pack.ts";
+import { needs } from "../support/permissions.ts";
+
+const isGranted = needs("read", "run");
+
+type SecondCopy = typeof first & Record<string, unknown>;
 
 const ENTRIES = [
   "mod.ts",
@@ -12,16 +17,16 @@ const ENTRIES = [
 ];
 
 /** A second copy of the library, as a package brings it that needs another version: the same files by other names. */
-async function secondCopy(): Promise<typeof first & Record<string, unknown>> {
+async function secondCopy(): Promise<SecondCopy> {
   await using packed = await Consumer.create({});
   return await exportsOf(`file://${packed.folder}/package/`);
 }
 
-async function exportsOf(root: string): Promise<typeof first & Record<string, unknown>> {
+async function exportsOf(root: string): Promise<SecondCopy> {
   return Object.assign({}, ...await Promise.all(ENTRIES.map((entry) => import(root + entry))));
 }
 
-const second = await secondCopy();
+const second = isGranted ? await secondCopy() : first as SecondCopy;
 
 interface Take extends first.Message<number> {
   type: "take";

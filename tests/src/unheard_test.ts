@@ -8,9 +8,12 @@ import {
   type Message,
   SupervisorStrategy,
 } from "../../mod.ts";
+import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { recordEvents } from "../support/record.ts";
 import { VirtualSystem } from "../support/virtual.ts";
+
+needs("run");
 
 interface Get extends Message<number> {
   type: "get";

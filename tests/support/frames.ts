@@ -70,9 +70,3 @@ export function randomEnvelope(random: Seeded, payloadMax = 300): Envelope {
     control: random.pick(CONTROLS),
   });
 }
-
-/** The rows of `cinema_rs_frames.tsv`: frames that were captured from a running Cinema-rs 0.1. */
-export async function readCapture(): Promise<string[][]> {
-  const text = await Deno.readTextFile(new URL("cinema_rs_frames.tsv", import.meta.url));
-  return text.split("\n").filter((line) => line !== "" && !line.startsWith("#")).map((line) => line.split("\t"));
-}

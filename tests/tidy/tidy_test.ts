@@ -1,4 +1,5 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
+import { needs } from "../support/permissions.ts";
 import {
   checkEntry,
   checkFirstDoc,
@@ -13,12 +14,15 @@ import {
 import { importRefusal } from "./layers.ts";
 import { isThere, readSources, readText } from "./source_tree.ts";
 
-const sources = await readSources(".ts");
-const scripts = await readSources(".js");
-const texts = await readSources(".md");
+const isGranted = needs("read");
+
+const sources = isGranted ? await readSources(".ts") : [];
+const scripts = isGranted ? await readSources(".js") : [];
+const texts = isGranted ? await readSources(".md") : [];
 
 // What may stand in these files is what the others may not contain: they name it.
-const speaksOfRules = (path: string): boolean => path.startsWith("tests/tidy/") || path.startsWith(".github/");
+const speaksOfRules = (path: string): boolean =>
+  path.startsWith("tests/tidy/") || path.startsWith(".github/") || path === "tests/support/permissions.ts";
 
 /** Registers a test that fails with one line for each problem that `check` finds in `files`. */
 function tidy(rule: string, files: readonly SourceFile[], check: (file: SourceFile) => string[]): void {

@@ -4,9 +4,12 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { ClusterClient, type ClusterEvent, ClusterNode } from "../../../cluster/mod.ts";
 import { Actor, ActorSystem, CinemaError, type Context, type Terminated } from "../../../mod.ts";
 import { BindError } from "../../../remote/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { rustFrame, RustNode } from "../../support/rust_node.ts";
 import { toHex } from "../../support/frames.ts";
 import { KvProtocol, KvStore, RUST_STORE } from "./stage.ts";
+
+needs("net");
 
 const FAST = { interval: 20, suspectTimeout: 400 } as const;
 

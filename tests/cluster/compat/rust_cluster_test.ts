@@ -9,8 +9,11 @@ import { ActorSystem, systemClock, systemRandom } from "../../../mod.ts";
 import { BindError, type Connection, LocalNode, MessageRouter } from "../../../remote/mod.ts";
 import { tcpTransport } from "../../../remote/spi.ts";
 import { fromHex, toHex } from "../../support/frames.ts";
+import { needs } from "../../support/permissions.ts";
 import { rustFrame, RustNode } from "../../support/rust_node.ts";
 import { KvProtocol, KvStore, RUST_STORE } from "./stage.ts";
+
+needs("net");
 
 /** A bridge on a free port of this machine. */
 class Bridge implements AsyncDisposable {

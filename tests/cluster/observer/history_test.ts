@@ -1,8 +1,11 @@
 import { assertEquals } from "@std/assert";
 import { type HistorySample, observer } from "../../../cluster/observer/mod.ts";
 import { get } from "../../support/observer.ts";
+import { needs } from "../../support/permissions.ts";
 import { runProgram } from "../../support/program.ts";
 import { act, boom, Stage } from "../../support/scripted.ts";
+
+needs("run");
 
 Deno.test("the last two minutes are there at the first look, and end with the system", async () => {
   const stage = new Stage();

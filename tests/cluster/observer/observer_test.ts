@@ -6,7 +6,10 @@ import { runtimeOf } from "../../../src/system.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol } from "../../support/desk.ts";
 import { get, HERE, stateOf } from "../../support/observer.ts";
+import { needs } from "../../support/permissions.ts";
 import { act, boom, hang, Stage } from "../../support/scripted.ts";
+
+needs("net");
 
 /** The events of a stream: the name and the data of each, as they come. */
 async function* eventsOf({ body }: Response): AsyncGenerator<[string, unknown]> {

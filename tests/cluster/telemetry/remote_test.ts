@@ -20,7 +20,10 @@ import { ManualClock } from "../../../src/testing/mod.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, type Echo, Office } from "../../support/desk.ts";
 import { MemoryTelemetry } from "../../support/otel.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
+
+needs("net");
 
 const local = { hostname: "127.0.0.1", port: 0 } as const;
 const text = (value: unknown): Uint8Array => json<unknown>().encode(value) as Uint8Array;

@@ -7,8 +7,11 @@ import { ThreadError, type ThreadEvent, threadModule, Threads } from "../../../c
 import { ConnectionLostError } from "../../../remote/mod.ts";
 import { Entities } from "../../../src/durable/mod.ts";
 import { ManualClock, TestProbe } from "../../../src/testing/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { ask, Clerks, FLAG, Flags, type Job, JobProtocol } from "./clerks.ts";
 import { Rooms, RoomThreads } from "./rooms.ts";
+
+needs("read", "run");
 
 function short(event: ThreadEvent | undefined): string {
   if (event === undefined || event.kind === "missed") return "nothing";

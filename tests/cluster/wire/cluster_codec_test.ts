@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import protobuf from "protobufjs";
+import schema from "../../../proto/cluster.proto" with { type: "text" };
 import type { Packet } from "../../../cluster/membership/messages.ts";
 import { ClusterCodec } from "../../../cluster/wire/cluster_codec.ts";
 import { RECORDS_MAX } from "../../../cluster/wire/limits.ts";
@@ -19,7 +20,6 @@ import { fromHex, toHex } from "../../support/frames.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const permissions = "none";
-const schema = await Deno.readTextFile(new URL("../../../proto/cluster.proto", import.meta.url));
 const ClusterMessage = protobuf.parse(schema).root.lookupType("cinema.ClusterMessage");
 
 /** What the codec makes of a packet that it wrote itself. */

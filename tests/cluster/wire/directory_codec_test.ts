@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import protobuf from "protobufjs";
+import schema from "../../../proto/cluster.proto" with { type: "text" };
 import { ClusterCodec } from "../../../cluster/wire/cluster_codec.ts";
 import type { DirectoryMessage } from "../../../cluster/wire/directory_codec.ts";
 import { CHANGES_MAX } from "../../../cluster/wire/limits.ts";
@@ -18,7 +19,6 @@ import { fromHex, toHex } from "../../support/frames.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const permissions = "none";
-const schema = await Deno.readTextFile(new URL("../../../proto/cluster.proto", import.meta.url));
 const ClusterMessage = protobuf.parse(schema).root.lookupType("cinema.ClusterMessage");
 
 function decode(bytes: Uint8Array): DirectoryMessage {

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertNotStrictEquals, assertStrictEquals, assertThrows } from "@std/assert";
 import protobuf from "protobufjs";
+import schema from "../../../proto/cluster.proto" with { type: "text" };
 import { type MemberRecord, STATUSES } from "../../../cluster/membership/member.ts";
 import type { Update } from "../../../cluster/membership/messages.ts";
 import { parseAddress } from "../../../cluster/node/address.ts";
@@ -7,11 +8,11 @@ import { checkAddress, decodeRecord, decodeUpdate, encodeRecord, fixed32 } from 
 import { Reader, StringCache } from "../../../remote/spi.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { nodeInfo, randomRecord, randomUpdate, recordOf, updateOf } from "../../support/cluster_records.ts";
-import { fromHex, readCapture, readFrames, toHex } from "../../support/frames.ts";
+import { capture } from "../../support/capture.ts";
+import { fromHex, readFrames, toHex } from "../../support/frames.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const permissions = "none";
-const schema = await Deno.readTextFile(new URL("../../../proto/cluster.proto", import.meta.url));
 const { root } = protobuf.parse(schema);
 const NodeInfo = root.lookupType("cinema.NodeInfo");
 
@@ -241,8 +242,6 @@ Deno.test({
     assertEquals(toHex(ClusterMessage.encode(message).finish()), toHex(payload));
   },
 });
-
-const capture = await readCapture();
 
 Deno.test("every member in every captured gossip of Cinema-rs is read, and written byte for byte", () => {
   let members = 0;

@@ -12,9 +12,12 @@ import {
 import { checkClient } from "../../../remote/spi.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { DeskProtocol, Office, roundTrip } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { watch } from "../../support/signals.ts";
+
+needs("net");
 
 /** Resolves with the next event of that kind. */
 async function next<K extends ClientEvent["kind"]>(client: RemoteClient, kind: K): Promise<ClientEvent & { kind: K }> {

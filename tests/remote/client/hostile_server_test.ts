@@ -6,9 +6,12 @@ import { json } from "../../../remote/mod.ts";
 import type { Envelope } from "../../../remote/wire/frame.ts";
 import { encodeHandshake } from "../../../remote/wire/handshake_codec.ts";
 import { Office, roundTrip } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { Seeded } from "../../support/seeded.ts";
+
+needs("net");
 
 // What a server does with clients that break the rules. Whatever it is, others are served.
 

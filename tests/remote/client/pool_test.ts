@@ -2,6 +2,9 @@ import { assertEquals, assertNotStrictEquals, assertRejects, assertStrictEquals 
 import { ConnectError, ConnectionPool } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("net");
 
 Deno.test("a pool gives everybody the same client, also while it connects", async () => {
   await using office = await Office.open();

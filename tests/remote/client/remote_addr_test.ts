@@ -10,8 +10,11 @@ import {
 } from "../../../mod.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "../../../remote/mod.ts";
 import { DeskProtocol, Office, roundTrip, untyped } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { recordAll } from "../../support/record.ts";
 import { CountingSignal } from "../../support/signals.ts";
+
+needs("net");
 
 Deno.test("send() resolves with the decoded reply", async () => {
   await using office = await Office.open();

@@ -9,6 +9,9 @@ import {
 import { writableTo } from "../../../remote/client/writable.ts";
 import { ConnectionLostError, json, MemoryNetwork, NoRouteError, protocol } from "../../../remote/mod.ts";
 import { type DeskMessage, DeskProtocol, type Note, Office, roundTrip } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("net");
 
 /** An address whose tells end as the test says, and what they were. */
 function stage(...results: (SendResult | Promise<SendResult>)[]) {

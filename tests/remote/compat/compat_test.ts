@@ -14,9 +14,12 @@ import {
 } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { watch } from "../../support/signals.ts";
+
+needs("net");
 
 // Both sides of the mode for peers of Cinema-rs 0.1, against frames that the running original was seen to send.
 

@@ -3,7 +3,10 @@ import { MemoryNetwork } from "../../../remote/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { Stranger } from "../../security/stranger.ts";
 import { Office } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
+
+needs("net");
 
 Deno.test("an older session of a client has ended before the newer one is welcomed", async () => {
   await using office = await Office.open();

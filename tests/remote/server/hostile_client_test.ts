@@ -12,8 +12,11 @@ import {
 } from "../../../remote/mod.ts";
 import type { Envelope } from "../../../remote/wire/frame.ts";
 import { type DeskMessage, DeskProtocol } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
+
+needs("net");
 
 // What a client does with servers that break the rules.
 

@@ -5,6 +5,9 @@ import { CINEMA_RS } from "../../../remote/compat/cinema_rs.ts";
 import { CodecTable } from "../../../remote/protocol.ts";
 import { Routes, routesOf } from "../../../remote/server/router.ts";
 import { Desk, DeskProtocol, Gates, Office, untyped } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("net");
 
 Deno.test("MessageRouter finds an actor by its name and the name of the message", async () => {
   await using system = new ActorSystem();

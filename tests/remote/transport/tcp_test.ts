@@ -4,6 +4,9 @@ import { isPortClosed } from "../../../remote/transport/choose.ts";
 import { TcpListener, tcpTransport } from "../../../remote/transport/tcp.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { testTransport } from "../../conformance/transport_suite.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("net");
 
 /** This file also runs on Node.js and Bun, which read and accept by themselves. */
 const ON_DENO = { ignore: !("Deno" in globalThis) };

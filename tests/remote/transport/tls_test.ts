@@ -5,6 +5,9 @@ import type { Connection, Listener, Transport } from "../../../remote/transport/
 import { testTransport } from "../../conformance/transport_suite.ts";
 import { Authority } from "../../support/certificates.ts";
 import { DeskProtocol, Office } from "../../support/desk.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("net");
 
 const authority = await Authority.create("authority");
 const stranger = await Authority.create("stranger");

@@ -4,7 +4,8 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import { decodeEnvelope, type Envelope, FrameDecoder } from "../../../remote/wire/frame.ts";
 import { StringCache } from "../../../remote/wire/string_cache.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
-import { envelopeOf, framesOf, fromHex, readCapture, readFrames, toHex } from "../../support/frames.ts";
+import { capture } from "../../support/capture.ts";
+import { envelopeOf, framesOf, fromHex, readFrames, toHex } from "../../support/frames.ts";
 
 const add = { messageType: "calc.Add", payload: new Uint8Array([8, 5]), correlationId: 1 };
 
@@ -90,8 +91,6 @@ for (const [name, hex, expected] of ODD) {
     },
   });
 }
-
-const capture = await readCapture();
 
 Deno.test("every captured frame is read, and written byte for byte", () => {
   for (const [kind, name, hex = ""] of capture) {

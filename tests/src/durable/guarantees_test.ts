@@ -1,9 +1,12 @@
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { Kept, Plain } from "./accounts.ts";
 import { inFolder } from "./engines.ts";
 import { FaultyStore } from "./faulty_store.ts";
 import { GUARANTEES } from "./guarantees.ts";
+
+needs("read", "write");
 
 for (const [sentence, check] of GUARANTEES) {
   for (const kind of [Plain, Kept]) {

@@ -1,8 +1,11 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { add, Balance, Kept, live, Plain } from "./accounts.ts";
 import { engineOf } from "./engines.ts";
+
+needs("read", "write");
 
 const test = (name: string, fn: () => Promise<void>) => Deno.test({ name, permissions: "none", fn });
 

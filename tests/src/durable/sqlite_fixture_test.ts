@@ -6,10 +6,14 @@ import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, SqliteStore } from "../../../src/durable/mod.ts";
 import { FORMAT_VERSION, FORMATS, migrationFrom } from "../../../src/durable/store/sqlite/formats.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
 import { Account, Accounts, Balance, Diaries, Diary, trip, Trips } from "./fixtures/actors.ts";
 
+const isGranted = needs("read");
+
 const FIXTURES = new URL("fixtures/", import.meta.url);
+const fixtures = isGranted ? [...Deno.readDirSync(FIXTURES)] : [];
 
 /** Makes a store of SQL, since a file of SQLite is no text. */
 async function build(name: string, path: string): Promise<void> {
@@ -26,7 +30,7 @@ function schemaOf(path: string): unknown[] {
   return schema.map((row) => ({ ...row }));
 }
 
-for (const { name } of Deno.readDirSync(FIXTURES)) {
+for (const { name } of fixtures) {
   if (!name.endsWith(".sql")) continue;
   Deno.test(`A store is opened as it was kept in ${name}, and actors find everything in it`, () =>
     inFolder(async (folder) => {
@@ -60,7 +64,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
     }));
 }
 
-for (const { name } of Deno.readDirSync(FIXTURES)) {
+for (const { name } of fixtures) {
   if (!name.startsWith("format_")) continue;
   Deno.test(`Workflows continue from ${name}, and repeat no step`, () =>
     inFolder(async (folder) => {
@@ -80,7 +84,7 @@ for (const { name } of Deno.readDirSync(FIXTURES)) {
     }));
 }
 
-for (const { name } of Deno.readDirSync(FIXTURES)) {
+for (const { name } of fixtures) {
   const version = Number(/^format_(\d+)\.sql$/.exec(name)?.[1]);
   if (Number.isNaN(version)) continue;
   Deno.test(`The tables of format ${version} are as released, and migrate to those of a new store`, () =>

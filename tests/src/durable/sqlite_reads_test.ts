@@ -2,7 +2,10 @@ import { assertEquals } from "@std/assert";
 import { Reads } from "../../../src/durable/store/sqlite/reads.ts";
 import type { Query } from "../../../src/durable/store/sqlite/requests.ts";
 import { SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
+import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
+
+needs("read", "write");
 
 /** Asks for some queries at once, and says how each went. A thread answers two at a time, and fails for query 3. */
 async function askAll(numbers: readonly number[]): Promise<{ answers: string[]; asked: number[][] }> {

@@ -1,7 +1,10 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { CommitSlot, serveSlot } from "../../../src/durable/store/sqlite/commit_slot.ts";
 import { SqliteError, SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
+import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
+
+needs("read", "write");
 
 /** Runs a test with a thread whose statement 0 inserts a row, and whose statement 1 deletes one. */
 function withThread(test: (thread: SqliteThread) => Promise<void>): Promise<void> {

@@ -4,8 +4,11 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError, StoreLostError } from "../../../src/durable/mod.ts";
 import { hasOwnDisks, runText } from "../../support/own_disk.ts";
+import { needs } from "../../support/permissions.ts";
 import { add, live, Plain } from "./accounts.ts";
 import { engineOf, inFolder, state, turn, Writer } from "./engines.ts";
+
+needs("read", "write");
 
 /** Opens a store that is refused, and returns why. */
 async function refusal(path: string | URL): Promise<string> {

@@ -4,9 +4,12 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
 import type { ExclusiveStore } from "../../../src/durable/store/store.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
+import { needs } from "../../support/permissions.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
 import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
+
+needs("read", "write");
 
 /** Runs a test with as many empty stores as it takes. */
 async function withStores(act: (...stores: SqliteStore[]) => Promise<void>): Promise<void> {

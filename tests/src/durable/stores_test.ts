@@ -1,6 +1,9 @@
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { engineOf, inFolder } from "./engines.ts";
 import { STORE_RULES } from "./store_rules.ts";
+
+needs("read", "write");
 
 for (const [sentence, check] of STORE_RULES) {
   Deno.test(`${sentence} (in memory)`, () => check(engineOf(new MemoryStore())));

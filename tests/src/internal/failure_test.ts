@@ -13,8 +13,11 @@ import {
   type Terminated,
 } from "../../../mod.ts";
 import { TestProbe } from "../../../src/testing/mod.ts";
+import { needs } from "../../support/permissions.ts";
 import { deadLetters, recordEvents } from "../../support/record.ts";
 import { act, boom, type Child, type Do, parentOf, Scripted, Stage } from "../../support/scripted.ts";
+
+needs("run");
 
 const restart = SupervisorStrategy.restart(2, 1_000);
 

@@ -11,7 +11,10 @@ import {
 } from "../../../mod.ts";
 import { Scheduler } from "../../../src/internal/scheduler.ts";
 import { TURNS_PER_LOOK, TURNS_PER_YIELD, YIELD_AFTER_MS } from "../../../src/limits.ts";
+import { needs } from "../../support/permissions.ts";
 import { spawnTaker, take } from "../../support/taker.ts";
+
+needs("net");
 
 /** A clock on which each turn takes as long as the test says; counts looks and yields. */
 class TurnClock implements Clock {

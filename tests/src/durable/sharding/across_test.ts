@@ -21,9 +21,12 @@ import {
   type Workflow,
   workflow,
 } from "../../../../src/durable/mod.ts";
+import { needs } from "../../../support/permissions.ts";
 import { VirtualSystem } from "../../../support/virtual.ts";
 import { inFolder } from "../engines.ts";
 import { Nodes } from "./nodes.ts";
+
+needs("read", "write");
 
 interface Add extends Message<number> {
   readonly type: "add";
