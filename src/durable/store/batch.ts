@@ -4,6 +4,7 @@
  */
 
 import { EVENT_ID_STEP } from "../limits.ts";
+import type { RunRow } from "./runs.ts";
 import type { AnsweredId, AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow, Turn } from "./turn.ts";
 
 /** An event with its place among all events of its shard. */
@@ -18,6 +19,7 @@ export interface Writes {
   isCompacted: boolean;
   state: StateRow | undefined;
   snapshot: StateRow | undefined;
+  run: RunRow | undefined;
   readonly events: PlacedEvent[];
   answered: Map<string, AnsweredRow>;
   timers: Map<string, TimerRow | undefined>;
@@ -60,7 +62,7 @@ export class Batch {
     if (turn.isDeleted) {
       writes.isDeleted = true;
       writes.isCompacted = false;
-      writes.state = writes.snapshot = undefined;
+      writes.state = writes.snapshot = writes.run = undefined;
       writes.timers = NO_TIMERS;
     }
     if (turn.isCompacted) {
@@ -74,6 +76,7 @@ export class Batch {
     if (spent !== undefined) { for (const one of spent) this.spent.push(one); }
     if (state !== undefined) writes.state = state;
     if (snapshot !== undefined) writes.snapshot = snapshot;
+    if (turn.run !== undefined) writes.run = turn.run;
     if (events !== undefined) {
       let id = position * EVENT_ID_STEP;
       for (const { seq, version, name, text, at } of events) {
@@ -95,6 +98,7 @@ export class Batch {
         isCompacted: false,
         state: undefined,
         snapshot: undefined,
+        run: undefined,
         events: [],
         answered: NO_ANSWERS,
         timers: NO_TIMERS,

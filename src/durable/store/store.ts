@@ -7,6 +7,7 @@ import type { Clock } from "../../clock.ts";
 import { systemRandom } from "../../random.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import type { Batch, PlacedEvent } from "./batch.ts";
+import type { JournalKey, ListedRun, RunCounts, UnfinishedStatus } from "./runs.ts";
 import type { SharedStore } from "./shared_store.ts";
 import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
@@ -142,6 +143,14 @@ export interface ShardStore {
   nextTimerAt(now: number): Promise<number | undefined>;
   /** The next page of the messages that actors of this shard have sent and that were not handled, in their order. */
   tells(after: TellId | undefined): Promise<readonly TellRow[]>;
+  /** Counts the unfinished workflows of a kind in this shard. */
+  countRuns(kind: string): Promise<RunCounts>;
+  /** The next page of this shard's workflows of a kind with a status, oldest first. */
+  runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]>;
+  /** The next `PAGE_ROWS` journals of a kind, in the order of their keys. They may include those of other shards. */
+  journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]>;
+  /** Records that the rows of a kind's workflows in this shard are up to date. Does nothing unless the claim holds. */
+  markIndexed(kind: string, claim: Claim): Promise<void>;
   /** The events of a kind among the next page of all events, in the order in which they were stored. */
   history(kind: string, afterId: number): Promise<HistoryPage>;
   /** The id of the last event that a projection has processed. */

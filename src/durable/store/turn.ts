@@ -3,6 +3,8 @@
  * @module
  */
 
+import type { RunRow } from "./runs.ts";
+
 /**
  * A whole state as JSON. `version` counts the migrations that its code knew. `missing` lists, as JSON, the fields of
  * the initial state that it does not have, so that they are not given their defaults later.
@@ -88,6 +90,8 @@ export class Turn {
   tells: Pick<TellRow, "target" | "text">[] | undefined;
   /** The tell that this turn handles. The commit deletes its row, so only one turn can handle it. */
   handled: TellId | undefined;
+  /** The row of a workflow, if the turn changes it. */
+  run: RunRow | undefined;
   /** Whether the turn deletes the actor's earlier state and timers. */
   isDeleted = false;
   /** Whether `state` replaces all events so far. */
@@ -101,7 +105,7 @@ export class Turn {
   /** The number of characters to store. */
   get length(): number {
     let length = (this.state?.text.length ?? 0) + (this.snapshot?.text.length ?? 0) +
-      (this.answered?.answer.length ?? 0);
+      (this.answered?.answer.length ?? 0) + (this.run?.text.length ?? 0);
     if (this.events !== undefined) { for (const { text } of this.events) length += text.length; }
     if (this.tells !== undefined) { for (const { text } of this.tells) length += text.length; }
     this.timers?.forEach((timer) => length += timer?.text.length ?? 0);

@@ -3,6 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/durable/limits.ts";
 import type { PlacedEvent } from "../../../src/durable/store/batch.ts";
+import type { RunRow } from "../../../src/durable/store/runs.ts";
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../src/durable/store/store.ts";
 import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "./engines.ts";
@@ -367,5 +368,50 @@ rule(
     assertEquals([await engine.cursor("p"), await engine.cursor("q")], [9, 8]);
     await engine.forgetCursor("p");
     assertEquals([await engine.cursor("p"), await engine.cursor("q")], [0, 8]);
+  },
+);
+
+const run = (status: RunRow["status"], startedAt?: number, text = ""): RunRow => ({
+  status,
+  version: "0",
+  startedAt,
+  endedAt: undefined,
+  text,
+});
+
+rule("ShardStore counts and lists the unfinished workflows of a kind, by the last row of each", async (engine) => {
+  const writer = await Writer.of(engine);
+  const why = JSON.stringify('a "bug"\n\0');
+  await writer.write(
+    turn("k/a", { run: run("running", 30) }),
+    turn("k/b", { run: run("running", 20) }),
+    turn("k/c", { run: run("undoing", 10) }),
+    turn("k/d", { run: run("running", 5) }),
+    turn("k/d", { run: run("done", 5) }),
+    turn("k/e", { run: run("running", 5) }),
+    turn("kk/a", { run: run("held", 1, why) }),
+    // The time of its first event stands in for that of its start.
+    turn("k/old", { state: state("0"), events: [event(1), event(2)], run: run("held", undefined, why) }),
+  );
+  await writer.write(turn("k/a", { run: run("held", undefined, why) }), turn("k/e", { isDeleted: true }));
+  assertEquals(await engine.countRuns("k"), { position: 10, isIndexed: true, unfinished: 4, held: 2 });
+  const held = [{ stream: "k/a", startedAt: 30, text: why }, { stream: "k/old", startedAt: 1_001, text: why }];
+  assertEquals(await engine.runs("k", "held", undefined), held);
+  assertEquals(await engine.runs("k", "held", held[0]), held.slice(1));
+  assertEquals(await engine.runs("k", "running", undefined), [{ stream: "k/b", startedAt: 20, text: "" }]);
+});
+
+rule(
+  "ShardStore.journals lists the keys of a kind, and whether their rows say that they have ended",
+  async (engine) => {
+    const writer = await Writer.of(engine);
+    await writer.write(
+      turn("k/", { state: state("0") }),
+      turn("k/a", { state: state("0"), run: run("undone", 1) }),
+      turn("k/a b", { state: state("0"), run: run("held", 1) }),
+      turn("kk/a", { state: state("0") }),
+    );
+    const all = [{ key: "", hasEnded: false }, { key: "a", hasEnded: true }, { key: "a b", hasEnded: false }];
+    assertEquals([await engine.journals("k", undefined), await engine.journals("k", "a")], [all, all.slice(2)]);
   },
 );

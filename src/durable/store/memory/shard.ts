@@ -6,6 +6,7 @@
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent, Writes } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
+import { type JournalKey, type ListedRun, type RunCounts, UNFINISHED, type UnfinishedStatus } from "../runs.ts";
 import {
   type Claim,
   type Commit,
@@ -23,10 +24,12 @@ import {
   keyOf,
   kindOf,
   type StateRow,
+  streamOf,
   type TellId,
   type TellRow,
   type TimerRow,
 } from "../turn.ts";
+import { MemoryRuns } from "./runs.ts";
 
 /** What the shards of a store have in common. */
 export interface MemoryCommons {
@@ -55,6 +58,7 @@ export class MemoryShard implements ExclusiveStore {
   /** The events of all actors, in the order of their ids. */
   readonly #history: RecordedEvent[] = [];
   readonly #cursors: Map<string, number> = new Map();
+  readonly #runs: MemoryRuns = new MemoryRuns();
   readonly #endedAt: number[] = [];
   #owner: Claim = { epoch: 0, id: "", position: 0 };
 
@@ -104,6 +108,8 @@ export class MemoryShard implements ExclusiveStore {
     const happened: RecordedEvent[] = [];
     for (const [stream, writes] of batch.actors) {
       this.#write(this.#keptOf(stream), writes);
+      if (writes.isDeleted) this.#runs.delete(stream);
+      if (writes.run !== undefined) this.#runs.put(stream, writes.run, this.#keptOf(stream).events);
       for (const event of writes.events) happened.push({ ...event, stream });
     }
     for (const event of happened.sort((a, b) => a.id - b.id)) this.#history.push(event);
@@ -169,6 +175,26 @@ export class MemoryShard implements ExclusiveStore {
       if (kindOf(stream) === kind && state !== undefined && state.text !== "") keys.push(keyOf(stream));
     }
     return Promise.resolve(keysIn(keys, range));
+  }
+
+  countRuns(kind: string): Promise<RunCounts> {
+    const count = (status: UnfinishedStatus): number => this.#runs.list(kind, status).length;
+    const unfinished = UNFINISHED.reduce((sum, status) => sum + count(status), 0);
+    // A memory store has neither imports nor data of earlier releases.
+    return Promise.resolve({ position: this.#owner.position, isIndexed: true, unfinished, held: count("held") });
+  }
+
+  runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]> {
+    return Promise.resolve(pageOf(this.#runs.list(kind, status, after), () => true));
+  }
+
+  async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
+    const keys = await this.keys(kind, { prefix: "", after, limit: PAGE_ROWS });
+    return keys.map((key) => ({ key, hasEnded: this.#runs.hasEnded(streamOf(kind, key)) }));
+  }
+
+  markIndexed(): Promise<void> {
+    return Promise.resolve();
   }
 
   history(kind: string, afterId: number): Promise<HistoryPage> {

@@ -45,6 +45,10 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
   for (const { id, seq, version, name, text, at } of events) {
     rows.add("events", shard, id, stream, seq, version, name, text, at);
   }
+  if (writes.run !== undefined) {
+    const { status, version, startedAt = null, endedAt = null, text } = writes.run;
+    rows.add("runs", shard, stream, status, version, startedAt, endedAt, text);
+  }
   for (const { id, content, answer, at, until } of answered.values()) {
     rows.add("answers", stream, id, content, answer, at, until);
   }

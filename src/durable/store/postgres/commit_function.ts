@@ -39,6 +39,15 @@ export const LISTS = {
   cancelled: { stream: "text", name: "text" },
   timers: { shard: "text", stream: "text", name: "text", due_at: "bigint", text: "json" },
   tells: { shard: "text", position: "bigint", n: "int", target: "text", text: "json" },
+  runs: {
+    shard: "text",
+    stream: "text",
+    status: "text",
+    version: "json",
+    started_at: "bigint",
+    ended_at: "bigint",
+    error: "json",
+  },
 } as const;
 
 /** The name of a list. */
@@ -91,7 +100,8 @@ declare
   changed int;
 begin
   -- It changes no row where another owner has the shard. Until the end nobody else can change the row.
-  update cinema.shard as s set position = s.position + r.turns from ${rows("claims")}
+  update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
+    from ${rows("claims")}
     where s.shard = r.shard and s.epoch = r.epoch and s.claim = r.claim and s.position = r.position;
   get diagnostics changed = row_count;
   if changed < cardinality(claims_shard) then
@@ -109,6 +119,7 @@ begin
     delete from cinema.state as t using ${rows("deleted")} where t.stream = r.stream;
     delete from cinema.snapshot as t using ${rows("deleted")} where t.stream = r.stream;
     delete from cinema.timer as t using ${rows("deleted")} where t.stream = r.stream;
+    delete from cinema.run as t using ${rows("deleted")} where t.stream = r.stream;
   end if;
   if compacted_stream is not null then
     delete from cinema.snapshot as t using ${rows("compacted")} where t.stream = r.stream;
@@ -144,5 +155,14 @@ begin
   end if;
   if tells_shard is not null then
     ${add("tells", "tell")};
+  end if;
+  if runs_stream is not null then
+    insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
+      coalesce(started_at, (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
+      case when status in ('done', 'undone') then
+        coalesce(ended_at, (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
+      end, error from ${rows("runs")}
+      on conflict (stream) do update
+      set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error;
   end if;
 end $commit$;`;

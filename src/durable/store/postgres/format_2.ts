@@ -20,7 +20,13 @@ export const FORMAT_2: string = `-- Timers.
 -- The newest version of code that has owned the shard.
 alter table cinema.shard add version int not null default 0;
 
--- Workflow runs.
+-- One row for each workflow, derived from its journal. "version" and "error" are JSON.
+create table cinema.run(stream text collate "C" primary key, shard text collate "C" not null, kind text not null,
+  status text not null, version text not null, started_at bigint not null, ended_at bigint, error text not null);
+create index run_status on cinema.run(kind, status, started_at, stream);
+create index run_unfinished on cinema.run(shard, status, started_at, stream) where ended_at is null;
+-- It advances with "position" in commits that keep "run" up to date. Nodes of format 1 and imports leave it behind.
+alter table cinema.shard add column indexed bigint not null default 0;
 
 ${COMMIT_FUNCTION}
 

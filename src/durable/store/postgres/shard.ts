@@ -5,6 +5,7 @@
 
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent } from "../batch.ts";
+import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
 import type { SharedShard, Taken, TakeTerms } from "../shared_store.ts";
 import {
   type Claim,
@@ -16,7 +17,7 @@ import {
   newClaimId,
   type RecordedEvent,
 } from "../store.ts";
-import { type AnsweredRow, kindOf, type StateRow, type TellId, type TellRow, type TimerRow } from "../turn.ts";
+import { type AnsweredRow, keyOf, kindOf, type StateRow, type TellId, type TellRow, type TimerRow } from "../turn.ts";
 import type { Row } from "./client.ts";
 import { EPOCHS_KEPT, type PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
@@ -143,6 +144,29 @@ export class PostgresShard implements SharedShard {
       });
     };
     return await wholePage(await read(after ?? { position: 0, n: 0 }), read);
+  }
+
+  async countRuns(kind: string): Promise<RunCounts> {
+    const [row] = await this.#ask("count workflows", sql.COUNT_RUNS, kind);
+    const [position = 0, isIndexed = 1, unfinished = 0, held = 0] = row?.map(Number) ?? [];
+    return { position, isIndexed: isIndexed === 1, unfinished, held };
+  }
+
+  async runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]> {
+    const read = async ({ startedAt, stream }: Omit<ListedRun, "text">): Promise<ListedRun[]> => {
+      const rows = await this.#ask("list workflows", sql.RUNS, kind, status, startedAt, stream);
+      return rows.map(([at, stream, text]) => ({ stream: `${stream}`, startedAt: Number(at), text: `${text}` }));
+    };
+    return await wholePage(await read(after ?? { startedAt: Number.MIN_SAFE_INTEGER, stream: "" }), read);
+  }
+
+  async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
+    const rows = await this.#engine.ask("list workflows", sql.JOURNALS, ...journalRange(kind, after));
+    return rows.map(([stream, ended]) => ({ key: keyOf(`${stream}`), hasEnded: Number(ended) === 1 }));
+  }
+
+  async markIndexed(_kind: string, { epoch, id }: Claim): Promise<void> {
+    await this.#ask("index workflows", sql.MARK_INDEXED, epoch, id);
   }
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {

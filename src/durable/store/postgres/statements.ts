@@ -143,6 +143,24 @@ export const KEYS: string = statement(
   `select stream from cinema.state where stream >= $1 and stream < $2 and stream > $3 and text <> ''
   order by stream limit $4`,
 );
+export const COUNT_RUNS: string = statement(
+  `select s.position, (s.indexed = s.position)::int, r.unfinished, r.held from cinema.shard as s,
+    (select count(*) as unfinished, count(*) filter (where status = 'held') as held from cinema.run
+      where shard = $1 and kind = $2 and ended_at is null) as r where s.shard = $1`,
+);
+export const RUNS: string = pageOf(
+  "started_at, stream, text",
+  `(select started_at, stream, error as text from cinema.run where shard = $1 and kind = $2 and status = $3
+    and ended_at is null and (started_at, stream) > ($4, $5)) as unfinished`,
+  "started_at, stream",
+);
+export const JOURNALS: string = statement(
+  `select s.stream, (select count(ended_at) from cinema.run as r where r.stream = s.stream) from cinema.state as s
+  where s.stream >= $1 and s.stream < $2 and s.text <> '' order by s.stream limit ${PAGE_ROWS}`,
+);
+export const MARK_INDEXED: string = statement(
+  "update cinema.shard set indexed = position where shard = $1 and epoch = $2 and claim = $3",
+);
 export const HISTORY: string = pageOf(`${EVENT}, stream`, "cinema.event where shard = $1 and id > $2", "id");
 export const CURSOR: string = statement("select id from cinema.cursor where shard = $1 and projection = $2");
 export const MOVE_CURSOR: string = statement(
@@ -158,7 +176,7 @@ export const LOADS: ReadonlySet<string> = new Set([LOAD, LOAD_SMALL, EVENTS]);
  * Statements that are planned on every run. A plan cached while a table was small could scan the whole table for each
  * page once it is large.
  */
-export const PLANNED_ANEW: ReadonlySet<string> = new Set([DUE_TIMERS, TELLS, KEYS, HISTORY]);
+export const PLANNED_ANEW: ReadonlySet<string> = new Set([DUE_TIMERS, TELLS, KEYS, HISTORY, RUNS, JOURNALS]);
 
 // -------------------------------------------------------------------------------------------- housekeeping
 // These run in small steps and never wait for a row that a commit has locked, so they block others only briefly.

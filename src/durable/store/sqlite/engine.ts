@@ -5,6 +5,7 @@
 
 import { PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent, Writes } from "../batch.ts";
+import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
 import {
   type Claim,
   type Commit,
@@ -22,6 +23,7 @@ import {
   type AnsweredRow,
   DELETED,
   keyOf,
+  kindOf,
   type StateRow,
   streamOf,
   type TellId,
@@ -152,6 +154,27 @@ export class SqliteEngine implements ExclusiveStore {
     return rows.map(([stream]) => keyOf(stream!));
   }
 
+  async countRuns(kind: string): Promise<RunCounts> {
+    const [row] = await this.#read(["countRuns", 0, kind], 4);
+    const [position, isIndexed, unfinished, held] = row!.map(Number);
+    return { position: position!, isIndexed: isIndexed === 1, unfinished: unfinished!, held: held! };
+  }
+
+  async runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]> {
+    const from = [after?.startedAt ?? Number.MIN_SAFE_INTEGER, after?.stream ?? ""];
+    const rows = await this.#read(["runs", 2, kind, status, ...from, PAGE_ROWS], 3);
+    return rows.map(([startedAt, stream, text]) => ({ stream: stream!, startedAt: Number(startedAt), text: text! }));
+  }
+
+  async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
+    const rows = await this.#read(["journals", 0, ...journalRange(kind, after), PAGE_ROWS], 2);
+    return rows.map(([stream, ended]) => ({ key: keyOf(stream!), hasEnded: ended === "1" }));
+  }
+
+  async markIndexed(kind: string, { epoch, id }: Claim): Promise<void> {
+    await this.#write(new Steps().add("markIndexed", kind, epoch, id));
+  }
+
   async history(kind: string, afterId: number): Promise<HistoryPage> {
     const from = streamOf(kind, "");
     const range = [from, afterPrefix(from)];
@@ -275,6 +298,7 @@ function addWrites(steps: Steps, stream: string, writes: Writes): void {
   const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
   if (isDeleted) {
     steps.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
+    steps.add("deleteRun", stream);
     const end = events.findLast(({ name }) => name === DELETED);
     if (end !== undefined) steps.add("putObsolete", stream, end.seq);
   }
@@ -285,6 +309,10 @@ function addWrites(steps: Steps, stream: string, writes: Writes): void {
   }
   for (const { id, seq, version, name, text, at } of events) {
     steps.add("putEvent", id, stream, seq, version, name, text, at);
+  }
+  if (writes.run !== undefined) {
+    const { status, version, startedAt = "", endedAt = "", text } = writes.run;
+    steps.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text);
   }
   for (const { id, content, answer, at, until } of answered.values()) {
     steps.mustAdd("putAnswer", stream, id, content, answer, at, until);

@@ -34,7 +34,15 @@ const FORMAT_1: readonly string[] = [
   `pragma application_id = ${APPLICATION_ID}`,
 ];
 
-const FORMAT_2: readonly string[] = [];
+const FORMAT_2: readonly string[] = [
+  // One row for each workflow, derived from its journal. `version` and `error` are JSON.
+  `create table run(stream text primary key, kind text not null, status text not null, version text not null,
+    started_at integer not null, ended_at integer, error text not null) without rowid`,
+  "create index run_status on run(kind, status, started_at, stream)",
+  // The kinds that may have workflows without an up-to-date row in `run`, because they were migrated or imported.
+  "create table unindexed(kind text primary key) without rowid",
+  "insert into unindexed select distinct substr(stream, 1, instr(stream, '/') - 1) from state",
+];
 
 /** The statements at index `n` take a file from format `n` to the next. An empty file has format 0. */
 export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2];

@@ -45,6 +45,14 @@ const SQL = {
   putTell: "insert into tell values(?, ?, ?, ?)",
   // Changes no row if the message was already handled.
   deleteTell: "delete from tell where position = ? and n = ?",
+  putRun: `insert into run values(?1, ?2, ?3, ?4,
+    coalesce(nullif(?5, ''), (select at from event where stream = ?1 order by seq limit 1), 0),
+    iif(?3 in ('done', 'undone'),
+      coalesce(nullif(?6, ''), (select at from event where stream = ?1 order by seq desc limit 1), 0), null), ?7)
+    on conflict(stream) do update
+    set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error`,
+  deleteRun: "delete from run where stream = ?",
+  markIndexed: "delete from unindexed where kind = ? and exists(select 1 from shard where epoch = ? and claim = ?)",
   putCursor: "insert into cursor values(?, ?) on conflict(projection) do update set id = excluded.id",
   deleteCursor: "delete from cursor where projection = ?",
   putObsolete: "insert into obsolete values(?, ?) on conflict(stream) do update set seq = excluded.seq",
@@ -65,6 +73,13 @@ const SQL = {
   tells: "select position, n, target, text from tell where (position, n) > (?, ?) order by position, n limit ? + 0",
   keys:
     `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ? + 0`,
+  countRuns: `select position, not exists(select 1 from unindexed where kind = ?1),
+    (select count(*) from run where kind = ?1 and status in ('running', 'undoing', 'held')),
+    (select count(*) from run where kind = ?1 and status = 'held') from shard`,
+  runs: `select started_at, stream, error from run where kind = ? and status = ? and (started_at, stream) > (?, ?)
+    order by started_at, stream limit ? + 0`,
+  journals: `select stream, (select count(ended_at) from run where run.stream = state.stream) from state
+    where stream >= ? and stream < ? and text <> '' order by stream limit ? + 0`,
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
     iif(stream >= ? and stream < ?, text, '') from event where id > ? order by id limit ? + 0`,
   cursor: "select id from cursor where projection = ?",

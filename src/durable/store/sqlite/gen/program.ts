@@ -570,7 +570,7 @@ const from = (position + 1) * EVENT_ID_STEP;
 run(\`insert into cursor select name, \${from} + n - 1 from incoming where part = 'projection'
 and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text from incoming where part = 'timer'", \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
 where part = 'event' order by line\`, \`insert into tell select \${next}, n, stream, text from incoming where part = 'tell'\`, \`insert into obsolete select stream, max(seq) from incoming where part = 'event' and more = '~deleted'
-group by stream\`, "insert into epoch select epoch, position from shard", "drop table incoming");
+group by stream\`, "insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming where part = 'state'", "insert into epoch select epoch, position from shard", "drop table incoming");
 database.prepare("update shard set epoch = epoch + 1, claim = ?, position = ?").run(id, next);
 return Object.values(first("select epoch, claim, position from shard")).join("\\0") + "\\0";
 });

@@ -217,6 +217,7 @@ export function newImport(database: DatabaseSync): Import {
           `insert into tell select ${next}, n, stream, text from incoming where part = 'tell'`,
           `insert into obsolete select stream, max(seq) from incoming where part = 'event' and more = '~deleted'
             group by stream`,
+          "insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming where part = 'state'",
           "insert into epoch select epoch, position from shard",
           "drop table incoming",
         );

@@ -1,0 +1,62 @@
+/**
+ * The `run` table: one row for each workflow, so that workflows can be counted and found without loading them. The rows
+ * are derived from the journals, and are written in their commits. They are not exported.
+ * @module
+ */
+
+import { afterPrefix, streamOf } from "./turn.ts";
+
+/** The statuses of a workflow that has started and not ended. */
+export const UNFINISHED = ["running", "undoing", "held"] as const;
+
+/** One of {@linkcode UNFINISHED}. */
+export type UnfinishedStatus = typeof UNFINISHED[number];
+
+/** What the `run` table has of a workflow. */
+export interface RunRow {
+  readonly status: UnfinishedStatus | "done" | "undone";
+  /** The name or number of the version of its code, as JSON. */
+  readonly version: string;
+  /** In ms since 1970. If it is unknown, the store takes the time of the journal's first event. It never changes. */
+  readonly startedAt: number | undefined;
+  /** In ms since 1970. If it is unknown for an ended workflow, the store takes the time of the journal's last event. */
+  readonly endedAt: number | undefined;
+  /** Why it is held or undone, as JSON; empty if it is neither. */
+  readonly text: string;
+}
+
+/** A row of an unfinished workflow, as it is listed. */
+export interface ListedRun {
+  readonly stream: string;
+  readonly startedAt: number;
+  /** See {@linkcode RunRow.text}. */
+  readonly text: string;
+}
+
+/** The unfinished workflows of a kind in a shard, at one moment. */
+export interface RunCounts {
+  /** The position of the shard at that moment. */
+  readonly position: number;
+  /** Whether the rows are up to date. They are not after an import, or after a release without the table has written. */
+  readonly isIndexed: boolean;
+  /** How many there are, including the held ones. */
+  readonly unfinished: number;
+  readonly held: number;
+}
+
+/** A journal, and whether its row says that the workflow has ended. Such a row is final. */
+export interface JournalKey {
+  readonly key: string;
+  readonly hasEnded: boolean;
+}
+
+/** The streams of a kind whose keys come after `after`: the first possible one, and the first one beyond them. */
+export function journalRange(kind: string, after: string | undefined): readonly [from: string, before: string] {
+  // No key has the character 0, so no key lies between `after` and this one.
+  return [streamOf(kind, after === undefined ? "" : `${after}\x01`), afterPrefix(streamOf(kind, ""))];
+}
+
+/** Whether a workflow with this status has ended. */
+export function isEnded(status: RunRow["status"]): boolean {
+  return status === "done" || status === "undone";
+}
