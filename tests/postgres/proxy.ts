@@ -4,6 +4,8 @@
  * @module
  */
 
+import { close, writeAll } from "./relay.ts";
+
 /**
  * What becomes of a statement, and of its connection:
  *
@@ -14,7 +16,7 @@
  */
 export type Fate = "unsent" | "unanswered" | "late" | "silent";
 
-/** See the module. `await using` ends it. */
+/** Passes everything on, but for the statement that a test names. `await using` ends it. */
 export class PostgresProxy implements AsyncDisposable {
   /** What clients connect to. */
   readonly url: string;
@@ -99,16 +101,4 @@ export class PostgresProxy implements AsyncDisposable {
     close(client);
     close(server);
   }
-}
-
-function close(connection: Deno.TcpConn): void {
-  try {
-    connection.close();
-  } catch {
-    // The other side has done it.
-  }
-}
-
-async function writeAll(to: Deno.TcpConn, bytes: Uint8Array): Promise<void> {
-  for (let sent = 0; sent < bytes.length;) sent += await to.write(bytes.subarray(sent));
 }

@@ -4,10 +4,14 @@
  * @module
  */
 
+import postgres from "postgres";
 import { binariesFolder, succeed } from "./binaries.ts";
 
 /** Who has the server where the tests run as root: PostgreSQL refuses to. */
 const NOBODY = 65_534;
+
+/** How long a server may take to apply a setting or to catch up. */
+const WAIT_MS = 30_000;
 
 /** What makes tests fast: what they store need not survive the machine. */
 const FAST = ["fsync=off", "full_page_writes=off", "max_wal_size=256MB"];
@@ -65,18 +69,29 @@ export class PostgresServer implements AsyncDisposable {
   }
 
   /** Makes a server and starts it. */
-  static async start(options: ServerOptions = {}): Promise<PostgresServer> {
-    const folder = await Deno.makeTempDir({ prefix: "cinema-postgres-" });
-    try {
-      const bin = binariesFolder();
-      await Deno.mkdir(`${folder}/small`);
-      const password = crypto.randomUUID();
-      await Deno.writeTextFile(`${folder}/password`, password);
-      if (Deno.uid() === 0) await succeed("chown", ["-R", `${NOBODY}:${NOBODY}`, folder]);
+  static start(options: ServerOptions = {}): Promise<PostgresServer> {
+    const password = crypto.randomUUID();
+    return PostgresServer.#start(password, options, async (folder, bin) => {
       await succeed(`${bin}/initdb`, [
         ...["--pgdata", `${folder}/data`, "--username", "tests", "--pwfile", `${folder}/password`],
         ...["--auth", "scram-sha-256", "--encoding", "UTF8", "--no-locale", "--no-sync"],
       ], asServer(folder));
+    });
+  }
+
+  /** Starts a server in a new folder, once `fill` has written its files. */
+  static async #start(
+    password: string,
+    options: ServerOptions,
+    fill: (folder: string, bin: string) => Promise<void>,
+  ): Promise<PostgresServer> {
+    const folder = await Deno.makeTempDir({ prefix: "cinema-postgres-" });
+    try {
+      const bin = binariesFolder();
+      await Deno.mkdir(`${folder}/small`);
+      await Deno.writeTextFile(`${folder}/password`, password);
+      if (Deno.uid() === 0) await succeed("chown", ["-R", `${NOBODY}:${NOBODY}`, folder]);
+      await fill(folder, bin);
       const server = new PostgresServer({ folder, bin }, password, options);
       await server.run();
       return server;
@@ -86,13 +101,65 @@ export class PostgresServer implements AsyncDisposable {
     }
   }
 
+  /**
+   * Starts a streaming replica, with the same user and password. It follows this server through `url`, which may be
+   * that of a `Relay`.
+   */
+  replica(url: string = this.url): Promise<PostgresServer> {
+    const settings = [...this.#options.settings ?? [], "wal_retrieve_retry_interval=200ms"];
+    return PostgresServer.#start(new URL(this.url).password, { settings }, async (folder, bin) => {
+      await succeed(`${bin}/pg_basebackup`, [
+        ...["--dbname", url, "--pgdata", `${folder}/data`],
+        ...["--write-recovery-conf", "--checkpoint", "fast", "--no-sync"],
+      ], asServer(folder));
+    });
+  }
+
+  /** Makes commits wait for a replica, or no longer. Resolves when the setting is in force. */
+  async setSynchronous(isSynchronous: boolean): Promise<void> {
+    const names = isSynchronous ? "*" : "";
+    await this.value(`alter system set synchronous_standby_names = '${names}'`);
+    await this.value("select pg_reload_conf()");
+    await this.#until(`select current_setting('synchronous_standby_names') = '${names}'`);
+    if (isSynchronous) await this.#until("select count(*) > 0 from pg_stat_replication where sync_state = 'sync'");
+  }
+
+  /** Resolves when a replica has replayed all that this server has written so far. */
+  async replayedBy(replica: PostgresServer): Promise<void> {
+    const position = await this.value("select pg_current_wal_flush_lsn()");
+    await replica.#until(`select pg_last_wal_replay_lsn() >= '${position}'`);
+  }
+
+  /** Makes a replica a primary, whose commits wait for nobody. */
+  async promote(): Promise<void> {
+    await this.setSynchronous(false);
+    await this.value("select pg_promote()");
+  }
+
+  /** Runs a statement on a connection of its own, and returns the first value of its result. */
+  async value(text: string): Promise<unknown> {
+    const client = postgres(this.url, { max: 1, onnotice: () => {} });
+    try {
+      return (await client.unsafe(text).values())[0]?.[0];
+    } finally {
+      await client.end();
+    }
+  }
+
+  async #until(condition: string): Promise<void> {
+    for (const end = Date.now() + WAIT_MS; await this.value(condition) !== true;) {
+      if (Date.now() > end) throw new Error(`Still false after ${WAIT_MS} ms: ${condition}`);
+      await this.value("select pg_sleep(0.05)");
+    }
+  }
+
   /** Lets it run, again after {@linkcode PostgresServer.stop}; resolves when it takes connections. */
   async run(): Promise<void> {
     const { settings = [], diskBytes } = this.#options;
     const address = [`port=${this.port}`, "listen_addresses=127.0.0.1", "unix_socket_directories="];
     const all = [...address, ...FAST, ...settings].flatMap((setting) => ["-c", setting]);
-    const postgres = [`${this.#bin}/postgres`, "-D", `${this.folder}/data`, ...all];
-    const command = ["sh", "-c", WATCHED, this.folder, ...postgres];
+    const server = [`${this.#bin}/postgres`, "-D", `${this.folder}/data`, ...all];
+    const command = ["sh", "-c", WATCHED, this.folder, ...server];
     const user = asServer(this.folder);
     if (diskBytes !== undefined) {
       const disk = `mount -t tmpfs -o size=${diskBytes},uid=${NOBODY} tmpfs ${this.folder}/small`;
@@ -144,7 +211,7 @@ export class PostgresServer implements AsyncDisposable {
   async #read(log: ReadableStream<Uint8Array>, { resolve, reject }: PromiseWithResolvers<void>): Promise<void> {
     for await (const text of log.pipeThrough(new TextDecoderStream())) {
       this.#log = `${this.#log}${text}`.slice(-10_000);
-      if (this.#log.includes("ready to accept connections")) resolve();
+      if (/ready to accept (read-only )?connections/.test(this.#log)) resolve();
     }
     reject(new Error(`The server has ended: ${this.#log}`));
     this.#log = "";
