@@ -59,7 +59,7 @@ function writeSleepers(): void {
     const stream = `job/${runs} ${n}`;
     statement("putState").run(stream, 0, 0, "{}", "");
     for (const seq of [1, 2]) writeStep(stream, seq);
-    statement("putTimer").run(stream, "wake", 1 + n, "{}");
+    statement("putTimer").run(stream, "wake", 1 + n, "{}", 0, 0);
   }
 }
 
@@ -68,7 +68,7 @@ function wakeSleepers(): void {
   const turn = (stream: string, seq: number, timer: string, next: string, dueAt: number) => {
     writeStep(stream, seq);
     statement("deleteTimer").run(stream, timer);
-    statement("putTimer").run(stream, next, dueAt, "{}");
+    statement("putTimer").run(stream, next, dueAt, "{}", 0, 0);
   };
   for (let done = 0; done < SLEEPERS; done += TURNS_PER_COMMIT) {
     const due = statement("dueTimers").all(SLEEPERS, 0, "", "", TURNS_PER_COMMIT).map((row) => row[1] as string);

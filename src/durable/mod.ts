@@ -66,7 +66,7 @@ export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store
 export type { Projection, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
 export type { EntityNode } from "./sharding/peers.ts";
 export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
-export type { ProgressOptions, Store } from "./store/store.ts";
+export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";
 export {
   type Receive,
   type StepContext,

@@ -12,6 +12,9 @@ export function engineIn(store: SharedStore): ExclusiveStore {
       return claim;
     },
     onImport: () => {},
+    projections: store.projections.bind(store),
+    forgetCursor: store.forgetCursor.bind(store),
+    compactedActors: store.compactedActors.bind(store),
     keys: store.keys.bind(store),
   });
 }

@@ -52,7 +52,7 @@ export interface Projection extends AsyncDisposable {
 }
 
 /** The events of a kind, and how far projections have come. */
-export type HistoryStore = Pick<ShardStore, "history" | "cursor" | "moveCursor" | "forgetCursor">;
+export type HistoryStore = Pick<ShardStore, "history" | "cursor" | "moveCursor">;
 
 /** The definition of a projection. */
 export interface ProjectionPlan {

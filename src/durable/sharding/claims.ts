@@ -114,6 +114,5 @@ function historyOf(store: SharedShard, index: number, shards: number): HistorySt
     },
     cursor: async (projection) => outside(await store.cursor(projection)),
     moveCursor: (projection, id) => store.moveCursor(projection, inside(id)),
-    forgetCursor: (projection) => store.forgetCursor(projection),
   };
 }

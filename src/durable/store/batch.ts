@@ -55,7 +55,7 @@ export class Batch {
     this.length += turn.length;
     const { stream, state, snapshot, events, answered, spent, timers, tells, handled } = turn;
     if (tells !== undefined) {
-      for (const [n, { target, text }] of tells.entries()) this.tells.push({ position, n, target, text });
+      for (const [n, tell] of tells.entries()) this.tells.push({ position, n, ...tell });
     }
     if (handled !== undefined) this.handled.push(handled);
     const writes = this.#writesOf(stream);

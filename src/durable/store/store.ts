@@ -157,14 +157,45 @@ export interface ShardStore {
   cursor(projection: string): Promise<number>;
   /** Stores the cursor of a projection. */
   moveCursor(projection: string, id: number): Promise<void>;
-  /** Deletes the cursor, so that events are no longer retained for this projection. */
-  forgetCursor(projection: string): Promise<void>;
   /** Removes answers that are too old, and events that nobody needs any more. */
   tidy(now: number): Promise<void>;
 }
 
+/** A projection whose progress is stored. */
+export interface StoredProjection {
+  /** The name under which it was started. */
+  readonly name: string;
+  /** Whether the store keeps events of deleted or compacted actors because it has not processed them yet. */
+  readonly isHoldingBack: boolean;
+}
+
+/** The result of a compaction. */
+export interface Compaction {
+  /**
+   * The projections that have not processed some events yet, which were therefore kept. Let them catch up, or retire
+   * them with {@linkcode Entities.retireProjection}, and compact again.
+   */
+  readonly heldBackBy: readonly string[];
+}
+
+/** The result of a compaction that has just ended. */
+export async function compactionOf(store: ProjectionStore): Promise<Compaction> {
+  const holding = (await store.projections()).filter(({ isHoldingBack }) => isHoldingBack);
+  return { heldBackBy: holding.map(({ name }) => name) };
+}
+
+/** What a store knows of projections, over all of its shards. */
+export interface ProjectionStore {
+  /** The projections that have a cursor, in the order of their names. */
+  projections(): Promise<readonly StoredProjection[]>;
+  /** Deletes the cursors of a projection, so that events are no longer retained for it. */
+  forgetCursor(projection: string): Promise<void>;
+  /** How many actors of a kind have a state whose first events were removed. */
+  compactedActors(kind: string): Promise<number>;
+}
+
 /** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
-export interface ExclusiveStore extends ShardStore {
+export interface ExclusiveStore extends ShardStore, ProjectionStore {
   /** Takes the shard over from its previous owner. */
   claim(): Promise<Claim>;
   /**

@@ -44,8 +44,25 @@ export interface AnsweredId {
   readonly id: string;
 }
 
-/** A message that an actor sends to itself later; `name` is its type. */
-export interface TimerRow {
+/** What is stored beside the message of a timer or a tell. A field that is absent is 0, as in rows of format 1. */
+export interface MessageTerms {
+  /** How many migrations of its kind it does not need; `UNKNOWN_VERSION` if its sender did not host that kind. */
+  readonly version?: number;
+  /** How often its handler may fail before it is dropped; 0 for no limit. */
+  readonly tries?: number;
+}
+
+/** The version of a message that is delivered as it was sent, whatever migrations there are. */
+export const UNKNOWN_VERSION = -1;
+
+/** The terms in the columns of a row. */
+export function termsFrom(version: unknown, tries: unknown): MessageTerms | undefined {
+  const terms = { version: Number(version), tries: Number(tries) };
+  return terms.version === 0 && terms.tries === 0 ? undefined : terms;
+}
+
+/** A message that an actor sends to itself later; `name` is its type, followed by `/` and its own name if it has one. */
+export interface TimerRow extends MessageTerms {
   readonly name: string;
   /** In ms since 1970. */
   readonly dueAt: number;
@@ -64,7 +81,9 @@ export interface TellId {
 }
 
 /** A message from one actor to another, which is stored until it was handled. */
-export interface TellRow extends TellId {
+export interface TellRow extends TellId, MessageTerms {
+  /** When it was sent, in ms since 1970; absent or 0 in rows of format 1. */
+  readonly at?: number;
   /** The stream of the receiver. */
   readonly target: string;
   readonly text: string;
@@ -87,7 +106,7 @@ export class Turn {
   spent: readonly AnsweredId[] | undefined;
   /** By name; `undefined` cancels a timer. */
   timers: Map<string, TimerRow | undefined> | undefined;
-  tells: Pick<TellRow, "target" | "text">[] | undefined;
+  tells: Omit<TellRow, keyof TellId>[] | undefined;
   /** The tell that this turn handles. The commit deletes its row, so only one turn can handle it. */
   handled: TellId | undefined;
   /** The row of a workflow, if the turn changes it. */

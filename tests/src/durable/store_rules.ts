@@ -366,10 +366,42 @@ rule(
     await engine.moveCursor("q", 8);
     await engine.moveCursor("p", 9);
     assertEquals([await engine.cursor("p"), await engine.cursor("q")], [9, 8]);
+    assertEquals((await engine.projections()).map(({ name }) => name), ["p", "q"]);
     await engine.forgetCursor("p");
-    assertEquals([await engine.cursor("p"), await engine.cursor("q")], [0, 8]);
+    assertEquals([await engine.cursor("p"), await engine.projections()], [0, [{ name: "q", isHoldingBack: false }]]);
   },
 );
+
+rule(
+  "a store that removes events knows which projections hold them back, and which actors lack them",
+  async (engine) => {
+    const writer = await Writer.of(engine);
+    await writer.write(turn("k/a", { state: state("{}"), events: [event(1)] }), turn("k/b", { events: [event(1)] }));
+    await writer.write(turn("k/a", { events: [event(2)], state: state("{}", 2), isCompacted: true }));
+    await engine.moveCursor("fast", (await engine.history("k", 0)).lastId);
+    await engine.moveCursor("slow", 0);
+    await engine.tidy(0);
+    const holding = (await engine.projections()).filter(({ isHoldingBack }) => isHoldingBack).map(({ name }) => name);
+    assertEquals(await engine.compactedActors("k"), 0);
+    await engine.forgetCursor("slow");
+    await engine.tidy(0);
+    const isRemoved = (await engine.history("k", 0)).events.length < 3;
+    assertEquals([holding, await engine.compactedActors("k")], isRemoved ? [["slow"], 1] : [[], 0]);
+    assertEquals(await engine.compactedActors("j"), 0);
+  },
+);
+
+rule("timers and tells keep their version, their limit of tries and their time", async (engine) => {
+  const writer = await Writer.of(engine);
+  const timer = { name: "x/1", dueAt: 5, text: "{}", version: 2, tries: 3 };
+  const tell = { target: "k/b", text: "{}", version: -1, tries: 4, at: 1e12 };
+  await writer.write(turn("k/a", { timers: new Map([[timer.name, { ...timer, version: 1, tries: 0 }]]) }));
+  await writer.write(turn("k/a", { timers: new Map([[timer.name, timer]]), tells: [tell] }));
+  assertEquals((await engine.load("k/a")).timers, [timer]);
+  assertEquals(await engine.dueTimers(5, undefined), [{ ...timer, stream: "k/a" }]);
+  const [{ target, text, version, tries, at }] = await engine.tells(undefined) as [TellRow];
+  assertEquals({ target, text, version, tries, at }, tell);
+});
 
 const run = (status: RunRow["status"], startedAt?: number, text = ""): RunRow => ({
   status,

@@ -17,6 +17,7 @@ import {
   type KeyRange,
   type Loaded,
   type RecordedEvent,
+  type StoredProjection,
 } from "../store.ts";
 import {
   type AnsweredRow,
@@ -224,6 +225,15 @@ export class MemoryShard implements ExclusiveStore {
   forgetCursor(projection: string): Promise<void> {
     this.#cursors.delete(projection);
     return Promise.resolve();
+  }
+
+  // The history in memory keeps all events, so no projection holds any back or misses any.
+  projections(): Promise<readonly StoredProjection[]> {
+    return Promise.resolve([...this.#cursors.keys()].sort(compareText).map((name) => ({ name, isHoldingBack: false })));
+  }
+
+  compactedActors(): Promise<number> {
+    return Promise.resolve(0);
   }
 
   tidy(now: number): Promise<void> {

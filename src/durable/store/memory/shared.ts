@@ -6,9 +6,9 @@
 import { type Clock, unixMs } from "../../../clock.ts";
 import { LEASE_MS } from "../../limits.ts";
 import type { Batch } from "../batch.ts";
-import { keysIn } from "../key_range.ts";
+import { compareText, keysIn } from "../key_range.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
-import { type Claim, type Commit, type KeyRange, newClaimId } from "../store.ts";
+import { type Claim, type Commit, type KeyRange, newClaimId, type StoredProjection } from "../store.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -64,6 +64,19 @@ export class SharedMemory implements SharedStore {
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     const all = await Promise.all([...this.#shards.values()].map((shard) => shard.keys(kind, range)));
     return keysIn(all.flat(), range);
+  }
+
+  async projections(): Promise<readonly StoredProjection[]> {
+    const all = (await Promise.all(this.#shards.values().map((shard) => shard.projections()))).flat();
+    return [...new Map(all.map((one) => [one.name, one])).values()].sort((a, b) => compareText(a.name, b.name));
+  }
+
+  async forgetCursor(projection: string): Promise<void> {
+    await Promise.all(this.#shards.values().map((shard) => shard.forgetCursor(projection)));
+  }
+
+  compactedActors(): Promise<number> {
+    return Promise.resolve(0);
   }
 
   #lives(node: string): boolean {

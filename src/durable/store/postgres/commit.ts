@@ -26,7 +26,9 @@ export function parametersOf(commits: readonly ShardCommit[]): readonly Paramete
     rows.add("claims", shard, epoch, id, batch.before, batch.turns);
     for (const { shard: sender, position, n } of batch.handled) rows.add("handled", sender ?? shard, position, n);
     for (const [stream, writes] of batch.actors) addWrites(rows, shard, stream, writes);
-    for (const { position, n, target, text } of batch.tells) rows.add("tells", shard, position, n, target, text);
+    for (const { position, n, target, text, version = 0, tries = 0, at = 0 } of batch.tells) {
+      rows.add("tells", shard, position, n, target, text, version, tries, at);
+    }
     for (const { stream, id } of batch.spent) rows.add("spent", stream, id);
   }
   return rows.parameters;
@@ -54,7 +56,16 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
   }
   for (const [name, timer] of timers) {
     if (timer === undefined) rows.add("cancelled", stream, name);
-    else rows.add("timers", shard, stream, name, Math.min(timer.dueAt, DUE_AT_MAX), timer.text);
+    else {rows.add(
+        "timers",
+        shard,
+        stream,
+        name,
+        Math.min(timer.dueAt, DUE_AT_MAX),
+        timer.text,
+        timer.version ?? 0,
+        timer.tries ?? 0,
+      );}
   }
 }
 

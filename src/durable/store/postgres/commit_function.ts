@@ -37,8 +37,17 @@ export const LISTS = {
   /** Answers that nobody will ask for again. */
   spent: { stream: "text", id: "text" },
   cancelled: { stream: "text", name: "text" },
-  timers: { shard: "text", stream: "text", name: "text", due_at: "bigint", text: "json" },
-  tells: { shard: "text", position: "bigint", n: "int", target: "text", text: "json" },
+  timers: { shard: "text", stream: "text", name: "text", due_at: "bigint", text: "json", version: "int", tries: "int" },
+  tells: {
+    shard: "text",
+    position: "bigint",
+    n: "int",
+    target: "text",
+    text: "json",
+    version: "int",
+    tries: "int",
+    at: "bigint",
+  },
   runs: {
     shard: "text",
     stream: "text",

@@ -7,7 +7,7 @@ import type { Clock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
 import { COMMIT_LENGTH_MAX } from "../../limits.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
-import type { Commit, KeyRange } from "../store.ts";
+import type { Commit, KeyRange, StoredProjection } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
 import { Batcher } from "./batcher.ts";
 import type { Parameter, Row } from "./client.ts";
@@ -83,6 +83,21 @@ export class PostgresEngine implements SharedStore {
       owner: owner === null ? undefined : `${owner}`,
       version: Number(version),
     }));
+  }
+
+  async projections(): Promise<readonly StoredProjection[]> {
+    const rows = await this.ask("read the projections", sql.PROJECTIONS);
+    return rows.map(([name, isHoldingBack]) => ({ name: `${name}`, isHoldingBack: Number(isHoldingBack) === 1 }));
+  }
+
+  async forgetCursor(projection: string): Promise<void> {
+    await this.ask("retire a projection", sql.FORGET_CURSOR, projection);
+  }
+
+  async compactedActors(kind: string): Promise<number> {
+    const from = streamOf(kind, "");
+    const [row] = await this.ask("count compacted actors", sql.COMPACTED_ACTORS, from, afterPrefix(from));
+    return Number(row![0]);
   }
 
   async keys(kind: string, { prefix, after, limit }: KeyRange): Promise<readonly string[]> {

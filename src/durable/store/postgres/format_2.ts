@@ -11,8 +11,11 @@ import { IMPORT_FUNCTION } from "./import_function.ts";
  * columns, which therefore have a constant default or allow null; that also spares the server a rewrite of the table.
  */
 export const FORMAT_2: string = `-- Timers.
+alter table cinema.timer add column version int not null default 0, add column tries int not null default 0;
 
 -- Tells.
+alter table cinema.tell add column version int not null default 0, add column tries int not null default 0,
+  add column at bigint not null default 0;
 
 -- Cursors.
 

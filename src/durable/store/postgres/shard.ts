@@ -17,7 +17,16 @@ import {
   newClaimId,
   type RecordedEvent,
 } from "../store.ts";
-import { type AnsweredRow, keyOf, kindOf, type StateRow, type TellId, type TellRow, type TimerRow } from "../turn.ts";
+import {
+  type AnsweredRow,
+  keyOf,
+  kindOf,
+  type StateRow,
+  type TellId,
+  type TellRow,
+  termsFrom,
+  type TimerRow,
+} from "../turn.ts";
 import type { Row } from "./client.ts";
 import { EPOCHS_KEPT, type PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
@@ -100,8 +109,9 @@ export class PostgresShard implements SharedShard {
     const events: PlacedEvent[] = [];
     for (const [what, ...row] of rows) {
       if (what === "event") events.push(eventFrom(row));
-      else if (what === "timer") timers.push({ name: `${row[3]}`, dueAt: Number(row[4]), text: `${row[5]}` });
-      else {
+      else if (what === "timer") {
+        timers.push({ name: `${row[3]}`, dueAt: Number(row[4]), text: `${row[5]}`, ...termsFrom(row[2], row[0]) });
+      } else {
         const [seq, , version, missing, , text] = row;
         states.set(what, { seq: Number(seq), version: Number(version), text: `${text}`, missing: `${missing}` });
       }
@@ -124,8 +134,14 @@ export class PostgresShard implements SharedShard {
   async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
     const read = async ({ dueAt, stream, name }: Pick<DueTimer, "dueAt" | "stream" | "name">): Promise<DueTimer[]> => {
       const rows = await this.#ask("read timers", sql.DUE_TIMERS, Math.floor(now), dueAt, stream, name);
-      return rows.map(([dueAt, stream, name, text]) => {
-        return { dueAt: Number(dueAt), stream: `${stream}`, name: `${name}`, text: `${text}` };
+      return rows.map(([dueAt, stream, name, version, tries, text]) => {
+        return {
+          dueAt: Number(dueAt),
+          stream: `${stream}`,
+          name: `${name}`,
+          text: `${text}`,
+          ...termsFrom(version, tries),
+        };
       });
     };
     return await wholePage(await read(after ?? { dueAt: Number.MIN_SAFE_INTEGER, stream: "", name: "" }), read);
@@ -139,8 +155,16 @@ export class PostgresShard implements SharedShard {
   async tells(after: TellId | undefined): Promise<readonly TellRow[]> {
     const read = async ({ position, n }: TellId): Promise<TellRow[]> => {
       const rows = await this.#ask("read messages", sql.TELLS, position, n);
-      return rows.map(([position, n, target, text]) => {
-        return { shard: this.id, position: Number(position), n: Number(n), target: `${target}`, text: `${text}` };
+      return rows.map(([position, n, target, version, tries, at, text]) => {
+        return {
+          shard: this.id,
+          position: Number(position),
+          n: Number(n),
+          target: `${target}`,
+          text: `${text}`,
+          at: Number(at),
+          ...termsFrom(version, tries),
+        };
       });
     };
     return await wholePage(await read(after ?? { position: 0, n: 0 }), read);
@@ -189,10 +213,6 @@ export class PostgresShard implements SharedShard {
 
   async moveCursor(projection: string, id: number): Promise<void> {
     await this.#ask("write a projection", sql.MOVE_CURSOR, projection, id);
-  }
-
-  async forgetCursor(projection: string): Promise<void> {
-    await this.#ask("write a projection", sql.FORGET_CURSOR, projection);
   }
 
   async tidy(now: number): Promise<void> {

@@ -98,7 +98,7 @@ export const LOAD: string = statement(
   snapshot as (select * from cinema.snapshot where stream = $1)
   select 'state', seq, null::bigint, version, missing, null::bigint, text from state
   union all select 'snapshot', seq, null, version, missing, null, text from snapshot
-  union all select 'timer', null, null, null, name, due_at, text from cinema.timer where stream = $1
+  union all select 'timer', tries, null, version, name, due_at, text from cinema.timer where stream = $1
   union all select 'event', ${EVENT} from (${
     eventsAfter("coalesce((select seq from snapshot), (select seq from state), 0)")
   }) as events`,
@@ -119,7 +119,8 @@ export const LOAD_SMALL: string = statement(
       where stream = actor.stream and seq > base.seq and seq <= base.seq + ${SMALL.rows}
     union all select 'state', seq, null, version, missing, null, text from cinema.state where stream = actor.stream
     union all select 'snapshot', seq, null, version, missing, null, text from cinema.snapshot where stream = actor.stream
-    union all select 'timer', null, null, null, name, due_at, text from cinema.timer where stream = actor.stream
+    union all select 'timer', tries, null, version, name, due_at, text from cinema.timer
+      where stream = actor.stream
   ) as stored) as found`,
 );
 export const EVENTS: string = eventsAfter("$2::bigint");
@@ -127,7 +128,7 @@ export const ANSWERED: string = statement(
   "select content, answer, at, until from cinema.answered where stream = $1 and id = $2",
 );
 export const DUE_TIMERS: string = pageOf(
-  "due_at, stream, name, text",
+  "due_at, stream, name, version, tries, text",
   "cinema.timer where shard = $1 and due_at <= $2 and (due_at, stream, name) > ($3, $4, $5)",
   "due_at, stream, name",
 );
@@ -135,7 +136,7 @@ export const NEXT_TIMER: string = statement(
   "select due_at from cinema.timer where shard = $1 and due_at > $2 order by due_at limit 1",
 );
 export const TELLS: string = pageOf(
-  "position, n, target, text",
+  "position, n, target, version, tries, at, text",
   "cinema.tell where shard = $1 and (position, n) > ($2, $3)",
   "position, n",
 );
@@ -167,7 +168,15 @@ export const MOVE_CURSOR: string = statement(
   `insert into cinema.cursor values ($1, $2, $3) on conflict (shard, projection) do update
   set id = excluded.id where cursor.id < excluded.id`,
 );
-export const FORGET_CURSOR: string = statement("delete from cinema.cursor where shard = $1 and projection = $2");
+export const FORGET_CURSOR: string = statement("delete from cinema.cursor where projection = $1");
+export const PROJECTIONS: string = statement(
+  `select projection, max((exists (select from cinema.obsolete as o join cinema.event as e using (stream, seq)
+    where o.shard = c.shard and e.id > c.id))::int) from cinema.cursor as c group by projection order by projection`,
+);
+export const COMPACTED_ACTORS: string = statement(
+  `select count(*) from cinema.state as s where stream >= $1 and stream < $2 and seq > 0 and text <> ''
+  and not exists (select from cinema.event as e where e.stream = s.stream and e.seq = 1)`,
+);
 
 /** Statements that read an actor. Hundreds of them may wait at once. */
 export const LOADS: ReadonlySet<string> = new Set([LOAD, LOAD_SMALL, EVENTS]);

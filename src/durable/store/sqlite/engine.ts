@@ -17,6 +17,7 @@ import {
   type Loaded,
   newClaimId,
   type RecordedEvent,
+  type StoredProjection,
 } from "../store.ts";
 import {
   afterPrefix,
@@ -28,6 +29,8 @@ import {
   streamOf,
   type TellId,
   type TellRow,
+  termsFrom,
+  type TimerRow,
 } from "../turn.ts";
 import { Reads } from "./reads.ts";
 import type { Query } from "./requests.ts";
@@ -72,7 +75,9 @@ export class SqliteEngine implements ExclusiveStore {
     const steps = new Steps().mustAdd("fence", batch.turns, epoch, id, batch.before);
     for (const { position, n } of batch.handled) steps.mustAdd("deleteTell", position, n);
     for (const [stream, writes] of batch.actors) addWrites(steps, stream, writes);
-    for (const { position, n, target, text } of batch.tells) steps.add("putTell", position, n, target, text);
+    for (const { position, n, target, text, version = 0, tries = 0, at = 0 } of batch.tells) {
+      steps.add("putTell", position, n, target, text, version, tries, at);
+    }
     for (const { stream, id } of batch.spent) steps.add("deleteAnswer", stream, id);
     try {
       const stopped = await this.#thread.ask("write", steps.text);
@@ -106,7 +111,7 @@ export class SqliteEngine implements ExclusiveStore {
       state: rowsOf(state!, 4).map(stateFrom)[0],
       snapshot: rowsOf(snapshot!, 4).map(stateFrom)[0],
       events: rowsOf(events!, 6).map(eventFrom),
-      timers: rowsOf(timers!, 3).map(([name, dueAt, text]) => ({ name: name!, dueAt: Number(dueAt), text: text! })),
+      timers: rowsOf(timers!, 5).map(timerFrom),
     };
   }
 
@@ -123,12 +128,13 @@ export class SqliteEngine implements ExclusiveStore {
 
   async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
     const from = after === undefined ? [Number.MIN_SAFE_INTEGER, "", ""] : [after.dueAt, after.stream, after.name];
-    const rows = await this.#read(["dueTimers", 3, Math.floor(now), ...from, PAGE_ROWS], 4);
-    return rows.map(([dueAt, stream, name, text]) => ({
+    const rows = await this.#read(["dueTimers", 3, Math.floor(now), ...from, PAGE_ROWS], 6);
+    return rows.map(([dueAt, stream, name, version, tries, text]) => ({
       stream: stream!,
       name: name!,
       dueAt: Number(dueAt),
       text: text!,
+      ...termsFrom(version, tries),
     }));
   }
 
@@ -138,12 +144,14 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async tells(after: TellId | undefined): Promise<readonly TellRow[]> {
-    const rows = await this.#read(["tells", 2, after?.position ?? 0, after?.n ?? 0, PAGE_ROWS], 4);
-    return rows.map(([position, n, target, text]) => ({
+    const rows = await this.#read(["tells", 2, after?.position ?? 0, after?.n ?? 0, PAGE_ROWS], 7);
+    return rows.map(([position, n, target, version, tries, at, text]) => ({
       position: Number(position),
       n: Number(n),
       target: target!,
       text: text!,
+      at: Number(at),
+      ...termsFrom(version, tries),
     }));
   }
 
@@ -194,6 +202,17 @@ export class SqliteEngine implements ExclusiveStore {
 
   async moveCursor(projection: string, id: number): Promise<void> {
     await this.#write(new Steps().add("putCursor", projection, id));
+  }
+
+  async projections(): Promise<readonly StoredProjection[]> {
+    const rows = await this.#read(["projections", 0], 2);
+    return rows.map(([name, isHoldingBack]) => ({ name: name!, isHoldingBack: isHoldingBack === "1" }));
+  }
+
+  async compactedActors(kind: string): Promise<number> {
+    const from = streamOf(kind, "");
+    const [row] = await this.#read(["compactedActors", 0, from, afterPrefix(from)], 1);
+    return Number(row![0]);
   }
 
   async forgetCursor(projection: string): Promise<void> {
@@ -319,7 +338,7 @@ function addWrites(steps: Steps, stream: string, writes: Writes): void {
   }
   for (const [name, timer] of timers) {
     if (timer === undefined) steps.add("deleteTimer", stream, name);
-    else steps.add("putTimer", stream, name, timer.dueAt, timer.text);
+    else steps.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
   }
 }
 
@@ -335,6 +354,10 @@ function rowsOf(text: string, columns: number): string[][] {
 
 function stateFrom([seq, version, text, missing]: readonly string[]): StateRow {
   return { seq: Number(seq), version: Number(version), text: text!, missing: missing! };
+}
+
+function timerFrom([name, dueAt, version, tries, text]: readonly string[]): TimerRow {
+  return { name: name!, dueAt: Number(dueAt), text: text!, ...termsFrom(version, tries) };
 }
 
 function claimFrom([epoch, id, position]: readonly string[]): Claim {

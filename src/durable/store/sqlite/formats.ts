@@ -35,6 +35,12 @@ const FORMAT_1: readonly string[] = [
 ];
 
 const FORMAT_2: readonly string[] = [
+  "alter table timer add column version integer not null default 0",
+  "alter table timer add column tries integer not null default 0",
+  "alter table tell add column version integer not null default 0",
+  "alter table tell add column tries integer not null default 0",
+  "alter table tell add column at integer not null default 0",
+
   // One row for each workflow, derived from its journal. `version` and `error` are JSON.
   `create table run(stream text primary key, kind text not null, status text not null, version text not null,
     started_at integer not null, ended_at integer, error text not null) without rowid`,

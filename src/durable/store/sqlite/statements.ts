@@ -38,11 +38,11 @@ const SQL = {
     set content = excluded.content, answer = excluded.answer, at = excluded.at, until = excluded.until
     where until <= excluded.at`,
   deleteAnswer: "delete from answered where stream = ? and id = ?",
-  putTimer: `insert into timer values(?, ?, ?, ?) on conflict(stream, name) do update
-    set due_at = excluded.due_at, text = excluded.text`,
+  putTimer: `insert into timer values(?, ?, ?, ?, ?, ?) on conflict(stream, name) do update
+    set due_at = excluded.due_at, text = excluded.text, version = excluded.version, tries = excluded.tries`,
   deleteTimer: "delete from timer where stream = ? and name = ?",
   deleteTimers: "delete from timer where stream = ?",
-  putTell: "insert into tell values(?, ?, ?, ?)",
+  putTell: "insert into tell values(?, ?, ?, ?, ?, ?, ?)",
   // Changes no row if the message was already handled.
   deleteTell: "delete from tell where position = ? and n = ?",
   putRun: `insert into run values(?1, ?2, ?3, ?4,
@@ -65,12 +65,14 @@ const SQL = {
   firstEvents: `select seq, id, version, name, at, text from event where stream = ?1 and seq > max(?2, coalesce(
     (select seq from snapshot where stream = ?1), (select seq from state where stream = ?1), 0)) order by seq limit ?3 + 0`,
   events: "select seq, id, version, name, at, text from event where stream = ? and seq > ? order by seq limit ? + 0",
-  timers: `select name, ${DUE_AT}, text from timer where stream = ?` as string,
+  timers: `select name, ${DUE_AT}, version, tries, text from timer where stream = ?` as string,
   answer: "select id, content, answer, at, until from answered where stream = ? and id = ?",
-  dueTimers: `select due_at, stream, name, text from timer where due_at <= ? and (due_at, stream, name) > (?, ?, ?)
+  dueTimers: `select due_at, stream, name, version, tries, text from timer
+    where due_at <= ? and (due_at, stream, name) > (?, ?, ?)
     order by due_at, stream, name limit ? + 0`,
   nextTimer: `select ${DUE_AT} from timer where due_at > ? order by due_at limit 1` as string,
-  tells: "select position, n, target, text from tell where (position, n) > (?, ?) order by position, n limit ? + 0",
+  tells: `select position, n, target, version, tries, at, text from tell where (position, n) > (?, ?)
+    order by position, n limit ? + 0`,
   keys:
     `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ? + 0`,
   countRuns: `select position, not exists(select 1 from unindexed where kind = ?1),
@@ -83,6 +85,10 @@ const SQL = {
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
     iif(stream >= ? and stream < ?, text, '') from event where id > ? order by id limit ? + 0`,
   cursor: "select id from cursor where projection = ?",
+  projections: `select projection, exists(select 1 from obsolete cross join event using (stream, seq)
+    where event.id > cursor.id) from cursor order by projection`,
+  compactedActors: `select count(*) from state where stream >= ? and stream < ? and seq > 0 and text <> ''
+    and not exists(select 1 from event where event.stream = state.stream and event.seq = 1)`,
   // -------------------------------------------------------------------------------------------- housekeeping
   deleteOldAnswers: `delete from answered where (stream, id) in
     (select stream, id from answered where until <= ? order by until limit ? + 0)`,

@@ -4,7 +4,7 @@
  */
 
 import { StoreError } from "../../errors.ts";
-import type { Backend, ProgressOptions, Store } from "../store.ts";
+import { type Backend, type Compaction, compactionOf, type ProgressOptions, type Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
 import { APPLICATION_ID, FORMAT_VERSION, migrationFrom } from "./formats.ts";
 import { SETTINGS, STATEMENTS } from "./statements.ts";
@@ -209,7 +209,7 @@ export class SqliteStore implements Store {
    * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
    * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
    */
-  async compact(options?: ProgressOptions): Promise<void> {
+  async compact(options?: ProgressOptions): Promise<Compaction> {
     const { signal, onProgress } = options ?? {};
     const ended = this.#endedBy(signal);
     await this.#engine.compact(ended, onProgress ?? isToldOtherwise);
@@ -224,6 +224,7 @@ export class SqliteStore implements Store {
     }
     // The file only shrinks at a checkpoint.
     await this.#thread.ask("run", ["pragma wal_checkpoint(passive)"]);
+    return await compactionOf(this.#engine);
   }
 
   /**

@@ -211,10 +211,10 @@ export function newImport(database: DatabaseSync): Import {
           "insert into state select stream, seq, version, text, more from incoming where part = 'state'",
           "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'",
           "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'",
-          "insert into timer select stream, name, at, text from incoming where part = 'timer'",
+          "insert into timer(stream, name, due_at, text) select stream, name, at, text from incoming where part = 'timer'",
           `insert into event select ${from} + n, stream, seq, version, more, text, at from incoming
             where part = 'event' order by line`,
-          `insert into tell select ${next}, n, stream, text from incoming where part = 'tell'`,
+          `insert into tell(position, n, target, text) select ${next}, n, stream, text from incoming where part = 'tell'`,
           `insert into obsolete select stream, max(seq) from incoming where part = 'event' and more = '~deleted'
             group by stream`,
           "insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming where part = 'state'",
