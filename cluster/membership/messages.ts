@@ -63,6 +63,8 @@ export type MemberEvent =
   | { readonly kind: "status"; readonly member: MemberRecord; readonly before: MemberRecord | undefined }
   /** A member's directory version has changed. */
   | { readonly kind: "version"; readonly member: MemberRecord }
+  /** A member that was checked on request has answered a ping. */
+  | { readonly kind: "answered"; readonly member: MemberRecord }
   /** Another node, at another address, has the id of this one or of another member. */
   | { readonly kind: "conflict"; readonly known: MemberRecord; readonly other: MemberRecord }
   /** Another node refused to talk to this one. */

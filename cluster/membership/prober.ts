@@ -21,6 +21,8 @@ export interface ProberOptions {
   readonly view: View;
   /** Sends something to a member; with `isFresh` over a new connection. */
   readonly send: (to: Pick<MemberRecord, "id" | "addr">, body: Body, isFresh?: boolean) => void;
+  /** Called when a member answers after {@linkcode Prober.check}. */
+  readonly answered: (member: MemberRecord) => void;
 }
 
 interface Probe {
@@ -40,13 +42,15 @@ interface IndirectPing {
   readonly target: Identity;
 }
 
-/** See the module. */
+/** Pings members, and suspects those that answer neither directly nor through a helper. */
 export class Prober {
   readonly #options: ProberOptions;
   readonly #probes: Map<number, Probe> = new Map();
   readonly #indirectPings: Map<number, IndirectPing> = new Map();
   // The uid tells one run of a node from another.
   readonly #roundTrips: Map<string, { readonly uid: number; readonly ms: number }> = new Map();
+  /** The ids of the members that are being checked. */
+  readonly #checked: Set<string> = new Set();
   #sequence = 0;
 
   constructor(options: ProberOptions) {
@@ -82,6 +86,22 @@ export class Prober {
     if (!isProbed) this.#probe(member, true);
   }
 
+  /** Probes a member out of turn, and again until it answers or is down. Its first answer is reported. */
+  check(member: MemberRecord): void {
+    if (this.#checked.has(member.id)) return;
+    this.#checked.add(member.id);
+    this.#probeChecked(member.id);
+  }
+
+  #probeChecked(id: string): void {
+    const { config, time, view } = this.#options;
+    const member = view.list.get(id);
+    if (member === undefined || !isAlive(member)) return void this.#checked.delete(id);
+    // A suspect has to refute first, and further probes of it would only count against this node's health.
+    if (member.status === "up") this.#probe(member, false);
+    time.schedule(view.awareness.scale(config.probeIntervalMs), () => this.#checked.has(id) && this.#probeChecked(id));
+  }
+
   #probe(target: MemberRecord, isPortClosed: boolean): void {
     const { config, time, view: { awareness }, send } = this.#options;
     const sequence = ++this.#sequence;
@@ -105,6 +125,7 @@ export class Prober {
     this.#probes.delete(sequence);
     this.#options.view.awareness.apply(-1);
     if (isOf(probe.target, from)) this.#measure(from, probe.sentAt);
+    if (this.#checked.delete(probe.target.id)) this.#options.answered(probe.target);
   }
 
   /** A helper had no answer to its indirect ping either: so it is not this node that is cut off. */

@@ -75,7 +75,10 @@ export class Swim {
       view: this.#view,
       send: (to: Addressee, body: Body, isFresh = false) => this.#send(to, body, { isFresh }),
     };
-    this.#prober = new Prober(parts);
+    this.#prober = new Prober({
+      ...parts,
+      answered: (member) => this.#effects.push({ kind: "event", event: { kind: "answered", member } }),
+    });
     this.#gossip = new Gossip(parts);
     this.#antiEntropy = new AntiEntropy({
       view: this.#view,
@@ -202,6 +205,11 @@ export class Swim {
     const incarnation = Math.max(record.incarnation, known?.uid === record.uid ? known.incarnation : 0);
     const status = record.status === "left" ? "left" : "down";
     return this.#at(now, () => this.#view.apply({ ...record, incarnation, status, from: "", isPortClosed: true }));
+  }
+
+  /** Finds out whether a member is running now: either an `answered` event follows, or the member goes down. */
+  check(member: MemberRecord, now: number): Effect[] {
+    return this.#at(now, () => this.#prober.check(member));
   }
 
   /** The directory of this node has changed. */

@@ -194,7 +194,7 @@ export class Core {
     if (before !== undefined) this.#emit({ kind: "gone", location: before, reason: "" });
     const location = this.#ownLocation(name)!;
     this.#emit({ kind: "appeared", location });
-    this.#checkIfNameLost(name, location);
+    this.#checkIfNameLost(name, now);
     return this.#afterSwim(this.#swim.setVersion(this.#own.version, now), now);
   }
 
@@ -243,6 +243,7 @@ export class Core {
   }
 
   #onMemberEvent(event: MemberEvent, now: number): void {
+    if (event.kind === "answered") return this.#reportLostNames(event.member.id);
     if (event.kind !== "version") this.#emit(event);
     if (event.kind === "synced") this.#fetches.synced(this.#behind(), now);
     if (event.kind !== "version" && event.kind !== "status") return;
@@ -251,7 +252,7 @@ export class Core {
     if (isAlive(member)) return this.#fetchIfBehind(member, now);
     this.#fetches.gone(member.id);
     const removed = this.#directory.remove(member.id);
-    for (const location of removed) this.#gone(location, "node-down");
+    for (const location of removed) this.#gone(location, "node-down", now);
     // There is room again for entries of others that were left out.
     if (removed.length > 0) { for (const other of this.members) if (isAlive(other)) this.#fetchIfBehind(other, now); }
   }
@@ -291,11 +292,11 @@ export class Core {
     if (id !== sender && page.version > member.version) return;
     const known = this.#directory.versionOf(id, page.uid);
     for (const { name, before, reason } of this.#directory.take(id, page)) {
-      if (before !== undefined) this.#gone(before, reason);
+      if (before !== undefined) this.#gone(before, reason, now);
       const location = this.#directory.entryOf(id, name);
       if (location === undefined) continue;
       this.#emit({ kind: "appeared", location });
-      this.#checkIfNameLost(name);
+      this.#checkIfNameLost(name, now);
     }
     // After a page without progress, wait for the retry timer: asking again at once could loop forever.
     if (this.#directory.versionOf(id, page.uid) === known) return;
@@ -315,15 +316,24 @@ export class Core {
     return !isThere || this.#directory.versionOf(id, uid) >= version;
   }
 
-  #gone(location: Location, reason: string): void {
+  #gone(location: Location, reason: string, now: number): void {
     this.#emit({ kind: "gone", location, reason });
-    this.#checkIfNameLost(location.name);
+    this.#checkIfNameLost(location.name, now);
   }
 
-  /** Emits `name-lost` once when another node wins a name that this node has registered too. */
-  #checkIfNameLost(name: string, own: Location | undefined = this.#ownLocation(name)): void {
+  /**
+   * Checks the node that wins a name which this node has registered too. The loss is only reported once the winner
+   * answers: it may be a predecessor that hangs, and a program that gave way to it would leave the name without owner.
+   */
+  #checkIfNameLost(name: string, now: number): void {
+    const own = this.#ownLocation(name);
     const winner = own && winnerOf(this.#directory.lookup(name));
-    if (own !== undefined && this.#lost.isNews(own, winner)) this.#emit({ kind: "name-lost", name, winner: winner! });
+    const member = own !== undefined && this.#lost.isNews(own, winner) ? this.member(winner!.node) : undefined;
+    if (member !== undefined) this.#collectEffects(this.#swim.check(member, now), now);
+  }
+
+  #reportLostNames(node: string): void {
+    for (const winner of this.#lost.confirm(node)) this.#emit({ kind: "name-lost", name: winner.name, winner });
   }
 
   #ownLocation(name: string): Location | undefined {
@@ -354,7 +364,7 @@ export class Core {
 
 /** An event emitted by the core. */
 export type CoreEvent =
-  | Exclude<MemberEvent, { kind: "version" }>
+  | Exclude<MemberEvent, { kind: "version" | "answered" }>
   /** Follows `synced` during a join: the entries of the members alive then have been fetched, or the wait timed out. */
   | { readonly kind: "caught-up" }
   /** An actor was added to the directory. */

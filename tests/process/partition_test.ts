@@ -65,6 +65,7 @@ for (const fate of ["stall", "cut"] as const) {
       const answers = await Promise.all(nodes.map((node) => node.call("shared", "who?")));
       const [loser, winner] = answers[0] === "node-1: who?" ? ["node-3", "node-1"] : ["node-1", "node-3"];
       assertEquals(answers, nodes.map(() => `${winner}: who?`));
+      await nodes.find(({ id }) => id === loser)!.event("name-lost", "shared");
       assertEquals(losses(nodes), [`${loser} name-lost shared`]);
       for (const { stderr } of nodes) assertEquals(stderr, "");
     });

@@ -85,6 +85,8 @@ simulation(
       for (const host of hosts(1, 2)) sim.register(host, "scheduler");
       sim.runUntil(() => sim.hasOneDirectory, 5_000, 50);
       assertEquals(new Set(sim.hosts.map((host) => sim.node(host).lookup("scheduler", "")!.node)).size, 1);
+      // The loser hears of it when the winner has answered a ping, through the third node.
+      sim.run(3_000);
       const lost = hosts(1, 2).flatMap((host) => sim.eventsOf(host).filter(({ kind }) => kind === "name-lost"));
       assertEquals(lost.length, 1);
     }

@@ -182,7 +182,9 @@ export class Balancer {
       }
       // Processes without a cluster share one name. If the older one left a shard unused, it would later take that from
       // its successor, which would then close. So each of them takes all shards.
-      const wanted = peers.isAlone ? places.map((owner, index) => ({ kind: name, index, epoch: 0, owner })) : rows;
+      const wanted = peers.isAlone
+        ? places.map((owner, index) => ({ kind: name, index, epoch: 0, owner, version: 0 }))
+        : rows;
       const free = wanted.filter(({ index }) => !held.has(index) && !own.has(index));
       for (const { index, over } of shardsToTake({ self: peers.self, places }, free, { living, hasEnded })) {
         this.#takes.run(() => own.take(index, over)).catch(ignore("A later round retries"));

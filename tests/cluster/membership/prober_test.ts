@@ -24,7 +24,7 @@ function make(ids: readonly string[], config: Partial<MembershipConfig> = {}): {
   const again: Sent[] = [];
   const send = ({ id }: { id: string }, body: Body, isFresh = false) =>
     void (isFresh ? again : all).push({ to: id, body });
-  const prober = new Prober({ config: { ...PRESETS.lan, ...config }, time: view.time, view, send });
+  const prober = new Prober({ config: { ...PRESETS.lan, ...config }, time: view.time, view, send, answered() {} });
   return { view, prober, sent: () => all.splice(0), fresh: () => again.splice(0) };
 }
 

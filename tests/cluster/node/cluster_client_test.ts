@@ -220,6 +220,7 @@ Deno.test("two nodes that register one name in a partition have one winner when 
   const winner = a!.lookupActor("bank")!.node;
   const loser = winner === "a" ? "b" : "a";
   assertEquals(b!.lookupActor("bank")!.node, winner);
+  await cluster.until(() => cluster.eventsOf(loser, "name-lost").length > 0);
   assertEquals(cluster.eventsOf(loser, "name-lost"), [{ kind: "name-lost", name: "bank", winner }]);
   assertEquals(cluster.eventsOf(winner, "name-lost"), []);
   for (const node of [a!, b!]) await cluster.run(cluster.at(node, "bank").send({ type: "note", n: 1 }));

@@ -290,6 +290,27 @@ pure("Core agrees on one owner of a name, and tells the loser once", () => {
   assertEquals([...nodes.cores.values()].map((core) => core.lookup("leader", "")!.node), [loser, loser, loser]);
 });
 
+for (const wakes of [false, true]) {
+  pure(
+    `Core reports no name as lost to a node that hangs, ${wakes ? "until it wakes" : "and has them when it is down"}`,
+    () => {
+      const nodes = new Nodes("seed", "old", "new");
+      const names = Array.from({ length: 20 }, (_, n) => `service-${n}`);
+      for (const name of names) nodes.do("old", (core) => core.register(name, "Old", false, 0));
+      nodes.join();
+      nodes.parted.add("old seed").add("old new");
+      for (const name of names) nodes.do("new", (core) => core.register(name, "New", false, nodes.now));
+      nodes.pass(1_500);
+      assertEquals(nodes.kinds("new", "name-lost"), []);
+      if (wakes) nodes.parted.clear();
+      nodes.pass(30_000);
+      const ofOld = names.filter((name) => nodes.get("seed").lookup(name, "")?.node !== "new");
+      assertEquals(ofOld.length > 0, wakes);
+      assertEquals(nodes.kinds("new", "name-lost"), ofOld.map((name) => `${name} lost to old`));
+    },
+  );
+}
+
 pure("Core places the keys of a group in the same way on every node", () => {
   const nodes = new Nodes("a", "b", "c");
   for (const id of ["a", "b", "c"]) nodes.do(id, (core) => core.register("worker", "W", true, 0));
