@@ -16,8 +16,8 @@ export {
 export { StoreError } from "./durable/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/events.ts";
-export type { Answer as EntityAnswer } from "./durable/sharding/answer.ts";
-export type { Peers, PeersListener, Request as EntityRequest } from "./durable/sharding/peers.ts";
+export type { PeerResponse } from "./durable/sharding/peer_response.ts";
+export type { PeerRequest, Peers, PeersListener } from "./durable/sharding/peers.ts";
 export { CinemaError } from "./errors.ts";
 export { Events, type Trouble, type TroubleListener } from "./events.ts";
 export { onAbort } from "./internal/abort_listeners.ts";

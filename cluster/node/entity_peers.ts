@@ -5,11 +5,11 @@
 
 import type { Message } from "../../mod.ts";
 import { type Codec, type Protocol, protocol } from "../../remote/mod.ts";
-import type { EntityAnswer, EntityRequest, Peers, PeersListener } from "../../src/spi.ts";
+import type { PeerRequest, PeerResponse, Peers, PeersListener } from "../../src/spi.ts";
 import type { NodeStart, Service, Services } from "./services.ts";
 
 /** A request of one type, as the wire has it. */
-type Asked<K extends EntityRequest["type"]> = Message<EntityAnswer> & Extract<EntityRequest, { type: K }>;
+type Asked<K extends PeerRequest["type"]> = Message<PeerResponse> & Extract<PeerRequest, { type: K }>;
 type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"released">;
 
 const encoder = new TextEncoder();
@@ -84,12 +84,12 @@ class NodePeers implements Peers {
     return this.#service.self.id;
   }
 
-  ask(node: string, request: EntityRequest, options: Parameters<Peers["ask"]>[2]): Promise<EntityAnswer> {
-    const answer = this.#service.ask(node, request as AnyAsked, { ...options, key: keyOf(request) });
-    return answer as Promise<EntityAnswer>;
+  ask(node: string, request: PeerRequest, options: Parameters<Peers["ask"]>[2]): Promise<PeerResponse> {
+    const response = this.#service.ask(node, request as AnyAsked, { ...options, key: keyOf(request) });
+    return response as Promise<PeerResponse>;
   }
 
-  tryTell(node: string, request: EntityRequest): ReturnType<Peers["tryTell"]> {
+  trySend(node: string, request: PeerRequest): ReturnType<Peers["trySend"]> {
     return this.#service.tryTell(node, request as AnyAsked, { key: keyOf(request) });
   }
 
@@ -120,6 +120,6 @@ class NodePeers implements Peers {
 }
 
 /** The ordering key: requests with the same key stay in order. */
-function keyOf(request: EntityRequest): string {
+function keyOf(request: PeerRequest): string {
   return request.type === "released" ? `${request.kind}/${request.index}` : request.stream;
 }

@@ -20,7 +20,7 @@ export const aloneNode: EntityNode = {
         const text = `Cannot reach the node ${node}: this process is in no cluster`;
         return Promise.reject(new MailboxClosedError(text, { target: node, messageType: request.type }));
       },
-      tryTell: () => "closed",
+      trySend: () => "closed",
       offer: (kind) => void kinds.add(kind),
       withdraw: (kind) => void kinds.delete(kind),
       hosts: (kind) => kinds.has(kind) ? [ALONE] : [],

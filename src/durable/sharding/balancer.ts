@@ -232,6 +232,6 @@ export class Balancer {
     await own.giveUp(index, to);
     emit({ kind: "shard-given-up", entity: name, shard: index, to });
     // Notify the next owner, so that timers and workflows continue without waiting for a message.
-    if (to !== undefined) peers.tryTell(to, { type: "released", kind: name, index });
+    if (to !== undefined) peers.trySend(to, { type: "released", kind: name, index });
   }
 }

@@ -8,7 +8,7 @@ import { type Backoff, backoffMs } from "../../internal/backoff.ts";
 import { STRAGGLERS_MS } from "../limits.ts";
 
 /** The result of a delivery attempt: finished, or safe to retry. */
-export type Tried = "done" | "again";
+export type Attempt = "done" | "again";
 
 /**
  * Something on its way to a shard.
@@ -19,7 +19,7 @@ export interface Outgoing<in T> {
   /** Whether nobody waits for it any more. */
   readonly isOver: boolean;
   /** Starts a delivery attempt synchronously, and resolves with its result. Never rejects. */
-  deliver(to: T): Promise<Tried>;
+  deliver(to: T): Promise<Attempt>;
   /** It will never be sent. */
   close(): void;
 }
@@ -196,12 +196,12 @@ export class Lane<in out T> {
 
   #deliver(item: Item<T>, to: T): void {
     this.#inFlight.set(item, to);
-    item.outgoing.deliver(to).then((tried) => {
+    item.outgoing.deliver(to).then((attempt) => {
       this.#inFlight.delete(item);
       if (item.isBehind) this.#behind--;
       item.isBehind = false;
-      if (tried === "again" && this.#isClosed) item.outgoing.close();
-      else if (tried === "again") this.#putBack(item);
+      if (attempt === "again" && this.#isClosed) item.outgoing.close();
+      else if (attempt === "again") this.#putBack(item);
       else this.#tries = 0;
       this.#retry();
     });

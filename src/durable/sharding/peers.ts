@@ -8,7 +8,7 @@ import type { SendOptions, TrySendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { Origin } from "../actor/delivery.ts";
 import type { Operation } from "../workflow/ref.ts";
-import type { Answer } from "./answer.ts";
+import type { PeerResponse } from "./peer_response.ts";
 
 /** The node for `Entities.open`: a `ClusterNode`. The interface between the two is internal. */
 export interface EntityNode {
@@ -17,7 +17,7 @@ export interface EntityNode {
 }
 
 /** What one node asks another. */
-export type Request =
+export type PeerRequest =
   /** A message for an actor by key. `isTell` says that its sender only waits until the mailbox has it. */
   | {
     readonly type: "deliver";
@@ -48,7 +48,7 @@ export interface PeersListener {
   /** Whether this node's entities have a store. Entities with and without a store are kept apart. */
   readonly isStored: boolean;
   /** Another node asks. For a tell the answer is discarded. */
-  receive(request: Request, call: Call): Promise<Answer>;
+  receive(request: PeerRequest, call: Call): Promise<PeerResponse>;
   /** A node has started or stopped hosting a kind, or has ended. */
   changed(): void;
   /** This node is about to leave the cluster, and waits until this has settled. */
@@ -72,9 +72,9 @@ export interface Peers {
    * Asks a node. It rejects with a `MessageError` where there is no answer, whose `outcome` says whether the request
    * may have arrived.
    */
-  ask(node: string, request: Request, options: AskOptions): Promise<Answer>;
+  ask(node: string, request: PeerRequest, options: AskOptions): Promise<PeerResponse>;
   /** Tells a node if there is room now. */
-  tryTell(node: string, request: Request): TrySendResult;
+  trySend(node: string, request: PeerRequest): TrySendResult;
   /** Lets others know that this node hosts a kind. */
   offer(kind: string): void;
   /** Announces that this node no longer hosts a kind. */

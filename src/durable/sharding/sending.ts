@@ -10,7 +10,7 @@ import { onAbort } from "../../internal/abort_listeners.ts";
 import { MailboxClosedError, MessageError } from "../../message_errors.ts";
 import { OwnerLostError } from "../errors.ts";
 import { TRIED_KEPT_MS } from "../limits.ts";
-import type { Outgoing, Tried } from "./lane.ts";
+import type { Attempt, Outgoing } from "./lane.ts";
 
 /**
  * A message is to be sent again. Either nothing has happened to it, or the reason is an `OwnerLostError` and the
@@ -46,7 +46,7 @@ export interface Job<in T> {
 /** Keeps a message's promise, time-out and signal across retries. */
 export class Sending<in T> implements Outgoing<T> {
   /** What the sender waits for. */
-  readonly answer: Promise<unknown>;
+  readonly result: Promise<unknown>;
   isOver = false;
   readonly #job: Job<T>;
   readonly #clock: Clock;
@@ -71,12 +71,12 @@ export class Sending<in T> implements Outgoing<T> {
     this.#signal = signal;
     this.#endsAt = timeout === Infinity ? Infinity : clock.now() + timeout;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    this.answer = promise;
+    this.result = promise;
     this.#resolve = resolve;
     this.#reject = reject;
   }
 
-  async deliver(to: T): Promise<Tried> {
+  async deliver(to: T): Promise<Attempt> {
     this.#stopWaiting();
     this.#isUnderWay = true;
     // Most messages never wait, and need no clock read.

@@ -18,13 +18,13 @@ import type { SharedStore } from "../store/shared_store.ts";
 import type { KeyRange } from "../store/store.ts";
 import { kindOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
-import type { Answer } from "./answer.ts";
+import type { PeerResponse } from "./peer_response.ts";
 import { Balancer } from "./balancer.ts";
 import { Claims, type Stored } from "./claims.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
-import { type Call, type EntityNode, openPeers, type Peers, type Request } from "./peers.ts";
+import { type Call, type EntityNode, openPeers, type PeerRequest, type Peers } from "./peers.ts";
 import { receivedFrom, ShardedKind } from "./sharded_kind.ts";
 import { ShardedProjection } from "./sharded_projection.ts";
 
@@ -221,7 +221,7 @@ export class ShardedHome implements EntitiesHome {
     return kinds.flatMap(({ own }) => own.open.flatMap((index) => own.get(index) ?? []));
   }
 
-  async #receive(request: Request, call: Call): Promise<Answer> {
+  async #receive(request: PeerRequest, call: Call): Promise<PeerResponse> {
     if (request.type === "released") {
       const { own, places } = this.#kinds.get(request.kind) ?? {};
       if (places?.[request.index] === this.#peers.self) await own?.take(request.index);

@@ -16,10 +16,10 @@ import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "
 import { shardOf } from "../store/shard_of.ts";
 import { keyOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
-import { type Answer, answerOf, errorOf } from "./answer.ts";
+import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
-import type { Call, Peers, Request } from "./peers.ts";
+import type { Call, PeerRequest, Peers } from "./peers.ts";
 import { placesOf } from "./placement.ts";
 import { Sending, Undelivered } from "./sending.ts";
 
@@ -37,7 +37,7 @@ interface ShardTask {
   readonly isTell: boolean;
   /** Whether it is idempotent. */
   readonly isRepeatable: boolean;
-  readonly request: Exclude<Request, { type: "released" }>;
+  readonly request: Exclude<PeerRequest, { type: "released" }>;
 }
 
 /** What a {@linkcode ShardedKind} needs. */
@@ -147,7 +147,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Another node believes that a shard is here, and asks for something. */
-  async receive(request: ShardTask["request"], call: Call): Promise<Answer> {
+  async receive(request: ShardTask["request"], call: Call): Promise<PeerResponse> {
     const { stream } = request;
     const index = this.#indexOf(stream);
     for (;;) {
@@ -164,7 +164,7 @@ export class ShardedKind implements Mailboxes {
         const value = await doHere(shard, request, call);
         if (!(value instanceof Undelivered)) return { kind: "reply", value };
       } catch (error) {
-        return answerOf(error);
+        return responseOf(error);
       }
     }
   }
@@ -201,16 +201,16 @@ export class ShardedKind implements Mailboxes {
     const sending = new Sending<Place>(job, this.#options.clock, options);
     lane.send(sending);
     sending.wait();
-    return sending.answer;
+    return sending.result;
   }
 
   async #ask(node: string, task: ShardTask, timed: TimedOptions): Promise<unknown> {
     const { stream, messageType, isRepeatable, request } = task;
     const index = this.#indexOf(stream);
     const about = { target: `/${stream}`, messageType };
-    let answer: Answer;
+    let response: PeerResponse;
     try {
-      answer = await this.#options.peers.ask(node, request, { ...timed, about });
+      response = await this.#options.peers.ask(node, request, { ...timed, about });
     } catch (error) {
       if (!(error instanceof MessageError) || error instanceof AskTimeoutError) throw error;
       this.#owners.delete(index);
@@ -221,9 +221,9 @@ export class ShardedKind implements Mailboxes {
       if (isRepeatable) return new Undelivered(lost);
       throw lost;
     }
-    if (answer.kind === "reply") return answer.value;
-    if (answer.kind !== "moved") throw errorOf(answer, about, timed.timeout);
-    this.#learn(index, answer.to);
+    if (response.kind === "reply") return response.value;
+    if (response.kind !== "moved") throw errorOf(response, about, timed.timeout);
+    this.#learn(index, response.to);
     return new Undelivered(new Error(`The node ${node} does not have the shard`));
   }
 
@@ -235,10 +235,10 @@ export class ShardedKind implements Mailboxes {
     const index = this.#indexOf(stream);
     if (!this.#unconfirmed.has(index)) this.#unconfirmed.set(index, new Error(`The node ${node} does not answer`));
     const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
-    const answer = await this.#ask(node, operationOf(stream, { name: "status" }), timed).catch((error) => error);
-    if (answer instanceof AskTimeoutError) return false;
-    if (answer instanceof Undelivered) {
-      const { reason } = answer;
+    const response = await this.#ask(node, operationOf(stream, { name: "status" }), timed).catch((error) => error);
+    if (response instanceof AskTimeoutError) return false;
+    if (response instanceof Undelivered) {
+      const { reason } = response;
       const isUnreached = reason instanceof MessageError;
       this.#unconfirmed.set(
         index,
@@ -302,7 +302,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   #learn(index: number, owner: string | undefined): void {
-    // The owner may be this node, if the answer to its claim came too late. It then claims the shard again.
+    // The owner may be this node, if the response to its claim came too late. It then claims the shard again.
     if (owner !== undefined && this.#hosts.has(owner)) this.#owners.set(index, owner);
     else this.#owners.delete(index);
   }
@@ -326,7 +326,7 @@ export class ShardedKind implements Mailboxes {
   }
 }
 
-function movedTo(owner: string | undefined): Answer {
+function movedTo(owner: string | undefined): PeerResponse {
   return owner === undefined ? { kind: "moved" } : { kind: "moved", to: owner };
 }
 
@@ -347,7 +347,7 @@ function taskOf(stream: string, received: AnyMessage, isTell: boolean): ShardTas
 }
 
 /** The message as its actor gets it. */
-export function receivedFrom({ message, origin }: Extract<Request, { type: "deliver" }>): AnyMessage | Delivery {
+export function receivedFrom({ message, origin }: Extract<PeerRequest, { type: "deliver" }>): AnyMessage | Delivery {
   return origin === undefined ? message : new Delivery(message, origin);
 }
 

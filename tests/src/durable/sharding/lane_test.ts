@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { STRAGGLERS_MS } from "../../../../src/durable/limits.ts";
-import { Lane, type Outgoing, type Tried } from "../../../../src/durable/sharding/lane.ts";
+import { type Attempt, Lane, type Outgoing } from "../../../../src/durable/sharding/lane.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 
 /** Notes where it is delivered to, and ends as the test says. */
@@ -8,20 +8,20 @@ class Note implements Outgoing<string> {
   isOver = false;
   readonly #name: string;
   readonly #log: string[];
-  #end: PromiseWithResolvers<Tried> = Promise.withResolvers();
+  #end: PromiseWithResolvers<Attempt> = Promise.withResolvers();
 
   constructor(name: string, log: string[]) {
     this.#name = name;
     this.#log = log;
   }
 
-  deliver(to: string): Promise<Tried> {
+  deliver(to: string): Promise<Attempt> {
     this.#log.push(`${this.#name} to ${to}`);
     this.#end = Promise.withResolvers();
     return this.#end.promise;
   }
 
-  end(tried: Tried): void {
+  end(tried: Attempt): void {
     this.#end.resolve(tried);
   }
 

@@ -8,8 +8,8 @@ import {
   type Random,
   type SendOptions,
 } from "../../../../mod.ts";
-import type { Answer } from "../../../../src/durable/sharding/answer.ts";
-import type { EntityNode, Peers, PeersListener, Request } from "../../../../src/durable/sharding/peers.ts";
+import type { PeerResponse } from "../../../../src/durable/sharding/peer_response.ts";
+import type { EntityNode, PeerRequest, Peers, PeersListener } from "../../../../src/durable/sharding/peers.ts";
 
 /** How a node is, as others know. */
 type Fate = "alive" | "ended" | "silent";
@@ -89,7 +89,7 @@ export class Network {
       self: machine.id,
       isAlone: false,
       ask: (node, request, options) => this.#ask(machine, node, listener.isStored, request, options),
-      tryTell: (node, request) => {
+      trySend: (node, request) => {
         this.#ask(machine, node, listener.isStored, request, {}, false).catch(isNobodysConcern);
         return "sent";
       },
@@ -115,10 +115,10 @@ export class Network {
     from: Machine,
     to: string,
     isStored: boolean,
-    request: Request,
+    request: PeerRequest,
     { timeout = Infinity, signal }: SendOptions,
     isAsk = true,
-  ): Promise<Answer> {
+  ): Promise<PeerResponse> {
     const about = { target: to, messageType: request.type };
     const other = this.#machines.get(to);
     const listener = other?.listeners.get(isStored);
@@ -144,12 +144,12 @@ export class Network {
       throw new HandlerAbandonedError(`The connection to ${to} was lost`, about);
     };
     const answering = async () => {
-      const sent: Request = JSON.parse(JSON.stringify(request));
+      const sent: PeerRequest = JSON.parse(JSON.stringify(request));
       await travel(`${from.id} ${to}`);
       const call = { timeout, signal: signal ?? new AbortController().signal, accepted: () => {}, isAsk };
       const answer = JSON.stringify(await listener.receive(sent, call));
       await travel(`${to} ${from.id}`);
-      return JSON.parse(answer) as Answer;
+      return JSON.parse(answer) as PeerResponse;
     };
     try {
       return await Promise.race([answering(), over.promise]);

@@ -1,5 +1,5 @@
 /**
- * What a node answers to another about a message: a reply, an error as data, or that the actor is elsewhere.
+ * A node's response to a request: a reply, an error as data, or that the actor is elsewhere.
  * @module
  */
 
@@ -18,8 +18,8 @@ import {
 import type { Outcome } from "../../outcome.ts";
 import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../errors.ts";
 
-/** A node's response to a request. */
-export type Answer =
+/** What comes back for a `PeerRequest`. It travels as JSON. */
+export type PeerResponse =
   /** The handler's reply, or the `SendResult` of a tell. */
   | { readonly kind: "reply"; readonly value?: unknown }
   /** The message was not delivered. The actor is on node `to`, if known. */
@@ -53,8 +53,8 @@ const ERRORS = {
   UnhandledMessageError,
 } as const;
 
-/** Encodes an error as an answer. */
-export function answerOf(error: unknown): Answer {
+/** Encodes an error as a response. */
+export function responseOf(error: unknown): PeerResponse {
   if (isRejection(error)) {
     const { message: text, detail } = error;
     return { kind: "rejection", text, ...detail === undefined ? {} : { detail } };
@@ -67,14 +67,14 @@ export function answerOf(error: unknown): Answer {
   return { kind: "error", name, text, outcome, ...error.cause === undefined ? {} : { cause: causeOf(error.cause) } };
 }
 
-/** Decodes an answer into the error for the sender. */
+/** Decodes a response into the error for the sender. */
 export function errorOf(
-  answer: Extract<Answer, { text: string }>,
+  response: Extract<PeerResponse, { text: string }>,
   about: MessageErrorOptions,
   timeoutMs: number,
 ): Error {
-  if (answer.kind === "rejection") return new Rejection<unknown>(answer.text, answer.detail);
-  const { name, text, outcome, cause } = answer;
+  if (response.kind === "rejection") return new Rejection<unknown>(response.text, response.detail);
+  const { name, text, outcome, cause } = response;
   const options = cause === undefined ? about : { ...about, cause: errorFrom(cause) };
   if (name === "AskTimeoutError") {
     const known = { started: undefined, queued: undefined, busyMs: undefined, outcome: outcomeOfTimeout(outcome) };
