@@ -1,8 +1,8 @@
 /**
- * Imports a file of products, and says how far it is. Stop it in the middle, or kill it, and run it again: it goes on
- * where it was, and no line is imported twice.
+ * Imports a price list, and shows its progress. Kill it and run it again: it resumes, and no line is imported twice.
+ * The list is a CSV file in UTF-8 with a line `category,product,cents` for each product.
  *
- * Run it; the file is made where there is none:
+ * Run it; a sample is created if the file does not exist:
  *
  *     deno run --allow-read=data --allow-write=data examples/import/main.ts data/products.csv
  *
@@ -10,8 +10,10 @@
  */
 
 import { delay } from "@std/async/delay";
-import { ActorSystem } from "@cinema/cinema";
+import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { oneLine } from "../one_line.ts";
+import { versionOf } from "./price_list.ts";
 import { hostImports, Imports } from "./products.ts";
 
 const [path = "data/products.csv", storePath = "data/import.db"] = Deno.args;
@@ -19,26 +21,40 @@ const [path = "data/products.csv", storePath = "data/import.db"] = Deno.args;
 /** A file of 50,000 products, so that there is something to wait for. */
 async function makeFile(): Promise<void> {
   const lines = Array.from({ length: 50_000 }, (_, n) => `category ${n % 20},product ${n},${100 + n % 900}\n`);
-  await Deno.writeTextFile(path, lines.join(""), { createNew: true }).catch((error) => {
+  try {
+    await Deno.writeTextFile(path, lines.join(""), { createNew: true });
+    console.log(`${path} did not exist, so it was filled with sample products`);
+  } catch (error) {
     if (!(error instanceof Deno.errors.AlreadyExists)) throw error;
-  });
+  }
 }
 
 await using system = new ActorSystem();
 await using store = await SqliteStore.open(storePath);
 await using entities = await Entities.open(system, { store });
 await makeFile();
-const { size } = await Deno.stat(path);
+const file = await Deno.stat(path);
+if (!file.isFile) throw new Error(`Cannot import ${path}: it is not a file`);
 hostImports(entities);
-const running = entities.at(Imports, path);
-// Where it has begun already, it goes on by itself.
-if (!await running.start(path)) console.log("Going on");
+// A workflow runs once for each key, so a new list under the same path needs a new key.
+const running = entities.at(Imports, `${path} ${versionOf(file)}`);
+if (!await running.start(path)) {
+  console.log((await running.status()).kind === "done" ? "This file was imported before" : "Going on");
+}
 for (;;) {
   const { kind, step, error } = await running.status();
   if (kind === "done" || kind === "undone") break;
-  const done = Number(/\d+$/.exec(step ?? "0")![0]);
-  console.log(`${Math.floor(100 * done / size)} %${error === undefined ? "" : `: ${error}`}`);
+  const done = Number(/\d+$/.exec(step ?? "")?.[0] ?? 0);
+  console.log(`${Math.floor(100 * done / (file.size || 1))} %${error === undefined ? "" : `: ${error}`}`);
   await delay(100);
 }
-const { products, wrong } = await running.result();
-console.log(`${products} products were imported, and ${wrong} lines are none`);
+try {
+  const { products, wrong, problems } = await running.result();
+  for (const problem of problems) console.log(oneLine(problem));
+  console.log(`${products} products were imported, and ${wrong} lines were skipped`);
+  if (products === 0 && wrong > 0) Deno.exitCode = 1;
+} catch (error) {
+  if (!(error instanceof Rejection)) throw error;
+  console.error(error.message);
+  Deno.exitCode = 1;
+}

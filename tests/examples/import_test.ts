@@ -1,10 +1,10 @@
-import { assertEquals, assertMatch } from "@std/assert";
-import { ActorSystem } from "@cinema/cinema";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { ActorSystem, Rejection } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
-import { Categories } from "../../examples/import/products.ts";
-import { hostImports } from "../../examples/import/products.ts";
+import { readPage } from "../../examples/import/price_list.ts";
+import { Categories, hostImports } from "../../examples/import/products.ts";
 import { needs } from "../support/permissions.ts";
-import { Program } from "../support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 
 needs("read", "write");
 
@@ -22,7 +22,8 @@ Deno.test("import/: it goes on where it was killed, and every product is there o
     }
     await using program = new Program(...args);
     await program.until("Going on");
-    await program.until("19999 products were imported, and 1 lines are none");
+    await program.until("Line 12346: expected category, product and cents");
+    await program.until("19999 products were imported, and 1 lines were skipped");
     assertEquals(await program.ended().then(({ code, stderr }) => [code, stderr]), [0, ""]);
 
     await using system = new ActorSystem();
@@ -36,5 +37,58 @@ Deno.test("import/: it goes on where it was killed, and every product is there o
     assertEquals(prices[3]!["product 10"], 10);
   } finally {
     await Deno.remove(folder, { recursive: true });
+  }
+});
+
+/** A file in a folder of its own. */
+async function listWith(content: string | Uint8Array) {
+  const folder = await Deno.makeTempDir({ prefix: "cinema-" });
+  const path = `${folder}/products.csv`;
+  await Deno.writeFile(path, typeof content === "string" ? new TextEncoder().encode(content) : content);
+  return { folder, path, [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }) };
+}
+
+Deno.test("import/: a new list under the same path is imported, and an unchanged one is not", async () => {
+  await using list = await listWith("tea,green,450\n");
+  const { folder, path } = list;
+  const args = [`--allow-read=${folder}`, `--allow-write=${folder}`, "examples/import/main.ts", path, `${folder}/a.db`];
+  assertMatch((await runProgram(...args)).stdout, /^1 products were imported/m);
+  assertMatch((await runProgram(...args)).stdout, /^This file was imported before/);
+  await Deno.writeTextFile(path, "tea,green,500\ntea,black,300\n");
+  assertMatch((await runProgram(...args)).stdout, /^2 products were imported/m);
+});
+
+Deno.test("import/: a line as a spreadsheet saves it is read whole, or skipped with the reason", async () => {
+  const tea = (name: string) => ({ category: "tea", name, cents: 450 });
+  for (
+    const [content, lines] of [
+      ['\ufeff"tea","Green, ""large""",450\r\n,,\r\n', [tea('Green, "large"'), undefined]],
+      ["tea;Green, large;450\rtea ; Rose\u0301 ; 450;", [tea("Green, large"), tea("Rosé")]],
+      ["tea\tGreen\t450\n", [tea("Green")]],
+      ["tea;a,b;4,50", ['the price must be a whole number of cents, but is "4,50"']],
+      ['tea,"Green\ntea",450', Array(2).fill("a quote is misplaced, or not closed on this line")],
+      [
+        Uint8Array.from("tea,Rosé,450\ntea,Green,450", (char) => char.charCodeAt(0)),
+        ['it is not UTF-8: save the file as "CSV UTF-8"', tea("Green")],
+      ],
+    ] as const
+  ) {
+    await using list = await listWith(content);
+    assertEquals((await readPage(list.path, 0)).lines, lines);
+  }
+});
+
+Deno.test("import/: a list that changes meanwhile, is UTF-16 or has an endless line is refused", async () => {
+  await using list = await listWith("tea,green,450\n");
+  const { source } = await readPage(list.path, 0);
+  for (
+    const [content, known, text] of [
+      ["cups,large mug,900\n", source, "has changed during the import"],
+      ["t\0e\0a\0", undefined, "is not UTF-8 text"],
+      [`${"x".repeat(20_000)},tail,1`, undefined, "has a line of over 16384 bytes"],
+    ] as const
+  ) {
+    await Deno.writeTextFile(list.path, content);
+    await assertRejects(() => readPage(list.path, 0, known), Rejection, text);
   }
 });

@@ -1,0 +1,117 @@
+/**
+ * Reads a price list, a page at a time: a CSV file in UTF-8 with a line `category,product,cents` for each product.
+ *
+ * @module
+ */
+
+import { Rejection } from "@cinema/cinema";
+
+/** Bytes of a page: large enough that a step is worth its commit. */
+const PAGE_BYTES = 16_384;
+const NAME_LENGTH_MAX = 200;
+/** Spreadsheets choose one of these by the user's language. */
+const SEPARATORS = [",", ";", "\t"];
+const [LF, CR] = [10, 13];
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+/** One line of the list. */
+export interface Product {
+  readonly category: string;
+  readonly name: string;
+  readonly cents: number;
+}
+
+/** What the first page has found out about the file, for the pages after it. */
+export interface Source {
+  readonly version: string;
+  readonly separator: string;
+}
+
+/** Some whole lines of the file. */
+export interface Page {
+  readonly source: Source;
+  /** For each line its product, or why it has none; `undefined` if it is blank. */
+  readonly lines: readonly (Product | string | undefined)[];
+  /** The offset of the next page; `undefined` after the last. */
+  readonly next: number | undefined;
+}
+
+/** A text that changes whenever the file is written or replaced. */
+export function versionOf({ size, mtime, ctime }: Deno.FileInfo): string {
+  return `${size} ${mtime?.getTime()} ${ctime?.getTime()}`;
+}
+
+/** Reads the page at an offset. Throws a `Rejection` where reading it again would not help. */
+export async function readPage(path: string, from: number, known?: Source): Promise<Page> {
+  using file = await Deno.open(path).catch((error) => {
+    throw error instanceof Deno.errors.NotFound ? new Rejection(`${path} does not exist`) : error;
+  });
+  await file.seek(from, Deno.SeekMode.Start);
+  const bytes = new Uint8Array(PAGE_BYTES);
+  let length = 0;
+  for (let count: number | null = 0; count !== null && length < PAGE_BYTES; length += count ?? 0) {
+    count = await file.read(bytes.subarray(length));
+  }
+  // An offset means nothing in another version of the file.
+  const version = versionOf(await file.stat());
+  if (known !== undefined && version !== known.version) {
+    throw new Rejection(`${path} has changed during the import: import it again`);
+  }
+  if (bytes.subarray(0, length).includes(0)) throw new Rejection(`${path} is not UTF-8 text: save it as "CSV UTF-8"`);
+  const isLast = length < PAGE_BYTES;
+  const end = isLast ? length : bytes.lastIndexOf(LF) + 1 || bytes.lastIndexOf(CR) + 1;
+  if (!isLast && end === 0) throw new Rejection(`${path} has a line of over ${PAGE_BYTES} bytes at offset ${from}`);
+  const texts = splitLines(bytes.subarray(0, end));
+  const source = known ?? { version, separator: bestSeparator(texts) };
+  return { source, lines: texts.map((text) => parse(text, source.separator)), next: isLast ? undefined : from + end };
+}
+
+/** Decodes each line by itself; `null` stands for one that is not UTF-8. */
+function splitLines(bytes: Uint8Array): (string | null)[] {
+  const lines: (string | null)[] = [];
+  for (let start = 0, end = 0; start < bytes.length; start = end) {
+    while (end < bytes.length && bytes[end] !== LF && bytes[end] !== CR) end++;
+    try {
+      lines.push(UTF8.decode(bytes.subarray(start, end)));
+    } catch {
+      lines.push(null);
+    }
+    end += bytes[end] === CR && bytes[end + 1] === LF ? 2 : 1;
+  }
+  return lines;
+}
+
+/** The separator that gives the most lines their three fields. */
+function bestSeparator(texts: readonly (string | null)[]): string {
+  const fits = (separator: string) => texts.filter((text) => splitFields(text ?? "", separator)?.length === 3).length;
+  // In a tie the comma loses, because it may be part of a name or a price.
+  return SEPARATORS.reduce((best, separator) => fits(separator) >= Math.max(1, fits(best)) ? separator : best);
+}
+
+function parse(text: string | null, separator: string): Product | string | undefined {
+  if (text === null) return 'it is not UTF-8: save the file as "CSV UTF-8"';
+  const fields = splitFields(text, separator);
+  if (fields === undefined) return "a quote is misplaced, or not closed on this line";
+  if (fields.every((field) => field === "")) return undefined;
+  const [category = "", name = "", cents = ""] = fields;
+  if (fields.length < 3 || fields.slice(3).some((field) => field !== "")) {
+    return `expected category, product and cents, but found ${fields.length} fields`;
+  }
+  if ([category, name].some((field) => field === "" || field.length > NAME_LENGTH_MAX)) {
+    return `the category and the product must have 1 to ${NAME_LENGTH_MAX} characters`;
+  }
+  if (!/^\d{1,15}$/.test(cents)) return `the price must be a whole number of cents, but is "${cents}"`;
+  return { category, name, cents: Number(cents) };
+}
+
+/** Splits a line into its fields, without their quotes and padding; `undefined` if the quotes are malformed. */
+function splitFields(text: string, separator: string): string[] | undefined {
+  const field = new RegExp(`(?: *"((?:[^"]|"")*)" *|([^"${separator}]*))(${separator}|$)`, "y");
+  const fields: string[] = [];
+  for (;;) {
+    const [, quoted, plain = "", after] = field.exec(text) ?? [];
+    if (after === undefined) return undefined;
+    fields.push((quoted?.replaceAll('""', '"') ?? plain).trim().normalize());
+    if (after === "") return fields;
+  }
+}
