@@ -5,16 +5,15 @@
  */
 
 /** How to use it. */
-export const USAGE =
-  `Usage: deno run --allow-net --ignore-env examples/distributed_kv/main.ts <id> [<seed> ...] [options]
+export const USAGE = `Usage: deno run --allow-net examples/distributed_kv/main.ts <id> [<seed> ...] [options]
 
   <id>               The name of this node, such as node-1
-  <seed>             The address of a node that runs already, such as 127.0.0.1:7001; without any, this is the first one
+  <seed>             The address of a running node, such as 127.0.0.1:7001; the first node needs none
 
-  --database <url>   The PostgreSQL that all nodes use, such as postgres://me:secret@localhost/kv; it must be given
-  --port <number>    Where to listen, 0 for any port that is free (default: 7000 plus the number at the end of the id)
-  --hostname <name>  The same (default: 127.0.0.1, which is reached from this computer only)
-  --key <secret>     What all nodes know and nobody else, at least 32 characters; needed for other host names
+  --database <url>   Keeps the values in PostgreSQL, such as postgres://me:secret@localhost/kv (default: in memory)
+  --port <number>    The port to listen on, 0 for any free one (default: 7000 plus the number at the end of the id)
+  --hostname <name>  The host to listen on (default: 127.0.0.1, reachable from this computer only)
+  --key <secret>     The secret that all nodes share, at least 32 characters; required for other hosts
   --help             Shows this`;
 
 /** What was asked for. */
@@ -26,7 +25,7 @@ export type CommandLine =
     readonly hostname: string;
     readonly port: number;
     readonly key: string | undefined;
-    readonly database: string;
+    readonly database: string | undefined;
   }
   | { readonly kind: "help" }
   | { readonly kind: "wrong"; readonly problem: string };
@@ -53,13 +52,12 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) return wrong(`Not a port: ${port}. It must be 0 to 65535`);
   const hostname = options.get("--hostname") ?? "127.0.0.1";
   if (/^[0.:]+$/.test(hostname)) {
-    return wrong(`Nobody can be reached at ${hostname}: give the address of this computer`);
+    return wrong(`Other nodes cannot connect to ${hostname}: give the address of this computer`);
   }
   const key = options.get("--key");
   if (key !== undefined && key.length < 32) return wrong("The key is too short: it must have at least 32 characters");
   const database = options.get("--database");
-  if (database === undefined) return wrong("Missing --database: the PostgreSQL that keeps the values");
-  if (!/^postgres(ql)?:\/\//.test(database)) {
+  if (database !== undefined && !/^postgres(ql)?:\/\//.test(database)) {
     return wrong("Not a database: it must be like postgres://me:secret@localhost/kv");
   }
   return { kind: "run", id, seeds, hostname, port: Number(port), key, database };

@@ -1,73 +1,89 @@
 /**
- * A key-value store of several processes. Any node sets and gets; the nodes see each other come, fail and go, and no
- * value is lost with them. `README.md` beside this file says how to start it, `demo.ts` plays a session by itself.
+ * A node of a key-value store. Any node sets and gets, and the nodes see each other join, fail and leave.
+ *
+ * Start each in its own terminal, and type `help`:
+ *
+ *     deno run --allow-net examples/distributed_kv/main.ts node-1
+ *     deno run --allow-net examples/distributed_kv/main.ts node-2 127.0.0.1:7001
+ *     deno run --allow-net examples/distributed_kv/main.ts node-3 127.0.0.1:7001
+ *
+ * With `--database` the values are durable. `README.md` beside this file has a session.
  *
  * @module
  */
 
-import { ActorSystem } from "@cinema/cinema";
-import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
-import { Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
-import { BindError } from "@cinema/cinema/remote";
-import postgres from "postgres";
+import process from "node:process";
+import { ActorSystem, CinemaError } from "@cinema/cinema";
+import { ClusterNode } from "@cinema/cinema/cluster";
+import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { interrupted } from "../interrupted.ts";
-import { type CommandLine, readCommandLine, USAGE } from "./command_line.ts";
 import { oneLine } from "../one_line.ts";
+import { toLines } from "../to_lines.ts";
+import { type CommandLine, readCommandLine, USAGE } from "./command_line.ts";
+import { DurableKeyValues } from "./durable/key_values.ts";
+import type { KeyValues } from "./key_values.ts";
+import { Keeper } from "./memory/keeper.ts";
+import { MemoryKeyValues } from "./memory/key_values.ts";
+import { STORE } from "./memory/messages.ts";
 import { lineOf } from "./report.ts";
 import { Shell } from "./shell.ts";
-import { Value, Values } from "./values.ts";
-import { toLines } from "../to_lines.ts";
 
 const command = readCommandLine(Deno.args);
 if (command.kind === "help") console.log(USAGE);
 else if (command.kind === "wrong") giveUp(`${command.problem}\n\n${USAGE}`, 2);
-else await run(command);
+else {
+  await run(command).catch((error) => {
+    if (!(error instanceof CinemaError)) throw error;
+    const isInUse = error.cause instanceof Deno.errors.AddrInUse;
+    giveUp(isInUse ? `${error.message}. Choose another port with --port` : error.message, 1);
+  });
+  Deno.exit(); // A pending read of the input would keep the process alive.
+}
 
 async function run({ id, seeds, hostname, port, key, database }: CommandLine & { kind: "run" }): Promise<void> {
   await using system = new ActorSystem();
+  await using connection = new AsyncDisposableStack();
+  const store = database === undefined ? undefined : await openStore(database, connection);
   const options = { preset: "local", ...key === undefined ? {} : { key } } as const;
   const host = hostname.includes(":") ? `[${hostname}]` : hostname;
   await using node = new ClusterNode(id, `${host}:${port}`, options);
-  const following = follow(node);
-  try {
-    await node.startServer();
-  } catch (error) {
-    if (!(error instanceof BindError)) throw error;
-    const isInUse = error.cause instanceof Deno.errors.AddrInUse;
-    return giveUp(isInUse ? `${error.message}. Choose another port with --port` : error.message, 1);
-  }
+  const keeper = store === undefined ? new Keeper(system, node) : undefined;
+  follow(node, keeper).catch(reportError);
+
+  await node.startServer();
   say(id, `listening on ${node.addr}; type help`);
-  if (seeds.length > 0) say(id, `joining by way of ${seeds.join(", ")}`);
-  const sql = postgres(database, { onnotice: () => {} });
-  let store: PostgresStore;
-  try {
-    await node.join(seeds);
-    store = await PostgresStore.open(sql);
-  } catch (error) {
-    if (!(error instanceof JoinError || error instanceof StoreError)) throw error;
-    await sql.end();
-    return giveUp(error.message, 1);
+  if (seeds.length === 0) keeper?.start();
+  else say(id, `joining through ${seeds.join(", ")}`);
+  await node.join(seeds);
+  // Nodes with and without a database would each see other values.
+  const isInMemory = node.lookupActor(STORE) !== undefined;
+  if (store !== undefined && isInMemory) {
+    return giveUp("This cluster keeps its values in memory: start all nodes with --database, or none", 1);
   }
-  // From here on the keys live on this node, too.
-  const entities = await Entities.open(system, { store, node });
-  entities.host(Values, () => new Value({ value: null }));
+  if (store === undefined && !isInMemory) say(id, `no node has ${STORE}: if the others use --database, add it here`);
+
+  // The entities close first, which hands this node's keys over.
+  await using entities = store === undefined ? undefined : await Entities.open(system, { store, node });
+  const values: KeyValues = entities === undefined ? new MemoryKeyValues(node) : new DurableKeyValues(entities);
+  const ending = interrupted();
   say(id, "ready");
-  const ended = await Promise.race([interrupted(), read(id, new Shell(node, entities))]);
-  if (ended === "quit") Deno.exit(0);
-  // It hands its keys over first.
-  await entities.close();
-  await node.leave();
-  await following;
-  await store[Symbol.asyncDispose]();
-  await sql.end();
-  Deno.exit();
+  if (await Promise.race([ending, read(id, new Shell(node, values))]) === "quit") Deno.exit(0);
 }
 
-/** Shows what happens, until the node has left. */
-async function follow(node: ClusterNode): Promise<void> {
+/** Opens the store, and leaves it and its client to `connection` to close. */
+async function openStore(url: string, connection: AsyncDisposableStack): Promise<PostgresStore> {
+  // The client looks for PG* variables, which --allow-net alone forbids. The URL has all that it needs.
+  if ((await Deno.permissions.query({ name: "env" })).state === "prompt") process.env = {};
+  const { default: postgres } = await import("postgres");
+  const sql = postgres(url, { onnotice: () => {} });
+  connection.defer(() => sql.end({ timeout: 1 }));
+  return connection.use(await PostgresStore.open(sql));
+}
+
+/** Shows the events of the cluster and passes them to the keeper, until the node has left. */
+async function follow(node: ClusterNode, keeper: Keeper | undefined): Promise<void> {
   for await (const event of node.events) {
-    const line = lineOf(event);
-    if (line !== undefined) say(node.id, line);
+    for (const line of [lineOf(event), await keeper?.follow(event)]) if (line !== undefined) say(node.id, line);
   }
 }
 

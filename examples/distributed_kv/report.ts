@@ -16,9 +16,13 @@ export function lineOf(event: ClusterEvent): string | undefined {
     case "left":
       return `${event.member.id} (${event.member.addr}) has left`;
     case "joined":
-      return `joined by way of ${event.seed}`;
+      return `joined through ${event.seed}`;
     case "unreachable":
       return `${event.addr} cannot be reached: trying again in ${event.retryInMs / 1_000} s`;
+    case "registered":
+      return `${event.name} is on ${event.node}`;
+    case "unregistered":
+      return `${event.name} is no longer on ${event.node}`;
     case "conflict":
       return `two nodes are called ${event.known.id}: ${event.known.addr} and ${event.other.addr}`;
     case "refused":

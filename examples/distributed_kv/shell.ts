@@ -6,19 +6,17 @@
 
 import { MessageError } from "@cinema/cinema";
 import type { ClusterMember, ClusterNode } from "@cinema/cinema/cluster";
-import type { Entities, EntityRef } from "@cinema/cinema/durable";
+import { StoreError } from "@cinema/cinema/durable";
 import { oneLine } from "../one_line.ts";
-import { type ValueMessage, Values } from "./values.ts";
-
-/** Keys that are listed at a time. */
-const KEYS_MAX = 100;
+import type { KeyValues } from "./key_values.ts";
 
 /** What can be typed. */
 export const HELP = `  get <key>          Shows a value
   set <key> <value>  Sets it; the value may have spaces
   delete <key>       Deletes it
-  keys [<start>]     Lists the keys, or those that begin with a text
-  members            Shows the nodes of the cluster, and how they are
+  keys [<prefix>]    Lists the keys, or those with a prefix
+  members            Shows the nodes of the cluster, and their status
+  actors             Shows the actors that hold the values
   leave              Says goodbye to the others, and ends this node
   quit               Ends this node without a word: the others find out
   help               Shows this`;
@@ -32,12 +30,12 @@ export interface Outcome {
 /** Carries out commands. */
 export class Shell {
   readonly #node: ClusterNode;
-  readonly #entities: Entities;
+  readonly #values: KeyValues;
 
   /** Creates a shell for a node. */
-  constructor(node: ClusterNode, entities: Entities) {
+  constructor(node: ClusterNode, values: KeyValues) {
     this.#node = node;
-    this.#entities = entities;
+    this.#values = values;
   }
 
   /** Carries out one line; what goes wrong is an answer, too. */
@@ -47,6 +45,10 @@ export class Shell {
     try {
       return await this.#perform(verb, key, value);
     } catch (error) {
+      // A durable actor's key has a limit, and listing the keys needs the database.
+      if (error instanceof RangeError || error instanceof TypeError || error instanceof StoreError) {
+        return { text: oneLine(error.message) };
+      }
       if (!(error instanceof MessageError)) throw error;
       return {
         text: `${oneLine(error.message)} (${
@@ -69,7 +71,9 @@ export class Shell {
       case "members":
         return { text: this.#node.members.map(lineOfMember).join("\n") };
       case "keys":
-        return { text: await this.#keys(key ?? "") };
+        return { text: list(await this.#values.keys(key ?? "")) };
+      case "actors":
+        return { text: list(await this.#values.actors()) };
       case "leave":
       case "quit":
         return { text: verb === "leave" ? "Leaving" : "Ending without a goodbye", ends: verb };
@@ -80,30 +84,24 @@ export class Shell {
     }
   }
 
-  /** With a key of its own a message is sent again by itself when its node dies, and still handled once. */
-  #at(key: string): EntityRef<ValueMessage> {
-    return this.#entities.at(Values, key, { idempotencyKey: crypto.randomUUID() });
-  }
-
   async #get(key: string): Promise<string> {
-    const value = await this.#at(key).send({ type: "get" });
+    const value = await this.#values.get(key);
     return oneLine(value ?? `There is no ${key}`);
   }
 
   async #set(key: string, value: string): Promise<string> {
-    await this.#at(key).send({ type: "set", value });
+    await this.#values.set(key, value);
     return oneLine(`${key} = ${value}`);
   }
 
   async #delete(key: string): Promise<string> {
-    const isDeleted = await this.#at(key).send({ type: "delete" });
+    const isDeleted = await this.#values.delete(key);
     return oneLine(isDeleted ? `Deleted ${key}` : `There is no ${key}`);
   }
+}
 
-  async #keys(prefix: string): Promise<string> {
-    const keys = await Array.fromAsync(this.#entities.keys(Values, { prefix, limit: KEYS_MAX }));
-    return keys.length === 0 ? "There are none" : keys.map(oneLine).join("\n");
-  }
+function list(lines: readonly string[]): string {
+  return lines.length === 0 ? "There are none" : lines.map(oneLine).join("\n");
 }
 
 function lineOfMember({ id, addr, status }: ClusterMember): string {

@@ -1,33 +1,50 @@
 /**
- * The sessions by hand: `put KEY ITEM [TTL_MS]`, `get KEY`, `touch KEY [TTL_MS]` and `end KEY`.
+ * The commands that a node reads.
  * @module
  */
 
-import type { Entities } from "@cinema/cinema/durable";
+import { MessageError } from "@cinema/cinema";
 import { oneLine } from "../one_line.ts";
-import { Sessions } from "./sessions.ts";
+import type { Cache } from "./cache.ts";
 
+const HELP = "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS], delete KEY or end KEY";
 const TTL_MS = 3_600_000;
 
-export async function command(entities: Entities, line: string): Promise<string> {
-  const [verb, key = "", ...rest] = line.split(" ");
-  // With a key of its own a message is sent again by itself when its node dies, and still handled once.
-  const session = entities.at(Sessions, key, { idempotencyKey: crypto.randomUUID() });
+/** Carries out one line, and answers with one line, also when it fails. */
+export async function command(cache: Cache, line: string): Promise<string> {
+  try {
+    return oneLine(await perform(cache, line.trim().split(/\s+/)));
+  } catch (error) {
+    return oneLine(error instanceof MessageError ? `${error.name}, ${error.outcome}` : String(error));
+  }
+}
+
+async function perform(cache: Cache, [verb, key, ...rest]: readonly string[]): Promise<string> {
+  if (key === undefined) return HELP;
+  const home = (word: string) => cache.homeOf === undefined ? "" : ` ${word} ${cache.homeOf(key)}`;
   switch (verb) {
     case "put": {
-      const [item = "nothing", ttlMs = TTL_MS] = rest;
-      await session.send({ type: "put", session: { user: key, cart: [item] }, ttlMs: Number(ttlMs) });
-      return "kept";
+      const [item = "nothing", ttl] = rest;
+      const evicted = await cache.put(key, { user: key, cart: [item] }, readTtlMs(ttl));
+      return `kept${home("by")}${evicted === null ? "" : `, without ${evicted}`}`;
     }
     case "get": {
-      const found = await session.send({ type: "get" });
-      return found === null ? "no session" : oneLine(`${found.cart}`);
+      const session = await cache.get(key);
+      return session === null ? "no session" : `${session.cart}${home("from")}`;
     }
     case "touch":
-      return await session.send({ type: "touch", ttlMs: Number(rest[0] ?? TTL_MS) }) ? "touched" : "no session";
+      return await cache.touch(key, readTtlMs(rest[0])) ? "touched" : "no session";
+    case "delete":
+      return await cache.delete(key) ? "deleted" : "no session";
     case "end":
-      return await session.send({ type: "end" }) ? "ended" : "no session";
+      return await cache.delete(key) ? "ended" : "no session";
     default:
-      return "put KEY ITEM [TTL_MS], get KEY, touch KEY [TTL_MS] or end KEY";
+      return HELP;
   }
+}
+
+function readTtlMs(text: string | undefined): number {
+  const ttlMs = Number(text ?? TTL_MS);
+  if (Number.isFinite(ttlMs) && ttlMs >= 0) return ttlMs;
+  throw new RangeError(`TTL_MS must be a number of milliseconds, but is "${text}"`);
 }

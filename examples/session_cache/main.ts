@@ -1,79 +1,50 @@
 /**
- * A session cache of four processes: every session is on one of them, and found from all by its key. Sessions are kept
- * in PostgreSQL, so a deployment loses none, and neither does the end of two processes at once.
+ * A session cache on several nodes: each session is on one of them, and all find it by its key. A session ends when it
+ * expires or its node needs room. Nodes hand sessions over when they join and leave.
  *
- * This one tells the story, and starts the nodes (`node.ts`). `deno task demo:sessions` runs it with a PostgreSQL of
- * its own; with another one:
+ * Run it:
  *
- *     deno run --allow-run examples/session_cache/main.ts postgres://me:secret@localhost/sessions
+ *     deno run --allow-net examples/session_cache/main.ts
  *
  * It prints:
  *
- *     Every node finds every session
- *       node-1> put ada tea: kept
- *       node-2> put bob rum: kept
- *       node-3> put pam jam: kept
- *       node-4> get ada: tea
- *       node-1> get bob: rum
- *       node-2> end pam: ended
- *       node-3> get pam: no session
+ *     node-2 joins, and both serve all keys
+ *       node-1> put ada tea: kept by node-1
+ *       node-1> put fay figs: kept by node-2
+ *       node-2> put bob rum: kept by node-1
+ *       node-2> put pam jam: kept by node-2
+ *       node-2> get ada: tea from node-1
+ *       node-1> get fay: figs from node-2
+ *       node-1> delete pam: deleted
+ *       node-2> get pam: no session
  *     Sessions end after a while, unless they are touched
- *       node-1> put gus ham 500: kept
- *       node-1> put ann ice 500: kept
- *       node-2> touch ann: touched
- *       node-3> get gus: no session
- *       node-3> get ann: ice
- *     A deployment: node-5 comes, node-1 leaves
- *       node-5> get ada: tea
- *       node-2> get bob: rum
- *     Two of four nodes die at once
- *       node-2> get ada: tea
- *       node-2> get bob: rum
- *       node-5> get ann: ice
+ *       node-1> put gus ham 1000: kept by node-1
+ *       node-1> put ann ice 1000: kept by node-2
+ *       node-1> touch ann: touched
+ *       node-2> get gus: no session
+ *       node-2> get ann: ice from node-2
+ *     A full node lets the one go that was used longest ago
+ *       node-1> put sid ale: kept by node-2
+ *       node-1> put ray gin: kept by node-2, without fay
+ *       node-1> get fay: no session
+ *     node-2 leaves
+ *       node-2: left, and 3 sessions were taken over
+ *       node-1> get sid: ale from node-1
+ *       node-1> get ray: gin from node-1
+ *     node-3 joins, and takes over its keys with their sessions
+ *       node-1> get sid: ale from node-3
+ *       node-3> get ada: tea from node-3
+ *       node-3> get bob: rum from node-1
+ *
+ * With `--allow-run` as well, each node is a process (`node.ts`), and at the end one is killed and its sessions are
+ * lost. With the URL of a PostgreSQL as the argument none are: see `durable/story.ts`, or `deno task demo:sessions`.
  *
  * @module
  */
 
-import { delay } from "@std/async";
-import { NodeProcess } from "./node_process.ts";
+import { playOnDatabase } from "./durable/story.ts";
+import { playInMemory } from "./memory/story.ts";
 
 const [database] = Deno.args;
-if (database === undefined) {
-  console.error("Say which PostgreSQL keeps the sessions, or type: deno task demo:sessions");
-  Deno.exit(2);
-}
 const secret = crypto.getRandomValues(new Uint8Array(32)).toHex();
-const one = await NodeProcess.start("node-1", { database, secret });
-const start = (id: string) => NodeProcess.start(id, { database, secret, seed: one.addr });
-const [two, three, four] = await Promise.all([start("node-2"), start("node-3"), start("node-4")]);
-
-console.log("Every node finds every session");
-await one.command("put ada tea");
-await two.command("put bob rum");
-await three.command("put pam jam");
-await four.command("get ada");
-await one.command("get bob");
-await two.command("end pam");
-await three.command("get pam");
-
-console.log("Sessions end after a while, unless they are touched");
-await one.command("put gus ham 500");
-await one.command("put ann ice 500");
-await two.command("touch ann");
-await delay(1_000);
-await three.command("get gus");
-await three.command("get ann");
-
-console.log("A deployment: node-5 comes, node-1 leaves");
-const five = await start("node-5");
-await one.leave();
-await five.command("get ada");
-await two.command("get bob");
-
-console.log("Two of four nodes die at once");
-three.kill();
-four.kill();
-await two.command("get ada");
-await two.command("get bob");
-await five.command("get ann");
-await Promise.all([two.leave(), five.leave()]);
+await (database === undefined ? playInMemory(secret) : playOnDatabase(database, secret));

@@ -1,11 +1,12 @@
 /**
- * A process that is one node of the session cache. It answers each line of its input, a command, with a line; when the
- * input ends (Ctrl-D), it hands its sessions over and leaves.
+ * One node of the session cache. It answers each line of its input, a command, with a line. When the input ends
+ * (Ctrl-D), it hands its sessions over and leaves. The first node needs no address, and prints the one that the others
+ * take after their name:
  *
- * Run it in several terminals, with one secret of 32 characters or more and the URL of a PostgreSQL in the environment.
- * The first node needs no address, the others that of any that runs:
+ *     deno run --allow-net examples/session_cache/node.ts node-1
  *
- *     deno run --allow-net --allow-env examples/session_cache/node.ts node-2 127.0.0.1:7001
+ * With `--allow-env` it reads two variables. `SESSION_SECRET` is a key of 32 characters or more that all nodes share.
+ * `DATABASE_URL` names a PostgreSQL, which makes the sessions durable.
  *
  * @module
  */
@@ -13,25 +14,46 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { TextLineStream } from "@std/streams";
-import postgres from "postgres";
+import { toLines } from "../to_lines.ts";
+import type { Cache } from "./cache.ts";
 import { command } from "./command.ts";
-import { Sessions, UserSession } from "./sessions.ts";
+import { DurableCache } from "./durable/cache.ts";
+import { MemoryCache } from "./memory/cache.ts";
 
 const [id = "node-1", ...seeds] = Deno.args;
-const { SESSION_SECRET: key, DATABASE_URL: url } = Deno.env.toObject();
-if (key === undefined || url === undefined) throw new Error("SESSION_SECRET and DATABASE_URL must be set");
+const [secret, database] = ["SESSION_SECRET", "DATABASE_URL"].map(readIfAllowed);
+const joining = { signal: AbortSignal.timeout(30_000) }; // Without it, a node waits for its seed for ever.
+await (database === undefined ? runInMemory() : runOnDatabase(database));
 
-const sql = postgres(url, { onnotice: () => {} });
-{
+async function runInMemory(): Promise<void> {
+  const cache = new MemoryCache(id, "127.0.0.1:0", { secret, sessionsMax: 3 });
+  await cache.join(seeds, joining);
+  console.log(`${id} keeps its sessions in memory, and listens at ${cache.addr}`);
+  await answerCommands(cache);
+  console.log(`left, and ${await cache.leave()} sessions were taken over`);
+}
+
+async function runOnDatabase(url: string): Promise<void> {
+  const { default: postgres } = await import("postgres");
+  const sql = postgres(url, { onnotice: () => {} });
+  await using _client = { [Symbol.asyncDispose]: () => sql.end() };
   await using system = new ActorSystem();
   await using store = await PostgresStore.open(sql);
-  await using node = new ClusterNode(id, "127.0.0.1:0", { key, preset: "local" });
-  await node.join(seeds, { signal: AbortSignal.timeout(30_000) }); // without it, it waits for a seed for ever
+  await using node = new ClusterNode(id, "127.0.0.1:0", {
+    preset: "local",
+    ...secret === undefined ? {} : { key: secret },
+  });
+  await node.join(seeds, joining);
   await using entities = await Entities.open(system, { store, node });
-  entities.host(Sessions, () => new UserSession({ session: null }));
+  const cache = new DurableCache(entities);
   console.log(node.addr);
-  const lines = Deno.stdin.readable.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
-  for await (const line of lines) console.log(await command(entities, line).catch(String));
+  await answerCommands(cache);
 }
-await sql.end();
+
+async function answerCommands(cache: Cache): Promise<void> {
+  for await (const line of toLines(Deno.stdin.readable)) console.log(await command(cache, line));
+}
+
+function readIfAllowed(variable: string): string | undefined {
+  return Deno.permissions.querySync({ name: "env", variable }).state === "granted" ? Deno.env.get(variable) : undefined;
+}

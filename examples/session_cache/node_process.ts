@@ -3,11 +3,12 @@
  * @module
  */
 
-import { TextLineStream } from "@std/streams";
+import { toLines } from "../to_lines.ts";
 
 /** What a node needs to know. */
 export interface NodeOptions {
-  readonly database: string;
+  /** The URL of a PostgreSQL; without one the sessions are in memory. */
+  readonly database?: string;
   readonly secret: string;
   /** The address of a node that runs; undefined for the first one. */
   readonly seed?: string;
@@ -25,36 +26,41 @@ export class NodeProcess {
     this.id = id;
     this.#process = process;
     this.#input = process.stdin.getWriter();
-    const lines = process.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
-    this.#output = lines.getReader();
+    this.#output = toLines(process.stdout).getReader();
   }
 
   /** Resolves when the node has joined. Secrets travel in the environment: arguments can be seen by others. */
   static async start(id: string, { database, secret, seed }: NodeOptions): Promise<NodeProcess> {
     const file = new URL("node.ts", import.meta.url).href;
+    const mayRead = database === undefined ? "--allow-env=SESSION_SECRET" : "--allow-env";
     const process = new Deno.Command(Deno.execPath(), {
-      args: ["run", "--quiet", "--allow-net", "--allow-env", file, id, ...seed === undefined ? [] : [seed]],
-      env: { SESSION_SECRET: secret, DATABASE_URL: database },
+      args: ["run", "--quiet", "--allow-net", mayRead, file, id, ...seed === undefined ? [] : [seed]],
+      env: { SESSION_SECRET: secret, ...database === undefined ? {} : { DATABASE_URL: database } },
       stdin: "piped",
       stdout: "piped",
     });
     const node = new NodeProcess(id, process.spawn());
-    node.addr = await node.#answer();
+    node.addr = (await node.#answer()).split(" ").at(-1)!;
     return node;
   }
 
-  /** Carries out a command, and shows what came of it. */
-  async command(line: string): Promise<string> {
+  /** Carries out a command, and shows the answer. */
+  async command(line: string): Promise<void> {
     await this.#input.write(new TextEncoder().encode(`${line}\n`));
-    const answer = await this.#answer();
-    console.log(`  ${this.id}> ${line}: ${answer}`);
-    return answer;
+    console.log(`  ${this.id}> ${line}: ${await this.#answer()}`);
   }
 
   /** Ends its input: it hands over, leaves and ends. */
   async leave(): Promise<void> {
     await this.#input.close();
+    const { value } = await this.#output.read();
+    if (value !== undefined) console.log(`  ${this.id}: ${value}`);
     await this.#process.status;
+  }
+
+  /** Suspends it, with its connections still open. */
+  freeze(): void {
+    this.#process.kill("SIGSTOP");
   }
 
   /** As `kill -9` does. */

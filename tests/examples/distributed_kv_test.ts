@@ -5,40 +5,60 @@ import { MemoryNetwork } from "@cinema/cinema/remote";
 import { assertEquals } from "@std/assert";
 import { readCommandLine, USAGE } from "../../examples/distributed_kv/command_line.ts";
 import { HELP, Shell } from "../../examples/distributed_kv/shell.ts";
-import { Value, Values } from "../../examples/distributed_kv/values.ts";
+import { DurableKeyValues } from "../../examples/distributed_kv/durable/key_values.ts";
+import { Keeper } from "../../examples/distributed_kv/memory/keeper.ts";
+import { MemoryKeyValues } from "../../examples/distributed_kv/memory/key_values.ts";
 import { needs } from "../support/permissions.ts";
-import { runProgram } from "../support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 
 needs("run");
 
 const MAIN = "examples/distributed_kv/main.ts";
 
-Deno.test("distributed_kv/: every command says what it did", { permissions: "none" }, async () => {
-  await using system = new ActorSystem();
-  await using node = new ClusterNode("node-1", "node-1:7001", { transport: new MemoryNetwork() });
-  await node.join([]);
-  await using entities = await Entities.open(system, { store: new MemoryStore(), node });
-  entities.host(Values, () => new Value({ value: null }));
-  const shell = new Shell(node, entities);
-  for (
-    const [line, text] of [
-      ["set greeting Hello, world", "greeting = Hello, world"],
-      ["get greeting", "Hello, world"],
-      ["set great 1", "great = 1"],
-      ["keys", "great\ngreeting"],
-      ["keys greeti", "greeting"],
-      ["delete greeting", "Deleted greeting"],
-      ["delete greeting", "There is no greeting"],
-      ["get greeting", "There is no greeting"],
-      ["set greeting", "Type: set <key> <value>"],
-      ["get", "Type: get <key>"],
-      ["fetch", "Unknown command: fetch. Type help"],
-      ["members", "node-1  node-1:7001  up"],
-      ["help", HELP],
-      ["", ""],
-    ] as const
-  ) assertEquals(await shell.run(line), { text }, line);
-  assertEquals(await shell.run("leave"), { text: "Leaving", ends: "leave" });
+for (const where of ["in memory", "in a database"]) {
+  Deno.test(`distributed_kv/ ${where}: every command says what it did`, { permissions: "none" }, async () => {
+    await using system = new ActorSystem();
+    await using node = new ClusterNode("node-1", "node-1:7001", { transport: new MemoryNetwork() });
+    await node.join([]);
+    await using entities = await Entities.open(system, { store: new MemoryStore(), node });
+    const isInMemory = where === "in memory";
+    if (isInMemory) new Keeper(system, node).start();
+    const shell = new Shell(node, isInMemory ? new MemoryKeyValues(node) : new DurableKeyValues(entities));
+    for (
+      const [line, text] of [
+        ["set greeting Hello, world", "greeting = Hello, world"],
+        ["get greeting", "Hello, world"],
+        ["set great 1", "great = 1"],
+        ["keys", "great\ngreeting"],
+        ["keys greeti", "greeting"],
+        ["delete greeting", "Deleted greeting"],
+        ["delete greeting", "There is no greeting"],
+        ["get greeting", "There is no greeting"],
+        ["set greeting", "Type: set <key> <value>"],
+        ["get", "Type: get <key>"],
+        ["fetch", "Unknown command: fetch. Type help"],
+        ["members", "node-1  node-1:7001  up"],
+        ["actors", isInMemory ? "kv-store  Store  node-1" : "value/great  Value  durable"],
+        ["keys x", "There are none"],
+        ["help", HELP],
+        ["", ""],
+      ] as const
+    ) assertEquals(await shell.run(line), { text }, line);
+    assertEquals(await shell.run("leave"), { text: "Leaving", ends: "leave" });
+  });
+}
+
+Deno.test("distributed_kv/main.ts: when the node of the store is killed, the next takes over and says so", async () => {
+  await using first = new Program("--allow-net", MAIN, "node-1", "--port", "0");
+  const [seed] = /[\d.]+:\d+/.exec(await first.until("listening on"))!;
+  await using second = new Program("--allow-net", MAIN, "node-2", seed, "--port", "0");
+  await second.until("ready");
+  await second.type("set tea green");
+  await second.until("tea = green");
+  first.signal("SIGKILL");
+  await second.until("this node has taken over, with an empty one");
+  await second.type("get tea");
+  await second.until("There is no tea");
 });
 
 Deno.test("distributed_kv/main.ts shows how to use it, and says what is wrong with its arguments", async () => {
@@ -56,6 +76,7 @@ Deno.test({
     const place = { hostname: "127.0.0.1", port: 7_002 };
     const run = { kind: "run", id: "node-2", seeds: [], ...place, key: undefined, database } as const;
     const seed = "127.0.0.1:7001";
+    assertEquals(readCommandLine(["node-2"]), { ...run, database: undefined });
     assertEquals(readCommandLine(["node-2", ...at]), run);
     assertEquals(readCommandLine(["node-2", seed, ...at]), { ...run, seeds: [seed] });
     assertEquals(readCommandLine(["--port", "0", "node-2", "--hostname", "::1", ...at]), {
@@ -69,8 +90,7 @@ Deno.test({
         [["node-1", "--port", "99999"], "Not a port: 99999. It must be 0 to 65535"],
         [["node-1", "--key"], "Missing value of --key"],
         [["node-1", "--key", "short"], "The key is too short: it must have at least 32 characters"],
-        [["node-1", "--hostname", "::"], "Nobody can be reached at ::: give the address of this computer"],
-        [["node-1"], "Missing --database: the PostgreSQL that keeps the values"],
+        [["node-1", "--hostname", "::"], "Other nodes cannot connect to ::: give the address of this computer"],
         [["node-1", "--database", "kv.db"], "Not a database: it must be like postgres://me:secret@localhost/kv"],
         [["node-1", "127.0.0.1:99999"], "Not an address: 127.0.0.1:99999. It must be like 127.0.0.1:7001"],
       ] as const

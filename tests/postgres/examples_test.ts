@@ -1,7 +1,7 @@
 // The example programs that need a PostgreSQL. They start ten processes, so only `deno task test:postgres` runs them.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { runProgram } from "../support/program.ts";
+import { Program, runProgram } from "../support/program.ts";
 import { serverUrl } from "./clients.ts";
 
 Deno.test("distributed_kv/demo.ts plays its session to the end: two of four nodes are killed, and no value is lost", async () => {
@@ -32,8 +32,18 @@ Deno.test("distributed_kv/demo.ts plays its session to the end: two of four node
 });
 
 Deno.test("session_cache/main.ts prints what its header promises", async () => {
-  const text = await Deno.readTextFile(new URL("../../examples/session_cache/main.ts", import.meta.url));
+  const text = await Deno.readTextFile(new URL("../../examples/session_cache/durable/story.ts", import.meta.url));
   const { code, stdout, stderr } = await runProgram("--allow-run", "examples/session_cache/main.ts", serverUrl());
   assertEquals([code, stderr], [0, ""]);
   assertStringIncludes(text, stdout.trimEnd().replaceAll(/^/gm, " *     "));
+});
+
+Deno.test("distributed_kv/main.ts with --database does not join nodes that keep their values in memory", async () => {
+  const main = "examples/distributed_kv/main.ts";
+  await using first = new Program("--allow-net", main, "node-1", "--port", "0");
+  const [seed] = /[\d.]+:\d+/.exec(await first.until("listening on"))!;
+  const args = [main, "node-2", seed, "--port", "0", "--database", serverUrl()];
+  const { code, stderr } = await runProgram("--allow-net", "--ignore-env", ...args);
+  assertEquals(code, 1);
+  assertStringIncludes(stderr, "start all nodes with --database, or none");
 });

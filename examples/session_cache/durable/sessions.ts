@@ -5,12 +5,7 @@
 
 import type { Message } from "@cinema/cinema";
 import { DurableActor, type DurableContext, type Entity, entity } from "@cinema/cinema/durable";
-
-/** What the program keeps for a user: anything that JSON can hold. */
-export interface Session {
-  readonly user: string;
-  readonly cart: readonly string[];
-}
+import type { Session } from "../cache.ts";
 
 /** Keeps a session for so long. */
 export interface Put extends Message {

@@ -1,0 +1,121 @@
+/**
+ * The cache without a database: each node has one shard in a group, and a key picks the shard.
+ * @module
+ */
+
+import { type ActorRef, ActorSystem, type Addr, MessageError } from "@cinema/cinema";
+import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
+import type { Cache, Session } from "../cache.ts";
+import { type SessionMessage, SessionProtocol } from "./messages.ts";
+import { Shard, type ShardMessage } from "./shard.ts";
+
+const GROUP = "sessions";
+
+export interface CacheOptions {
+  /** The key of the cluster. Nodes on loopback may do without. */
+  readonly secret: string | undefined;
+  /** The most sessions that this node keeps. */
+  readonly sessionsMax: number;
+}
+
+/** A node that keeps its share of the sessions, and hands them over when nodes join and leave. */
+export class MemoryCache implements Cache, AsyncDisposable {
+  readonly #system = new ActorSystem();
+  readonly #node: ClusterNode;
+  readonly #client: ClusterClient;
+  readonly #shard: Addr<ShardMessage>;
+  #following: Promise<void> = Promise.resolve();
+  #moving: Promise<number> = Promise.resolve(0);
+
+  constructor(id: string, addr: string, { secret, sessionsMax }: CacheOptions) {
+    // The name keeps out nodes with a database, which would see other sessions.
+    const options = { clusterName: "sessions in memory", preset: "local" } as const;
+    this.#node = new ClusterNode(id, addr, secret === undefined ? options : { ...options, key: secret });
+    this.#client = new ClusterClient(this.#node);
+    this.#shard = this.#system.spawn(() => new Shard(sessionsMax), { name: GROUP });
+    this.#node.register(GROUP, this.#shard, SessionProtocol, { group: true });
+  }
+
+  get addr(): string {
+    return this.#node.addr;
+  }
+
+  /** Joins the cluster. From then on the other shards are known, so every key goes to the right one. */
+  async join(seeds: readonly string[], options: { signal?: AbortSignal } = {}): Promise<void> {
+    this.#following = this.#follow();
+    await this.#node.join(seeds, options);
+  }
+
+  /** Resolves when so many nodes keep sessions, and what belongs to others has moved to them. */
+  async settled(nodes: number): Promise<void> {
+    await this.#node.waitForActor(GROUP, { count: nodes });
+    if (this.#shards > nodes) await this.#shrunk(nodes); // one that has left is still known
+    await this.#moveToOthers();
+  }
+
+  /** The node that a key belongs to at the moment. */
+  homeOf(key: string): string | undefined {
+    return this.#client.remoteAddr(GROUP, SessionProtocol, { key }).node;
+  }
+
+  put(key: string, session: Session, ttlMs: number): Promise<string | null> {
+    return this.#ask(key, (shard) => shard.send({ type: "put", key, session, ttlMs }));
+  }
+  get(key: string): Promise<Session | null> {
+    return this.#ask(key, (shard) => shard.send({ type: "get", key }));
+  }
+  touch(key: string, ttlMs: number): Promise<boolean> {
+    return this.#ask(key, (shard) => shard.send({ type: "touch", key, ttlMs }));
+  }
+  delete(key: string): Promise<boolean> {
+    return this.#ask(key, (shard) => shard.send({ type: "delete", key }));
+  }
+
+  /** Hands the sessions over to the nodes that stay, and goes; resolves with how many those have taken. */
+  async leave(): Promise<number> {
+    this.#node.unregisterActor(GROUP); // from now on every key belongs to another node
+    const taken = await this.#moveToOthers();
+    await this.#node.leave();
+    await this.#following; // the events end with the node
+    await this.#system.shutdown();
+    return taken;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.leave();
+  }
+
+  /** Asks the shard of a key. Retries once if the message was not delivered, because its node is gone or leaving. */
+  async #ask<T>(key: string, send: (shard: ActorRef<SessionMessage>) => Promise<T>): Promise<T> {
+    const shard = this.#client.remoteAddr(GROUP, SessionProtocol, { key });
+    try {
+      return await send(shard);
+    } catch (error) {
+      if (error instanceof MessageError && error.outcome === "not-delivered") return await send(shard);
+      throw error;
+    }
+  }
+
+  /** A node that comes takes over its keys, and with them their sessions. */
+  async #follow(): Promise<void> {
+    for await (const event of this.#node.events) if (event.kind === "registered") await this.#moveToOthers();
+  }
+
+  /** Moves what belongs to others. A get meanwhile finds nothing, and what cannot be moved is lost: this is a cache. */
+  #moveToOthers(): Promise<number> {
+    return this.#moving = this.#moving.then(async () => {
+      const leaves = (key: string) => this.homeOf(key) !== this.#node.id;
+      const moving = await this.#shard.send({ type: "release", leaves });
+      const asks = moving.map((one) => this.#ask(one.key, (shard) => shard.send({ type: "adopt", ...one })));
+      return (await Promise.allSettled(asks)).filter((ask) => ask.status === "fulfilled" && ask.value).length;
+    });
+  }
+
+  async #shrunk(nodes: number): Promise<void> {
+    for await (const _ of this.#node.events) if (this.#shards <= nodes) return;
+  }
+
+  get #shards(): number {
+    return this.#node.actors.filter(({ name }) => name === GROUP).length;
+  }
+}
