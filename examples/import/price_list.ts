@@ -69,14 +69,15 @@ export async function readPage(path: string, from: number, known?: Source): Prom
 /** Decodes each line by itself; `null` stands for one that is not UTF-8. */
 function splitLines(bytes: Uint8Array): (string | null)[] {
   const lines: (string | null)[] = [];
-  for (let start = 0, end = 0; start < bytes.length; start = end) {
+  for (let start = 0; start < bytes.length;) {
+    let end = start;
     while (end < bytes.length && bytes[end] !== LF && bytes[end] !== CR) end++;
     try {
       lines.push(UTF8.decode(bytes.subarray(start, end)));
     } catch {
       lines.push(null);
     }
-    end += bytes[end] === CR && bytes[end + 1] === LF ? 2 : 1;
+    start = end + (bytes[end] === CR && bytes[end + 1] === LF ? 2 : 1);
   }
   return lines;
 }

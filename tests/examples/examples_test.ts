@@ -1,99 +1,106 @@
+// Every example is started with exactly the command and the permissions that its pages give.
+
 import { assert, assertEquals } from "@std/assert";
 import { needs } from "../support/permissions.ts";
+import { Program, runProgram } from "../support/program.ts";
+import { commandOf, readCommands, readExamples } from "./pages.ts";
 
-const isGranted = needs("read", "run");
+const isGranted = needs("net", "read", "run", "write");
 
-const ROOT = new URL("../../", import.meta.url);
-const EXAMPLES = new URL("examples/", ROOT);
+const EXAMPLES = new URL("../../examples/", import.meta.url);
 
-/** Examples that do not end by themselves, and the test that runs them. */
-const RUN_BY: ReadonlyMap<string, string> = new Map([
-  ["chat/main.ts", "chat_test.ts"],
-  ["remote_calculator/server.ts", "remote_calculator_test.ts"],
-  ["remote_calculator/client.ts", "remote_calculator_test.ts"],
-  ["cluster_pingpong/server.ts", "cluster_pingpong_test.ts"],
-  ["cluster_pingpong/client.ts", "cluster_pingpong_test.ts"],
-  ["tracing/main.ts", "tracing_test.ts"],
-  ["tracing/shop.ts", "tracing_test.ts"],
-  ["tracing/warehouse.ts", "tracing_test.ts"],
-  ["observer/main.ts", "observer_test.ts"],
-  ["distributed_kv/main.ts", "../postgres/examples_test.ts"],
-  ["distributed_kv/demo.ts", "../postgres/examples_test.ts"],
-  ["shop/main.ts", "shop_test.ts"], // shop/demo.ts starts it
-  ["shop/demo.ts", "shop_test.ts"],
-  ["service/main.ts", "postgres/service/service_test.ts"],
-  ["service/service_test.ts", "service_test.ts"],
-  ["queens/main.ts", "queens_test.ts"],
-  ["signup/main.ts", "signup_test.ts"],
-  ["import/main.ts", "import_test.ts"],
-  ["session_cache/main.ts", "../postgres/examples_test.ts"],
-  ["session_cache/node.ts", "../postgres/examples_test.ts"], // session_cache/main.ts starts it
-]);
-
-/** What the header of an example promises: its first indented block is the command, its second what that prints. */
-interface Promised {
-  readonly args: readonly string[];
-  readonly output: string;
+/** Programs that are started together, each with a text that it must print. */
+interface Scene {
+  readonly programs: Readonly<Record<string, string>>;
+  /** The ports that they listen on by default. */
+  readonly ports?: readonly number[];
+  readonly play?: (...programs: Program[]) => Promise<void>;
 }
 
-function promisedBy(text: string): Promised | undefined {
-  const header = /^\/\*\*\n([^]*?)\n \*\//.exec(text)?.[1] ?? "";
-  const [command, output] = [...header.matchAll(/(?:^ \* {5}.*\n?)+/gm)].map(([block]) =>
-    block.replaceAll(/^ \* {5}/gm, "").trimEnd()
-  );
-  if (command === undefined || !command.startsWith("deno run ")) return undefined;
-  return { args: command.split(" ").slice(1), output: output ?? "" };
+/** The examples whose header does not have their whole output. */
+const SCENES: readonly Scene[] = [
+  { programs: { "chat/main.ts": "Listening on" }, ports: [8080] },
+  {
+    programs: { "remote_calculator/server.ts": "Listening on", "remote_calculator/client.ts": "divide by zero" },
+    ports: [8080],
+  },
+  { programs: { "cluster_pingpong/server.ts": "listening", "cluster_pingpong/client.ts": "pong: 3" }, ports: [9002] },
+  { programs: { "observer/main.ts": "Look at" }, ports: [8000] },
+  { programs: { "shop/main.ts": "The shop is open" }, ports: [8000] },
+  { programs: { "signup/main.ts": "Sign up" }, ports: [8000] },
+  { programs: { "import/main.ts": "%" } },
+  { programs: { "queens/main.ts": "speed-up" } },
+  { programs: { "distributed_kv/demo.ts": "That took" } },
+  {
+    programs: { "distributed_kv/main.ts": "ready" },
+    ports: [7001, 7002, 7003],
+    async play(_first, second, third) {
+      await ask(second, "set user:1 alice", "user:1 = alice");
+      await ask(third, "get user:1", "alice");
+      await ask(third, "members", "node-2  127.0.0.1:7002  up");
+      await ask(third, "actors", "kv-store  Store  node-1");
+    },
+  },
+  { programs: { "session_cache/node.ts": "listens at" }, play: (node) => ask(node, "put ada tea", "kept by node-1") },
+];
+
+/** The examples that a test of their own starts, with `commandOf`. */
+const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
+/** The files that no page starts, and that no example imports. */
+const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
+
+async function ask(program: Program, line: string, answer: string): Promise<void> {
+  await program.type(line);
+  await program.until(answer);
 }
 
-/** The files of the examples that can be run, by their path, and those that are parts of others. */
-async function readExamples(): Promise<ReadonlyMap<string, string>> {
-  const texts = new Map<string, string>();
-  const visit = async (folder: string): Promise<void> => {
-    for await (const entry of Deno.readDir(new URL(folder, EXAMPLES))) {
-      const path = folder + entry.name;
-      if (entry.isDirectory) await visit(`${path}/`);
-      else if (path.endsWith(".ts")) texts.set(path, await Deno.readTextFile(new URL(path, EXAMPLES)));
-    }
-  };
-  await visit("");
-  return texts;
-}
-
-/** Runs a command as a user would type it, and gives up on it when it hangs. */
-async function run(args: readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
-  const command = new Deno.Command(Deno.execPath(), {
-    args: [...args],
-    cwd: ROOT,
-    env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" },
-    stdin: "null",
-    signal: AbortSignal.timeout(30_000),
-  });
-  const { code, stdout, stderr } = await command.output();
-  return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
+function isFree(port: number): boolean {
+  try {
+    Deno.listen({ hostname: "127.0.0.1", port }).close();
+    return true;
+  } catch (error) {
+    if (error instanceof Deno.errors.AddrInUse) return false;
+    throw error;
+  }
 }
 
 const texts = isGranted ? await readExamples() : new Map<string, string>();
-const runnable = [...texts].flatMap(([path, text]) => {
-  const promised = promisedBy(text);
-  return promised === undefined || RUN_BY.has(path) ? [] : [{ path, ...promised }];
-});
+const commands = isGranted ? await readCommands() : new Map<string, string[][]>();
+const inScenes = SCENES.flatMap(({ programs }) => Object.keys(programs));
 
-for (const { path, args, output } of runnable) {
-  Deno.test(`examples/${path} prints what its header promises, with the permissions it names`, async () => {
-    const result = await run(args);
-    assertEquals(result, { code: 0, stdout: `${output}\n`, stderr: "" });
+for (const { programs, ports = [], play } of SCENES) {
+  Deno.test({
+    name: `examples/${Object.keys(programs).join(" and ")}: the command on the page works`,
+    // A client must not talk to whatever else listens there.
+    ignore: isGranted && !ports.every(isFree),
+    async fn() {
+      await using stack = new AsyncDisposableStack();
+      const started: Program[] = [];
+      for (const [path, text] of Object.entries(programs)) {
+        assert(commands.has(path), `No page says how to start ${path}`);
+        for (const args of commands.get(path)!) {
+          // In a folder of its own, because some write to data/.
+          const cwd = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
+          const placed = args.map((arg) => arg === `examples/${path}` ? new URL(path, EXAMPLES).href : arg);
+          started.push(stack.use(new Program({ cwd }, ...placed)));
+          await started.at(-1)!.until(text);
+        }
+      }
+      await play?.(...started);
+    },
   });
 }
 
-Deno.test("every example asks for --allow-net at most, and runs itself", () => {
-  assert(runnable.length >= 6);
-  for (const { path, args } of runnable) {
-    const [verb, ...rest] = args;
-    const file = rest.pop();
-    assertEquals({ verb, file }, { verb: "run", file: `examples/${path}` });
-    assertEquals(rest.filter((flag) => flag !== "--allow-net"), [], path);
-  }
-});
+for (const path of commands.keys()) {
+  if (inScenes.includes(path) || RUN_ELSEWHERE.includes(path)) continue;
+  Deno.test(`examples/${path} prints what its header promises, with --allow-net at most`, async () => {
+    // The first indented block of the header is the command, the second its output.
+    const [, block = ""] = texts.get(path)!.match(/(?:^ \* {5}.*\n)+/gm) ?? [];
+    const args = await commandOf(path);
+    assertEquals(args.filter((arg) => arg !== "--allow-net"), [`examples/${path}`]);
+    assertEquals(await runProgram(...args), { code: 0, stdout: block.replaceAll(/^ \* {5}/gm, ""), stderr: "" });
+  });
+}
 
 Deno.test("every file in examples/ is run by a test, or is a part of one that is", () => {
   const covered = new Set<string>();
@@ -104,8 +111,7 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
       cover(new URL(specifier ?? "", new URL(path, EXAMPLES)).pathname.slice(EXAMPLES.pathname.length));
     }
   };
-  for (const { path } of runnable) cover(path);
-  for (const path of RUN_BY.keys()) cover(path);
-  assertEquals([...texts.keys()].filter((path) => !covered.has(path)), []);
+  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE]) cover(path);
+  assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
   assertEquals([...covered].filter((path) => !texts.has(path)), []);
 });

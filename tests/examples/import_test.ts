@@ -6,7 +6,7 @@ import { Categories, hostImports } from "../../examples/import/products.ts";
 import { needs } from "../support/permissions.ts";
 import { Program, runProgram } from "../support/program.ts";
 
-needs("read", "write");
+needs("read", "run", "write");
 
 Deno.test("import/: it goes on where it was killed, and every product is there once", async () => {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });
@@ -21,7 +21,7 @@ Deno.test("import/: it goes on where it was killed, and every product is there o
       assertMatch(await killed.until("%"), /^\d+ %$/);
     }
     await using program = new Program(...args);
-    await program.until("Going on");
+    assertMatch(await program.until(""), /^Going on$|imported before$/); // The kill may have come late.
     await program.until("Line 12346: expected category, product and cents");
     await program.until("19999 products were imported, and 1 lines were skipped");
     assertEquals(await program.ended().then(({ code, stderr }) => [code, stderr]), [0, ""]);

@@ -3,6 +3,7 @@ import { Collector } from "../../examples/tracing/collector.ts";
 import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { toLines } from "../support/to_lines.ts";
+import { commandOf } from "./pages.ts";
 
 needs("net", "read", "run");
 
@@ -21,7 +22,7 @@ function withoutFigures(text: string): string {
 }
 
 Deno.test("tracing/ prints a trace that crosses two nodes, and some metrics, as its header promises", async () => {
-  const { code, stdout, stderr } = await runProgram("--allow-net", "--allow-run", MAIN);
+  const { code, stdout, stderr } = await runProgram(...await commandOf("tracing/main.ts"));
   assertEquals([code, stderr], [0, ""]);
   assertEquals(withoutFigures(stdout), withoutFigures(await promised()));
   assert(stdout.includes("handle reserve      warehouse"));

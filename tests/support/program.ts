@@ -13,10 +13,10 @@ export interface Result {
 }
 
 /** An example, as a user starts it; `args` begins with its path from the root. */
-function command(args: readonly string[], stdin: "null" | "piped"): Deno.Command {
+function command(args: readonly string[], stdin: "null" | "piped", cwd: string | URL = ROOT): Deno.Command {
   return new Deno.Command(Deno.execPath(), {
     args: ["run", ...args],
-    cwd: ROOT,
+    cwd,
     env: { NO_COLOR: "1", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" },
     stdin,
     stdout: "piped",
@@ -41,8 +41,10 @@ export class Program implements AsyncDisposable {
   #seen = 0;
   #isOver = false;
 
-  constructor(...args: string[]) {
-    this.#child = command(args, "piped").spawn();
+  /** Takes the arguments of `deno run`, after the folder to run in unless that is the root. */
+  constructor(...args: (string | { readonly cwd: string })[]) {
+    const cwd = args.find((arg) => typeof arg !== "string")?.cwd;
+    this.#child = command(args.filter((arg) => typeof arg === "string"), "piped", cwd).spawn();
     this.#input = this.#child.stdin.getWriter();
     this.#reading = Promise.all([this.#read(), new Response(this.#child.stderr).text()]);
   }
