@@ -9,7 +9,7 @@ import type { EntitiesHome } from "./host/home.ts";
 import type { KeyedKind } from "./host/keyed_actors.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { Hosting, Shard } from "./host/shard.ts";
-import { Journal } from "./workflow/history.ts";
+import { Journal } from "./workflow/journal.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 
 /** A kind that this process hosts. */

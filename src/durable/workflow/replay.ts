@@ -10,7 +10,7 @@ import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { encode } from "../actor/state.ts";
 import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS, WAITS_MAX } from "../limits.ts";
-import type { Answer, Command, Entry, Settlement } from "./history.ts";
+import type { Command, Entry, Settlement, StepResult } from "./commands.ts";
 import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
 import { encodeGiven } from "./ref.ts";
 import { refusalOf, rejectionFrom } from "./refusal.ts";
@@ -42,7 +42,7 @@ export class Replay {
   /** The steps requested so far, by name and in order. */
   readonly steps: Map<string, Step> = new Map();
   /** How the code has ended. */
-  end: Answer | undefined;
+  end: StepResult | undefined;
   /** The input of the next round, if the code called `again`. */
   next: { readonly input: string | undefined } | undefined;
   readonly #pause: () => Promise<void>;
@@ -190,7 +190,7 @@ export class Replay {
   }
 
   /** Records the end, unless a concurrent branch of the code has already called `again`. */
-  #endWith(end: Answer): void {
+  #endWith(end: StepResult): void {
     if (!this.isOver) this.end = end;
   }
 

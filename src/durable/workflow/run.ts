@@ -10,14 +10,16 @@ import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RETRY } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import type { Beginning, Entry, History, JournalMessage, Progress, Settlement, Summary } from "./history.ts";
+import type { Entry, Settlement } from "./commands.ts";
+import type { History, Summary } from "./history.ts";
+import type { Beginning, JournalMessage, Progress } from "./requests.ts";
 import type { WorkflowCode } from "./kind.ts";
 import { HeldError, never, Replay } from "./replay.ts";
-import { type Ended, Steps, type StepsHost, type StepsOwner } from "./steps.ts";
+import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import type { StepFailure } from "./task.ts";
 
 /** What the runs of a kind of workflow share. */
-export interface RunHost extends StepsHost {
+export interface RunHost extends StepRunnerHost {
   /**
    * The code of the given version.
    *
@@ -38,7 +40,7 @@ export interface RunHost extends StepsHost {
 const RERUNS_MIN = 100;
 
 /** See the module. */
-export class Run implements StepsOwner {
+export class Run implements StepRunnerOwner {
   /** Whether this run has failed, so that a new one is needed to continue. */
   hasFailed = false;
   /** The latest summary from the journal. */
@@ -46,7 +48,7 @@ export class Run implements StepsOwner {
   readonly #host: RunHost;
   readonly #key: string;
   readonly #stream: string;
-  readonly #steps: Steps;
+  readonly #steps: StepRunner;
   /** Whether the run has stopped only because the workflow waits; see {@linkcode Run.resume}. */
   #isSuspended = false;
   #isStopped = false;
@@ -82,7 +84,7 @@ export class Run implements StepsOwner {
     this.#host = host;
     this.#key = key;
     this.#stream = streamOf(host.name, key);
-    this.#steps = new Steps(host, key, this);
+    this.#steps = new StepRunner(host, key, this);
     this.#first = known;
     this.#round = known?.round ?? 0;
     // The code and its steps must not inherit the async context of the sender that woke the workflow.
@@ -109,7 +111,7 @@ export class Run implements StepsOwner {
     return true;
   }
 
-  /** See {@linkcode StepsOwner.stepEnded}. */
+  /** See {@linkcode StepRunnerOwner.stepEnded}. */
   stepEnded(): void {
     this.#wake?.();
   }
@@ -169,7 +171,7 @@ export class Run implements StepsOwner {
         if (this.#hasWorkForCode && await this.#resumeCode()) continue;
         this.#steps.begin();
         if (end?.refusal !== undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
-          await this.tell({ type: "finish" });
+          await this.record({ type: "finish" });
           this.#hasUnread = true;
         }
         if (this.#steps.hasEnded) continue;
@@ -202,7 +204,7 @@ export class Run implements StepsOwner {
     let progress: Progress;
     do {
       const question = { type: "read", round: this.#round, after: this.#position } as const;
-      progress = this.#first ?? await this.tell<Progress>(question);
+      progress = this.#first ?? await this.record<Progress>(question);
       this.#first = undefined;
       if (progress.round !== this.#round) {
         this.#resetReplay(progress.round);
@@ -278,7 +280,7 @@ export class Run implements StepsOwner {
       throw error;
     }
     if (entries.length > 0 || replay.end !== undefined) {
-      const progress = await this.tell<Progress>({
+      const progress = await this.record<Progress>({
         type: "advance",
         round: this.#round,
         after: this.#position,
@@ -295,7 +297,7 @@ export class Run implements StepsOwner {
       this.#steps.begin();
       if (this.#steps.isBusy) return false;
       const { input } = replay.next;
-      await this.tell({
+      await this.record({
         type: "repeat",
         round: this.#round,
         after: this.#position,
@@ -357,7 +359,7 @@ export class Run implements StepsOwner {
     const ended = this.#steps.takeEnded();
     if (ended.length === 0) return false;
     const outcomes = ended.map(({ outcome }) => outcome);
-    await this.tell({ type: "settle", round: this.#round, outcomes, spent: spentBy(ended) });
+    await this.record({ type: "settle", round: this.#round, outcomes, spent: spentBy(ended) });
     for (const { name } of outcomes) this.#steps.stored(name);
     this.#hasUnread = true;
     return true;
@@ -399,7 +401,7 @@ export class Run implements StepsOwner {
   }
 
   /** Sends a message to the journal, retrying until it is stored. Never settles once the run is stopped. */
-  async tell<R>(message: JournalMessage): Promise<R> {
+  async record<R>(message: JournalMessage): Promise<R> {
     while (!this.#isStopped) {
       try {
         const reply = await this.#host.shard.actors.send(this.#stream, message, { timeout: Infinity }) as R;

@@ -16,7 +16,7 @@ import type { Shard } from "../host/shard.ts";
 import { checkKey, type Entity } from "../kind.ts";
 import { RESULT_LENGTH_MAX, RETRY } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { type Answer, lengthOf } from "./history.ts";
+import { lengthOf, type StepResult } from "./commands.ts";
 import type { StepContext } from "./kind.ts";
 import { refusalOf } from "./refusal.ts";
 import { HeldError } from "./replay.ts";
@@ -59,13 +59,13 @@ export class Task {
   kept: Map<string, AnsweredId> | undefined;
   readonly #host: TaskHost;
   readonly #options: TaskOptions;
-  readonly #ended: (answer: Answer | undefined) => void;
+  readonly #ended: (answer: StepResult | undefined) => void;
   /** Interrupts the current try or backoff. */
   #interrupt: ((reason: Error) => void) | undefined;
   #isOver = false;
 
   /** Starts at once. `ended` receives the outcome, or `undefined` if the task runs out of tries. */
-  constructor(host: TaskHost, options: TaskOptions, ended: (answer: Answer | undefined) => void) {
+  constructor(host: TaskHost, options: TaskOptions, ended: (answer: StepResult | undefined) => void) {
     this.#host = host;
     this.#options = options;
     this.#ended = ended;
@@ -104,13 +104,13 @@ export class Task {
     }
   }
 
-  #end(answer: Answer | undefined): void {
+  #end(answer: StepResult | undefined): void {
     this.#isOver = true;
     this.#ended(answer);
   }
 
   /** Runs one try. A `Rejection` is an outcome; any other error is a failed try. */
-  async #try(count: number): Promise<Answer | { readonly error: unknown }> {
+  async #try(count: number): Promise<StepResult | { readonly error: unknown }> {
     const { step, isUndo, run } = this.#options;
     const queued = this.#host.permits.acquire();
     if (queued !== undefined) await queued;
@@ -251,7 +251,7 @@ class TryContext {
 }
 
 /** Encodes a result. If it cannot be stored, the workflow is held: a retry would repeat the step's effect. */
-function answerOf(step: string, result: unknown): Answer {
+function answerOf(step: string, result: unknown): StepResult {
   let value: string | undefined;
   try {
     value = encode(result, `the result of "${step}"`);
@@ -264,7 +264,7 @@ function answerOf(step: string, result: unknown): Answer {
   return { value };
 }
 
-function refusedBy(step: string, error: Parameters<typeof refusalOf>[0]): Answer | { readonly error: HeldError } {
+function refusedBy(step: string, error: Parameters<typeof refusalOf>[0]): StepResult | { readonly error: HeldError } {
   try {
     const refusal = refusalOf(error);
     const length = lengthOf({ refusal });

@@ -11,20 +11,13 @@ import { StoreLostError } from "../errors.ts";
 import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import {
-  type Answer,
-  type Beginning,
-  type Entry,
-  ENTRY_LENGTH,
-  type JournalMessage,
-  lengthOf,
-  type Settlement,
-} from "./history.ts";
+import { type Entry, ENTRY_LENGTH, lengthOf, type Settlement, type StepResult } from "./commands.ts";
+import type { Beginning, JournalMessage } from "./requests.ts";
 import { type HeldError, never, type Step } from "./replay.ts";
 import { type StepFailure, Task, type TaskHost, type TaskOptions } from "./task.ts";
 
 /** What the steps of a kind of workflow share. */
-export interface StepsHost {
+export interface StepRunnerHost {
   readonly name: string;
   readonly shard: Shard;
   readonly clock: Clock;
@@ -35,9 +28,9 @@ export interface StepsHost {
 }
 
 /** The run that the steps belong to. */
-export interface StepsOwner {
+export interface StepRunnerOwner {
   /** Sends a message to the journal, and resolves once it is stored. */
-  tell(message: JournalMessage): Promise<unknown>;
+  record(message: JournalMessage): Promise<unknown>;
   /** A step has an outcome, or was undone. */
   stepEnded(): void;
   /** Holds the workflow. */
@@ -52,15 +45,15 @@ export interface Ended {
 }
 
 /** See the module. */
-export class Steps implements TaskHost {
+export class StepRunner implements TaskHost {
   /** The latest failure of a step that is being retried. */
   failure: StepFailure | undefined;
   readonly shard: Shard;
   readonly clock: Clock;
   readonly permits: Semaphore;
-  readonly #host: StepsHost;
+  readonly #host: StepRunnerHost;
   readonly #key: string;
-  readonly #owner: StepsOwner;
+  readonly #owner: StepRunnerOwner;
   #trace: string | undefined;
   #isStopped = false;
   /** The steps that the code has requested, by name. */
@@ -83,7 +76,7 @@ export class Steps implements TaskHost {
   #isUndoing = false;
 
   /** No step runs before `begin`. */
-  constructor(host: StepsHost, key: string, owner: StepsOwner) {
+  constructor(host: StepRunnerHost, key: string, owner: StepRunnerOwner) {
     this.#host = host;
     this.#key = key;
     this.#owner = owner;
@@ -206,7 +199,7 @@ export class Steps implements TaskHost {
     if (isGivenUp) this.#tasks.set(name, undefined);
     let answer = isGivenUp ? undefined : await this.#do(step, kept);
     if (answer === undefined) {
-      if (!isGivenUp) await this.#owner.tell({ type: "giveUp", name });
+      if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
       const isUndo = { isUndo: true, idempotencyKey: undoIdOf(id) };
       if (undo !== undefined) await this.#do({ ...step, ...isUndo, run: (ctx) => undo(undefined, ctx) }, kept);
@@ -243,7 +236,7 @@ export class Steps implements TaskHost {
       tries: Infinity,
       timeout,
     }, kept);
-    await this.#owner.tell({ type: "undo", name, spent: kept });
+    await this.#owner.record({ type: "undo", name, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
     this.#isUndoing = false;
@@ -251,10 +244,10 @@ export class Steps implements TaskHost {
   }
 
   /** Runs a task to its outcome. Returns `undefined` if it runs out of tries. */
-  async #do(options: TaskOptions, kept: AnsweredId[]): Promise<Answer | undefined> {
+  async #do(options: TaskOptions, kept: AnsweredId[]): Promise<StepResult | undefined> {
     // The run may have been stopped during a replay. A task that started now would never be stopped.
     if (this.#isStopped) return await never();
-    const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
+    const { promise, resolve } = Promise.withResolvers<StepResult | undefined>();
     const task = new Task(this, options, resolve);
     this.#tasks.set(options.step, task);
     const answer = await promise;
