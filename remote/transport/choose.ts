@@ -12,16 +12,16 @@ import type { Transport } from "./transport.ts";
 /** The transport that the options ask for. */
 export function transportFor({ tls, transport }: EndpointOptions, clock: Clock): Transport {
   if (tls !== undefined && transport !== undefined) {
-    throw new TypeError("Cannot use both tls and transport: with tls, TLS over TCP is the transport");
+    throw new TypeError("Cannot use both tls and transport: tls selects TLS over TCP, so pass only one of them");
   }
   return transport ?? (tls === undefined ? tcpTransport(clock) : tlsTransport(tls, { clock }));
 }
 
 /** Whether the connection was refused, which means that the host is up but no process listens on the port. */
 export function isPortClosed(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  const { name, message, cause } = error;
-  const { code } = error as { code?: unknown };
+  // Under Jest the errors of sockets come from another realm, so `instanceof Error` would miss them.
+  if (typeof error !== "object" || error === null) return false;
+  const { name, message, cause, code } = error as Error & { code?: unknown };
   return name === "ConnectionRefused" || code === "ECONNREFUSED" || /connection refused/i.test(message) ||
     isPortClosed(cause);
 }

@@ -77,7 +77,9 @@ class DirectionKey {
       this.key = await this.#series(++this.#number);
       this.#blocks = 0;
     } else if (this.usage >= 2) {
-      throw new CinemaError("Cannot use the key of this connection any longer: a new connection has a new one");
+      throw new CinemaError(
+        "Cannot encrypt more data: the key of this connection has reached its usage limit, so reconnect",
+      );
     }
   }
 }
@@ -164,7 +166,7 @@ export class EncryptedConnection implements Connection {
       const chunk = await this.#inner.read();
       if (chunk !== undefined) this.#records.push(chunk);
       else if (this.#isClosed || this.#records.buffered === 0) return undefined;
-      else throw new WireError("malformed", "Cannot open the last record: it is cut off");
+      else throw new WireError("malformed", "Cannot decrypt the last record: it is truncated");
     }
     return undefined;
   }
@@ -192,7 +194,11 @@ export class EncryptedConnection implements Connection {
     try {
       return new Uint8Array(await crypto.subtle.decrypt(algorithm, receiving.key, sealed));
     } catch (cause) {
-      throw new WireError("malformed", `Cannot open record ${number}: it was not sealed by the peer`, { cause });
+      throw new WireError(
+        "malformed",
+        `Cannot decrypt record ${number}: it was altered, or encrypted with another key`,
+        { cause },
+      );
     }
   }
 }
@@ -203,7 +209,9 @@ export class EncryptedConnection implements Connection {
  * @throws {CinemaError} After 2^53 records, when a nonce would repeat.
  */
 export function recordNonce(number: number): Uint8Array<ArrayBuffer> {
-  if (!Number.isSafeInteger(number)) throw new CinemaError(`Cannot seal record ${number}: the key is used up`);
+  if (!Number.isSafeInteger(number)) {
+    throw new CinemaError(`Cannot encrypt record ${number}: the key has reached its usage limit`);
+  }
   const nonce = new Uint8Array(NONCE_BYTES);
   new DataView(nonce.buffer).setBigUint64(NONCE_BYTES - 8, BigInt(number));
   return nonce;

@@ -276,7 +276,7 @@ class Pipe {
 
   /** The next bytes; `undefined` at the end. */
   read(): Promise<Uint8Array | undefined> {
-    if (this.#reader !== undefined) return Promise.reject(new Error("Cannot read: another read waits"));
+    if (this.#reader !== undefined) return Promise.reject(new Error("Cannot read: another read is pending"));
     this.#reader = Promise.withResolvers<Uint8Array | undefined>();
     const { promise } = this.#reader;
     this.#completeRead();

@@ -95,7 +95,7 @@ class SocketConnection implements Connection {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#fail(new Error("Cannot go on with the connection: it was closed"));
+    this.#fail(new Error("The connection was closed"));
     this.#socket.destroy();
   }
 

@@ -15,7 +15,7 @@ import {
   type TlsOptions as NodeTlsOptions,
   type TLSSocket,
 } from "node:tls";
-import { type Clock, systemClock } from "../../src/spi.ts";
+import { type Clock, type ClockTimer, systemClock } from "../../src/spi.ts";
 import { CONNECT_TIMEOUT_MS, HANDSHAKES_MAX } from "../limits.ts";
 import { cleanPem } from "../typed_text.ts";
 import { tcpTransport } from "./tcp.ts";
@@ -119,7 +119,7 @@ export function tlsTransport(options: TlsOptions, under?: TlsTransportOptions): 
       return new TlsConnection(socket, carrier, connection.remote);
     },
     async listen(address: Address, options: TransportListenOptions = {}): Promise<Listener> {
-      if (cert === undefined) throw new TypeError("Cannot listen with TLS: the certificate of the server is missing");
+      if (cert === undefined) throw new TypeError("Cannot listen with TLS: a server needs the options cert and key");
       return new TlsListener(await transport.listen(address, options), { ...common, requestCert }, {
         clock,
         ...options,
@@ -157,10 +157,10 @@ function checkOptions(options: TlsOptions): TlsOptions {
     throw new TypeError(`Cannot use TLS: ${cert === undefined ? "cert" : "key"} is missing`);
   }
   if (requestCert && ca === undefined) {
-    throw new TypeError("Cannot use TLS: ca, which signs the certificates of clients, is missing");
+    throw new TypeError("Cannot use TLS: requestCert needs ca, the authority that signs the clients' certificates");
   }
   const authorities = ca === undefined ? [] : [ca].flat();
-  if (ca !== undefined && authorities.length === 0) throw new TypeError("Cannot use TLS: ca names no authority");
+  if (ca !== undefined && authorities.length === 0) throw new TypeError("Cannot use TLS: ca is an empty array");
   const clean = {
     ...options,
     ...(ca !== undefined && { ca: authorities.map((text) => pemOf("ca", text)) }),
@@ -174,11 +174,13 @@ function checkOptions(options: TlsOptions): TlsOptions {
 
 /** Validates and normalizes PEM text. An invalid `ca` would be silently replaced by the platform's authorities. */
 function pemOf(name: "cert" | "key" | "ca", text: unknown): string {
-  if (typeof text !== "string") throw new TypeError(`Cannot use TLS: ${name} is no text`);
+  if (typeof text !== "string") {
+    throw new TypeError(`Cannot use TLS: ${name} must be a string, but its type is ${typeof text}`);
+  }
   const label = name === "key" ? "PRIVATE KEY-----" : "-----BEGIN CERTIFICATE-----";
   if (text.includes(label)) return cleanPem(text);
-  const isWide = text.includes("\0");
-  throw new TypeError(`Cannot use TLS: ${name} is no PEM${isWide ? ", or was saved as UTF-16: save it as UTF-8" : ""}`);
+  const remedy = text.includes("\0") ? "if the file is UTF-16, save it as UTF-8" : "pass the contents of the file";
+  throw new TypeError(`Cannot use TLS: ${name} is not in PEM format; ${remedy}`);
 }
 
 /** Checks that `key` matches `cert`. Otherwise a server would start, and then silently fail every handshake. */
@@ -187,13 +189,16 @@ function checkPair({ cert, key }: { readonly cert: string; readonly key: string 
   try {
     isPair = new X509Certificate(cert).checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
-    throw new TypeError("Cannot use TLS: cert or key cannot be read", { cause });
+    throw new TypeError("Cannot use TLS: cert or key is malformed, or the key is encrypted", { cause });
   }
-  if (!isPair) throw new TypeError("Cannot use TLS: key is not the private key of cert, or cert does not come first");
+  if (!isPair) throw new TypeError("Cannot use TLS: key does not match the first certificate in cert");
 }
 
 /** Decrypted bytes that may wait for a reader; beyond it no more encrypted ones are read. */
 const READ_AHEAD_BYTES = 64 * 1024;
+
+/** Ms that a handshake whose connection has closed waits for TLS to report the cause. */
+const CAUSE_WAIT_MS = 10;
 
 /** Bytes encrypted at a time, so that a large write is not duplicated in memory. */
 const WRITE_BYTES = 64 * 1024;
@@ -248,7 +253,7 @@ class TlsConnection implements Connection {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#fail(new Error("Cannot go on with the connection: it was closed"));
+    this.#fail(new Error("The connection was closed"));
     this.#socket.destroy();
     this.#carrier.destroy();
   }
@@ -314,7 +319,7 @@ class TlsListener implements Listener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#listener.close();
-    for (const carrier of this.#handshaking) carrier.destroy();
+    for (const carrier of this.#handshaking) carrier.destroy(handshakeError("the server was closed"));
     for (const connection of this.#ready) connection.close();
     this.#readyChanged.resolve();
   }
@@ -329,13 +334,20 @@ class TlsListener implements Listener {
 
   async #secure(connection: Connection): Promise<void> {
     const carrier = new Carrier(connection);
-    const timer = this.#watch.clock.schedule(CONNECT_TIMEOUT_MS, () => carrier.destroy());
+    const timer = this.#watch.clock.schedule(CONNECT_TIMEOUT_MS, () => carrier.destroy(handshakeError("it timed out")));
     this.#handshaking.add(carrier);
-    if (this.#handshaking.size > HANDSHAKES_MAX) this.#handshaking.values().next().value?.destroy();
+    if (this.#handshaking.size > HANDSHAKES_MAX) {
+      const [oldest] = this.#handshaking;
+      this.#handshaking.delete(oldest!);
+      oldest!.destroy(handshakeError(`more than ${HANDSHAKES_MAX} were in progress`));
+    }
     try {
       const socket = await shakeHands(carrier, (done, failed) => {
+        // For a certificate that it does not trust, the error of the server says only "socket hang up".
+        const refused = (error: Error, { authorizationError: why }: TLSSocket): void =>
+          failed(why ? handshakeError(`the client's certificate was rejected (${why})`) : error);
         // A non-listening server is the documented way to run TLS over a custom stream. Each connection gets its own.
-        createServer(this.#options).on("secureConnection", done).on("tlsClientError", failed).emit(
+        createServer(this.#options).on("secureConnection", done).on("tlsClientError", refused).emit(
           "connection",
           carrier,
         );
@@ -408,12 +420,24 @@ async function shakeHands(
 ): Promise<TLSSocket> {
   const { promise, resolve, reject } = Promise.withResolvers<TLSSocket>();
   carrier.on("error", reject);
-  carrier.on("close", () => reject(new Error("Cannot finish the TLS handshake: the connection was closed")));
+  // A TLS socket that fails closes its carrier first, and reports why in a later task.
+  let grace: ClockTimer | undefined;
+  const closed = (): void => {
+    grace = systemClock.schedule(CAUSE_WAIT_MS, () => reject(handshakeError("the connection was closed")));
+  };
+  carrier.on("close", closed);
   try {
     start(resolve, reject);
     return await promise;
   } catch (error) {
     carrier.destroy();
     throw error;
+  } finally {
+    carrier.off("close", closed);
+    grace?.cancel();
   }
+}
+
+function handshakeError(why: string): Error {
+  return new Error(`Cannot finish the TLS handshake: ${why}`);
 }

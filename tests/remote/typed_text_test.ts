@@ -86,9 +86,9 @@ Deno.test("a key that belongs to another certificate is refused where it is give
   const other = await authority.issue("other");
   const broken = (text: string) => text.replace(/\n[A-Za-z0-9+/]{40}/, "\n");
   const wrong: [Certificate, string][] = [
-    [{ cert: pair.cert, key: other.key }, "key is not the private key of cert"],
-    [{ cert: broken(pair.cert), key: pair.key }, "cannot be read"],
-    [{ cert: pair.cert, key: broken(pair.key) }, "cannot be read"],
+    [{ cert: pair.cert, key: other.key }, "key does not match"],
+    [{ cert: broken(pair.cert), key: pair.key }, "is malformed"],
+    [{ cert: pair.cert, key: broken(pair.key) }, "is malformed"],
     [{ cert: [..."\ufffd", ...pair.cert].join("\0"), key: pair.key }, "save it as UTF-8"],
   ];
   for (const [tls, text] of wrong) {

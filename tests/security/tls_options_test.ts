@@ -20,13 +20,16 @@ const WRONG: Record<string, { tls: object; says: string }> = {
   "a key without its certificate": { tls: { key, ca }, says: "cert is missing" },
   "clients that must have a certificate, which nobody may sign": {
     tls: { cert, key, requestCert: true },
-    says: "ca, which signs the certificates of clients, is missing",
+    says: "requestCert needs ca",
   },
-  "a list of authorities that is empty": { tls: { cert, key, ca: [] }, says: "ca names no authority" },
-  "an authority that is no certificate": { tls: { cert, key, ca: "authority.pem" }, says: "ca is no PEM" },
-  "one of two authorities that is none": { tls: { cert, key, ca: [ca, "authority.pem"] }, says: "ca is no PEM" },
-  "a certificate that is none": { tls: { cert: "server.pem", key, ca }, says: "cert is no PEM" },
-  "a key that is none": { tls: { cert, key: cert, ca }, says: "key is no PEM" },
+  "a list of authorities that is empty": { tls: { cert, key, ca: [] }, says: "ca is an empty array" },
+  "an authority that is no certificate": { tls: { cert, key, ca: "authority.pem" }, says: "ca is not in PEM format" },
+  "one of two authorities that is none": {
+    tls: { cert, key, ca: [ca, "authority.pem"] },
+    says: "ca is not in PEM format",
+  },
+  "a certificate that is none": { tls: { cert: "server.pem", key, ca }, says: "cert is not in PEM format" },
+  "a key that is none": { tls: { cert, key: cert, ca }, says: "key is not in PEM format" },
 };
 
 for (const [what, { tls, says }] of Object.entries(WRONG)) {

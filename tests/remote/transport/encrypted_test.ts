@@ -134,7 +134,8 @@ Deno.test({
   permissions: "none",
   async fn() {
     const [first, second, third] = await recordsOf("first", "second", "third") as [Uint8Array, Uint8Array, Uint8Array];
-    const message = (number: number) => `Cannot open record ${number}: it was not sealed by the peer`;
+    const message = (number: number) =>
+      `Cannot decrypt record ${number}: it was altered, or encrypted with another key`;
     const plain = new Uint8Array([0, 0, 0, 20, ...new Uint8Array(20)]);
     const cases: [Uint8Array[], string[], number][] = [
       [[second, third], [], 0],
@@ -182,7 +183,7 @@ Deno.test({
     assertEquals(await opened(first), { read: ["first"], error: undefined });
     for (const length of [1, 4, 10, second.length - 1]) {
       const { read, error } = await opened(first, second.subarray(0, length));
-      assertEquals([read, error?.message], [["first"], "Cannot open the last record: it is cut off"]);
+      assertEquals([read, error?.message], [["first"], "Cannot decrypt the last record: it is truncated"]);
     }
   },
 });
@@ -265,6 +266,6 @@ Deno.test({
       "000000000000000100000000",
       "00000000001fffffffffffff",
     ]);
-    assertThrows(() => recordNonce(2 ** 53), CinemaError, "the key is used up");
+    assertThrows(() => recordNonce(2 ** 53), CinemaError, "usage limit");
   },
 });

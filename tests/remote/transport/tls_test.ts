@@ -62,8 +62,19 @@ Deno.test("tls: a client refuses a server of another authority, for another name
   };
   for (const [what, certificate] of Object.entries(servers)) {
     const { error } = await attempt(tlsTransport(certificate), client);
-    assert(error instanceof Error, `${what}: ${error}`);
+    assert(error instanceof Error && /cert/i.test(error.message), `${what}: ${error}`);
   }
+});
+
+Deno.test("tls: a server reports why it has refused a client's certificate", async () => {
+  const { promise, resolve } = Promise.withResolvers();
+  const listener = await tlsTransport(mutual).listen(local, { refused: (_, error) => resolve(error) });
+  const client = tlsTransport({ ...await stranger.issue("node"), ca: authority.cert });
+  const connection = await client.connect(listener.address);
+  const why = String(await promise);
+  connection.close();
+  listener.close();
+  assert(/certificate/.test(why), why);
 });
 
 Deno.test("tls: a certificate may be for another name than the host, when the client says which", async () => {
