@@ -49,6 +49,8 @@ export type ToMain =
   | Relayed
   /** In this order: the node is running, the setup has finished, the thread has shut down. */
   | { readonly kind: "joined" | "ready" | "stopped"; readonly member: MemberRecord }
+  /** Its heap does not have the limit `heapMbMax`. */
+  | { readonly kind: "heap-overridden"; readonly why: string }
   | { readonly kind: "learned" | "pong" | "out-of-memory" }
   /** Its setup or its shutdown has thrown. */
   | { readonly kind: "threw"; readonly error: unknown };

@@ -46,8 +46,9 @@ export interface ThreadsOptions {
    */
   readonly blockedTimeout?: number;
   /**
-   * The heap limit of each thread in MB, at least 32. A thread that needs more fails. `ArrayBuffer`s do not count. Bun
-   * ignores the limit, and on Deno a loop that never awaits can outgrow it.
+   * The heap limit of each thread in MB, at least 32. A thread that needs more fails. `ArrayBuffer`s do not count. On
+   * Deno a loop that never awaits can outgrow it. Bun ignores it and `--max-old-space-size` overrides it; a warning is
+   * printed then.
    *
    * @default {2_048}
    */
@@ -75,6 +76,8 @@ export interface Config {
   readonly strategy: SupervisorStrategy;
   readonly settings: NodeSettings;
   readonly limits: ThreadLimits;
+  /** Whether the caller has set `heapMbMax`. */
+  readonly hasHeapOption: boolean;
 }
 
 /** Checks the options. */
@@ -97,5 +100,6 @@ export function configOf(options: ThreadsOptions): Config {
     strategy,
     settings: { askTimeout, sharedMemory: sharedMemory && hasSharedMemory() },
     limits: { clock, heapMbMax, startTimeout, blockedTimeout },
+    hasHeapOption: options.heapMbMax !== undefined,
   };
 }

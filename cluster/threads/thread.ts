@@ -27,6 +27,8 @@ export interface ThreadListener {
   /** `startTimeout` has passed. The listener must fail this thread, or the one that it is waiting for. */
   startTimedOut(): void;
   blocked(blockedMs: number): void;
+  /** The thread's heap does not have the limit `heapMbMax`. */
+  heapOverridden(why: string): void;
   /** `error` is undefined after a requested shutdown. */
   ended(error: ThreadError | undefined): void;
 }
@@ -49,6 +51,8 @@ export class Thread {
   /** Checks since the last pong. Counting checks, not time, keeps a stalled main thread from failing healthy ones. */
   #unanswered = 0;
   #isReady = false;
+  /** Why `heapMbMax` does not apply, if it does not. */
+  #heapOverride: string | undefined;
 
   /** Starts the thread. */
   constructor(data: ThreadData, limits: ThreadLimits, listener: ThreadListener) {
@@ -147,8 +151,12 @@ export class Thread {
         return;
       case "threw":
         return this.#threw(message.error);
-      case "out-of-memory":
-        return this.fail("out-of-memory", `has run out of memory: heapMbMax is ${this.#limits.heapMbMax}`);
+      case "heap-overridden":
+        return this.#listener.heapOverridden(this.#heapOverride = message.why);
+      case "out-of-memory": {
+        const limit = this.#heapOverride ?? `heapMbMax is ${this.#limits.heapMbMax}`;
+        return this.fail("out-of-memory", `has run out of memory: ${limit}`);
+      }
       case "stopped":
         this.member = message.member;
         return this.#end(undefined);

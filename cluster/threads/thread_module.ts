@@ -9,7 +9,7 @@ import { ClusterClient } from "../node/cluster_client.ts";
 import type { ClusterNode } from "../node/cluster_node.ts";
 import { MAIN, type ToThread } from "./control.ts";
 import { ThreadNode } from "./thread_node.ts";
-import { type Parent, parentThread, watchHeap } from "./worker.ts";
+import { flushOutput, heapLimitOverride, type Parent, parentThread, watchHeap } from "./worker.ts";
 
 /**
  * The argument of a thread's setup function.
@@ -83,13 +83,24 @@ export function threadModule<D = undefined>(
   url: string,
   setup: (thread: ThreadContext<D>) => void | Promise<void>,
 ): ThreadModule<D> {
-  if (typeof url !== "string" || !URL.canParse(url) || typeof setup !== "function") {
-    throw new TypeError("Cannot make a thread module: it needs import.meta.url and a function");
+  if (typeof setup !== "function") {
+    throw new TypeError(`Cannot define a thread module: setup must be a function, but its type is ${typeof setup}`);
+  }
+  if (typeof url !== "string" || !URL.canParse(url)) {
+    throw new TypeError(
+      `Cannot define a thread module with the URL ${
+        textOf(url)
+      }: call threadModule(import.meta.url, setup) in an ES module`,
+    );
   }
   const parent = parentThread();
   if (parent?.data.url === url) {
-    if (isHosting) throw new TypeError(`Cannot call threadModule() twice in ${url}: each needs a file of its own`);
+    if (isHosting) {
+      throw new TypeError(`Cannot call threadModule() twice in ${url}: move one of the calls to another file`);
+    }
     isHosting = true;
+    const why = heapLimitOverride();
+    if (why !== undefined) parent.post({ kind: "heap-overridden", why });
     watchHeap(parent);
     host(parent, setup).catch((error) => report(parent, error));
   }
@@ -129,6 +140,7 @@ async function host<D>(parent: Parent, setup: (thread: ThreadContext<D>) => void
     }
   }
   if (errors.length > 0) throw errors[0];
+  await flushOutput();
   parent.post({ kind: "stopped", member: own.self });
 }
 
@@ -156,12 +168,13 @@ function handleControl(parent: Parent, own: ThreadNode): Promise<ToThread & { ki
 function closerOf(resource: Partial<AsyncDisposable & Disposable>): () => unknown {
   const dispose = resource?.[Symbol.asyncDispose] ?? resource?.[Symbol.dispose];
   if (dispose === undefined) {
-    throw new TypeError("Cannot use() what is not disposable: await it first, if it is a promise");
+    throw new TypeError("Cannot use() a value that is not disposable: if it is a promise, await it first");
   }
   return () => dispose.call(resource);
 }
 
-function report(parent: Parent, error: unknown): void {
+async function report(parent: Parent, error: unknown): Promise<void> {
+  await flushOutput();
   try {
     parent.post({ kind: "threw", error });
   } catch {

@@ -71,6 +71,7 @@ export class Threads implements AsyncDisposable {
   /** Rejects the start, while that is in progress. */
   #failStart: ((error: unknown) => void) | undefined;
   #shutdown: Promise<void> | undefined;
+  #hasWarnedOfHeap = false;
 
   private constructor(url: string, data: unknown, config: Config) {
     this.#url = url;
@@ -94,10 +95,14 @@ export class Threads implements AsyncDisposable {
   /** Starts threads whose module needs `data`. Each thread gets a structured clone of it. */
   static start<D>(module: ThreadModule<D>, options: ThreadsOptions & { readonly data: NoInfer<D> }): Promise<Threads>;
   static async start(module: ThreadModule<never>, options: ThreadsOptions & { data?: unknown } = {}): Promise<Threads> {
-    if (typeof module?.url !== "string") throw new TypeError("Cannot start threads: pass what threadModule() returns");
+    if (typeof module?.url !== "string") {
+      throw new TypeError("Cannot start threads: the first argument must be the result of threadModule()");
+    }
     // Otherwise a module that starts itself would do so again in each of its threads, without end.
     if (parentThread() !== undefined) {
-      throw new CinemaError("Cannot start threads in a thread: call threadModule() in a file that does not start them");
+      throw new CinemaError(
+        "Cannot start threads in a thread: call Threads.start() and threadModule() in separate files",
+      );
     }
     const { data, signal } = options;
     signal?.throwIfAborted();
@@ -188,6 +193,7 @@ export class Threads implements AsyncDisposable {
         late.fail("timeout", `did not start within ${limits.startTimeout} ms`);
       },
       blocked: (blockedMs) => this.#events.emit({ kind: "blocked", thread: id, blockedMs }),
+      heapOverridden: (why) => this.#warnOfHeap(why),
       ended: (error) => {
         const { member } = thread;
         this.#main.ended(id, member);
@@ -197,6 +203,12 @@ export class Threads implements AsyncDisposable {
     });
     this.#threads.set(id, thread);
     return thread;
+  }
+
+  #warnOfHeap(why: string): void {
+    if (!this.#config.hasHeapOption || this.#hasWarnedOfHeap) return;
+    this.#hasWarnedOfHeap = true;
+    console.warn(`Cannot limit threads to a heapMbMax of ${this.#config.limits.heapMbMax}: ${why}`);
   }
 
   #relay(message: Relayed): void {

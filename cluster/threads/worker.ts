@@ -4,8 +4,10 @@
  * @module
  */
 
+// deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
+
 import { getHeapStatistics } from "node:v8";
-import { parentPort, Worker, workerData } from "node:worker_threads";
+import { parentPort, resourceLimits, Worker, workerData } from "node:worker_threads";
 import { systemClock } from "../../src/spi.ts";
 import type { ThreadData, ToMain, ToThread } from "./control.ts";
 import { HEAP_CHECK_MS } from "./limits.ts";
@@ -39,7 +41,11 @@ export function coreCount(): number {
 
 /** Starts a worker, which has the permissions that this thread has now. */
 export function startWorker(data: ThreadData, heapMbMax: number, listener: WorkerListener): WorkerHandle {
-  const worker = new Worker(new URL(data.url), {
+  // A worker inherits `--input-type`, with which Node.js refuses to start from a file.
+  const isImported = !("Deno" in globalThis) &&
+    [...process.execArgv, process.env["NODE_OPTIONS"]].some((flags) => flags?.includes("--input-type"));
+  const worker = new Worker(isImported ? `import(${JSON.stringify(data.url)})` : new URL(data.url), {
+    eval: isImported,
     name: data.id,
     workerData: { cinemaThread: data },
     resourceLimits: { maxOldGenerationSizeMb: heapMbMax },
@@ -78,6 +84,25 @@ export function watchHeap(parent: Parent): void {
     else systemClock.schedule(HEAP_CHECK_MS, check);
   };
   check();
+}
+
+/** Why the heap of this worker does not have the limit that it was started with; undefined if it has. */
+export function heapLimitOverride(): string | undefined {
+  const { maxOldGenerationSizeMb, maxYoungGenerationSizeMb = 0 } = resourceLimits;
+  if ("Bun" in globalThis || maxOldGenerationSizeMb === undefined) return "this runtime has no heap limit for threads";
+  const totalMb = Math.round(getHeapStatistics().heap_size_limit / 2 ** 20);
+  if (Math.abs(totalMb - maxOldGenerationSizeMb - maxYoungGenerationSizeMb) <= 1) return undefined;
+  return `a V8 flag of the process, such as --max-old-space-size, sets each thread's heap to ${totalMb} MB in total`;
+}
+
+/**
+ * Resolves when the main thread has received what this worker has printed. Node.js passes output on piece by piece,
+ * and drops the rest when the worker is terminated.
+ */
+export async function flushOutput(): Promise<void> {
+  if ("Deno" in globalThis) return;
+  const pending = [process.stdout, process.stderr].filter((stream) => stream.writableLength > 0);
+  await Promise.all(pending.map((stream) => new Promise((written) => stream.write("", written))));
 }
 
 /** The ports to transfer. The cast is needed because Node.js declares its own `MessagePort` type. */
