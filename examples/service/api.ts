@@ -7,7 +7,7 @@
 import { MessageError, Rejection } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import { checkId, checkInteger, readBody } from "./input.ts";
-import { Transfers, Wallets } from "./wallets.ts";
+import { TransferIds, Transfers, Wallets } from "./wallets.ts";
 
 const CENTS = { min: 1, max: 1_000_000_000 };
 const DELAY_MS = { min: 0, max: 365 * 86_400_000 };
@@ -32,18 +32,20 @@ export function api(entities: Entities): (request: Request) => Promise<Response>
       return Response.json({ cents: await entities.at(Wallets, id("wallet")).send({ type: "balance" }) });
     }),
     route("PUT", "/wallets/:wallet/deposits/:deposit", async (id, request) => {
-      const cents = checkInteger("cents", (await readBody(request))["cents"], CENTS);
+      const cents = checkInteger("cents", (await readBody(request, ["cents"]))["cents"], CENTS);
       const wallet = entities.at(Wallets, id("wallet"), { idempotencyKey: id("deposit") });
       return Response.json({ cents: await wallet.send({ type: "deposit", cents }) });
     }),
     route("PUT", "/transfers/:transfer", async (id, request) => {
-      const { from, to, cents, delayMs = 0 } = await readBody(request);
-      const isNew = await entities.at(Transfers, id("transfer")).start({
+      const { from, to, cents, delayMs = 0 } = await readBody(request, ["from", "to", "cents", "delayMs"]);
+      const transfer = {
         from: checkId("from", from),
         to: checkId("to", to),
         cents: checkInteger("cents", cents, CENTS),
         delayMs: checkInteger("delayMs", delayMs, DELAY_MS),
-      });
+      };
+      await entities.at(TransferIds, id("transfer")).send({ type: "reserve", transfer });
+      const isNew = await entities.at(Transfers, id("transfer")).start(transfer);
       return Response.json({ isNew }, { status: 202 });
     }),
     route("GET", "/transfers/:transfer", async (id) => {

@@ -8,8 +8,8 @@ import { Rejection } from "@cinema/cinema";
 
 const BODY_CHARS_MAX = 4_096;
 
-/** Reads the body of a request, which must be a small JSON object. */
-export async function readBody(request: Request): Promise<Record<string, unknown>> {
+/** Reads the body of a request, which must be a small JSON object with no fields other than `names`. */
+export async function readBody(request: Request, names: string[]): Promise<Record<string, unknown>> {
   let text = "";
   for await (const part of request.body?.pipeThrough(new TextDecoderStream()) ?? []) {
     text += part;
@@ -17,6 +17,14 @@ export async function readBody(request: Request): Promise<Record<string, unknown
       throw new Rejection(`The body must have at most ${BODY_CHARS_MAX} characters`, { code: "too-large" });
     }
   }
+  const body = parse(text);
+  // A misspelt field must not pass for one that was left out.
+  const unknown = Object.keys(body).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw invalid(`The field "${unknown}" is unknown: the fields are ${names.join(", ")}`);
+  return body;
+}
+
+function parse(text: string): Record<string, unknown> {
   try {
     return { ...JSON.parse(text) };
   } catch {

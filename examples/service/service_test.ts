@@ -61,6 +61,16 @@ Deno.test("a transfer with a delay is made when its time has come", async () => 
   assertEquals(await one("GET /wallets/bob"), [200, { cents: 300 }]);
 });
 
+Deno.test("a transfer may be sent again, but its id cannot be used for a different one", async () => {
+  const { sim, one } = await setUp();
+  const rent = { from: "ada", to: "bob", cents: 300 };
+  assertEquals(await one("PUT /transfers/rent", rent), [202, { isNew: true }]);
+  await sim.advance(48 * HOUR_MS);
+  assertEquals((await one("PUT /transfers/rent", { ...rent, cents: 450 }))[0], 409);
+  assertEquals(await one("PUT /transfers/rent", rent), [202, { isNew: false }]);
+  assertEquals(await one("GET /wallets/bob"), [200, { cents: 300 }]);
+});
+
 Deno.test("a transfer that is refused leaves the money with its sender", async () => {
   const { sim, one } = await setUp();
   await one("PUT /transfers/typo", { from: "ada", to: "bbo", cents: 300 });
@@ -98,6 +108,7 @@ Deno.test("a wrong request is refused, and changes nothing", async () => {
     [400, "PUT /wallets/ada/deposits/c", { cents: -5 }],
     [400, "PUT /wallets/ada/deposits/d", { cents: "5" }],
     [400, "PUT /transfers/a", { from: "ada", cents: 5 }],
+    [400, "PUT /transfers/a", { from: "ada", to: "bob", cents: 5, delay_ms: HOUR_MS }],
     [400, "GET /wallets/a%20b"],
     [404, "GET /wallets/eve"],
     [404, "GET /transfers/a"],

@@ -33,8 +33,14 @@ export interface Transfer {
   delayMs: number;
 }
 
+interface Reserve extends Message {
+  type: "reserve";
+  transfer: Transfer;
+}
+
 export const Wallets: Entity<WalletMessage> = entity<WalletMessage>("wallet");
 export const Transfers: Workflow<Transfer, void> = workflow<Transfer>("transfer");
+export const TransferIds: Entity<Reserve> = entity<Reserve>("transfer-id");
 
 /** A wallet handles one message at a time, so nothing can come between a check and a change. */
 class Wallet extends DurableActor<WalletMessage, { isOpen: boolean; cents: number }> {
@@ -58,6 +64,16 @@ class Wallet extends DurableActor<WalletMessage, { isOpen: boolean; cents: numbe
   }
 }
 
+/** A workflow ignores a second start, whatever its input. This actor tells a repeat from a different transfer. */
+class TransferId extends DurableActor<Reserve, { transfer: Transfer | null }> {
+  reserve({ transfer }: Reserve): void {
+    this.state.transfer ??= transfer;
+    if (JSON.stringify(transfer) !== JSON.stringify(this.state.transfer)) {
+      throw new Rejection("This id belongs to a different transfer", { code: "conflict" });
+    }
+  }
+}
+
 /** Two wallets may be on two nodes, so a transfer is a workflow: after a crash it continues where it was. */
 async function transfer(
   { from, to, cents, delayMs }: Transfer,
@@ -73,5 +89,6 @@ async function transfer(
 /** Lets this process run its share of the wallets and transfers. */
 export function hostWallets(entities: Entities): void {
   entities.host(Wallets, () => new Wallet({ isOpen: false, cents: 0 }));
+  entities.host(TransferIds, () => new TransferId({ transfer: null }));
   entities.host(Transfers, transfer);
 }
