@@ -37,13 +37,14 @@ export function interceptRejections(claim: Claim, handled: (reason: unknown) => 
   else onBun(process, claimAndNote, handledLate);
 }
 
+/** The events are cast, because the types of a worker and those of Bun do not know them. */
 function onWeb(claim: Claim, handled: (reason: unknown) => void): void {
   globalThis.addEventListener?.("unhandledrejection", (event) => {
-    if (!claim(event.promise, event.reason)) return;
+    const { promise, reason } = event as PromiseRejectionEvent;
+    if (!claim(promise, reason)) return;
     event.preventDefault();
     event.stopImmediatePropagation();
   });
-  // The types of a worker do not know this event.
   globalThis.addEventListener?.("rejectionhandled", (event) => handled((event as PromiseRejectionEvent).reason));
 }
 
