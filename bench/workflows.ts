@@ -10,7 +10,7 @@ import { ActorSystem, type Clock, type ClockTimer, systemClock } from "@cinema/c
 import { Entities, SqliteStore, type Workflow, workflow, type WorkflowCode } from "@cinema/cinema/durable";
 import { migrationFrom } from "../src/durable/store/sqlite/formats.ts";
 import { NUMBERS, SETTINGS, type Statement, STATEMENTS } from "../src/durable/store/sqlite/statements.ts";
-import type { Prepared } from "../src/durable/store/sqlite/worker/transfer.ts";
+import type { Prepared } from "../src/durable/store/sqlite/worker/pages.ts";
 import { compare, expectHandled, isSmoke, times } from "./compare.ts";
 
 const STEPS = times(1_000, 10);
@@ -50,7 +50,8 @@ function writeStep(stream: string, seq: number): void {
 
 /** Reads what is stored of a workflow, and returns its events. */
 function load(stream: string): unknown[] {
-  for (const name of ["state", "snapshot", "timers"] as const) statement(name).all(stream);
+  for (const name of ["state", "snapshot"] as const) statement(name).all(stream);
+  statement("timers").all(stream, "", "", STEPS);
   return statement("firstEvents").all(stream, 0, STEPS).map((row) => JSON.parse(row[5] as string));
 }
 

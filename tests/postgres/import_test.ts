@@ -1,12 +1,13 @@
 // A program that outgrows its SQLite file takes what it has along to PostgreSQL.
 
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, SqliteStore, StoreError } from "@cinema/cinema/durable";
 import type { PostgresJsClient } from "../../src/durable/store/postgres/client.ts";
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { inFolder } from "../src/durable/engines.ts";
+import { assertRefusesDamage, formsOfSample } from "../src/durable/exports.ts";
 import { inStore } from "./clients.ts";
 
 const clock = systemClock as ManualClock;
@@ -47,23 +48,13 @@ const STATE = `${ADA},"state":{"total":1},"seq":0,"version":0}`;
 const event = (seq: number): string => `${ADA},"event":"added","seq":${seq},"at":0,"version":0,"data":{"n":1}}`;
 const END = '{"end":true}';
 
-/** What is refused, with the line that says so. */
-const WRONG: Readonly<Record<string, readonly string[]>> = {
-  "Line 2: it is no JSON": [START, "oops", END],
-  "Line 3: there is another line for the same state": [START, STATE, STATE, END],
-  "Line 3: some events of kept/ada are missing": [START, STATE, event(2), END],
-  "the file was cut off": [START, STATE],
-  "Line 2: there is something of kept/known in the store already": [START, STATE.replace("ada", "known"), END],
-};
-
 Deno.test("PostgresStore.import() stores nothing where a line is wrong, and names it", () =>
   inStore(async ({ store, engine, run, schema }) => {
     await live(store, (entities) => entities.at(Kept, "known").send(add(3)), clock);
-    for (const [text, lines] of Object.entries(WRONG)) {
-      const error = await assertRejects(() => store.import(streamOf(lines)), StoreError);
-      assertStringIncludes(error.message, text);
-      assertEquals(error.reason, text.includes("already") ? "exists" : "invalid");
-    }
+    await assertRefusesDamage(store);
+    const known = streamOf([START, STATE.replace("ada", "known"), END]);
+    const error = await assertRejects(() => store.import(known), StoreError, "Line 2: the store already has data of");
+    assertEquals(error.reason, "exists");
     assertEquals(await engine.keys("kept", { prefix: "", after: undefined, limit: 10 }), ["known"]);
     await assertRejects(
       () => store.import(streamOf([START, STATE, END]), { signal: AbortSignal.abort() }),
@@ -73,6 +64,16 @@ Deno.test("PostgresStore.import() stores nothing where a line is wrong, and name
     await store.import(streamOf([START, STATE, ...lines, END]));
     await live(store, async (entities) => assertEquals(await entities.at(Kept, "ada").send(add(1)), 2_502), clock);
     await run(`do $$ begin assert not exists (select from "${schema}".incoming); end $$`);
+  }));
+
+Deno.test("PostgresStore.import() takes a compressed export, with the versions and tries of its messages", () =>
+  inStore(async ({ store, run, schema }) => {
+    await store.import(new Blob([(await formsOfSample())["UTF-16 and gzip"]!]).stream());
+    await run(`do $$ begin
+      assert (select text from "${schema}".state) = '{"name":"Zoë 😀"}';
+      assert (select (version, tries) = (2, 3) from "${schema}".timer);
+      assert (select (version, tries, at) = (-1, 4, 5) from "${schema}".tell);
+    end $$`);
   }));
 
 Deno.test("PostgresStore.import() is refused while a process uses the store: it would know nothing of what came", () =>

@@ -1,7 +1,23 @@
 /**
- * Parses and validates the lines of an export. `sqlite/worker/transfer.ts` describes the format.
+ * Parses and validates the lines of an export. `export_writer.ts` describes the format. What takes several lines to
+ * see, such as a gap between events, is checked by each store once it has staged them.
  * @module
  */
+
+import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } from "../limits.ts";
+import { EXPORT_VERSION, UNICODE_SAMPLE } from "./export_writer.ts";
+
+/** Enough for the largest state, whatever its characters take in UTF-8. */
+const LINE_BYTES_MAX = 67_108_864;
+
+/** For names derived from a message type or a key. */
+const NAME_LENGTH_MAX = 10_000;
+
+/** The largest `version` or `tries` that every store can hold. */
+const INT_MAX = 2_147_483_647;
+
+/** The byte that ends a line. */
+export const LINE_FEED = 10;
 
 /**
  * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell` or
@@ -19,186 +35,257 @@ export type IncomingRow = readonly [
   text: string | null,
   more: string | null,
   n: number | null,
+  tries: number | null,
 ];
 
 /** Reads bytes as lines. */
 export interface LineReader {
-  /** How many lines there were so far. */
+  /** How many lines there were so far, including empty ones. */
   readonly lines: number;
   /** How many events there were so far. */
   readonly events: number;
-  /** Parses the next bytes. Throws on an invalid line. */
+  /** Parses the next bytes, which are UTF-8 and must not change afterwards. Throws on an invalid line. */
   take(bytes: Uint8Array): void;
   /** Throws if the export is incomplete. */
   end(): void;
-  /** Creates the error for a line, by default the latest. */
-  wrong(why: string, line?: number, name?: string): Error;
 }
 
-/**
- * Creates a reader that passes each line to `put`.
- */
-export function newLineReader(put: (row: IncomingRow) => void): LineReader {
-  /** Enough for the largest state, whatever its characters take in UTF-8. */
-  const LINE_BYTES_MAX = 67_108_864;
-  /** Copies of three constants in `limits.ts`. */
-  const KIND_LENGTH_MAX = 100;
-  const KEY_LENGTH_MAX = 1_000;
-  const VALUE_LENGTH_MAX = 16_777_216;
-  /** For names derived from a message type or a key. */
-  const NAME_LENGTH_MAX = 10_000;
+/** The error for a line of an import. It is known by its name, because a class would not cross threads. */
+export function lineError(line: number, why: string, name: "Invalid" | "Exists" = "Invalid"): Error {
+  return Object.assign(new Error(`Line ${line}: ${why}`), { name });
+}
 
-  type Fields = Record<string, unknown>;
+/** The object on a line, with checked access to its fields. */
+class Fields {
+  readonly #line: number;
+  readonly values: Readonly<Record<string, unknown>>;
+
+  constructor(line: number, values: object) {
+    this.#line = line;
+    this.values = values as Record<string, unknown>;
+  }
+
+  has(name: string): boolean {
+    return name in this.values;
+  }
+
+  string(name: string, lengthMax: number): string {
+    const text = this.values[name];
+    if (typeof text !== "string") throw this.error(name, "a string");
+    if (text.length > lengthMax) throw this.error(name, `at most ${lengthMax} characters long`);
+    if (text.includes("\0") || !text.isWellFormed()) throw this.error(name, "free of \\0 and of lone surrogates");
+    return text;
+  }
+
+  integer(name: string, min: number = Number.MIN_SAFE_INTEGER, max: number = Number.MAX_SAFE_INTEGER): number {
+    const value = this.values[name];
+    if (typeof value !== "number" || !Number.isInteger(value)) throw this.error(name, "an integer");
+    if (value < min) throw this.error(name, `at least ${min}`);
+    if (value > max) throw this.error(name, `at most ${max}`);
+    return value;
+  }
+
+  /** 0 if the field is absent. */
+  optionalInteger(name: string, min?: number, max?: number): number {
+    return this.has(name) ? this.integer(name, min, max) : 0;
+  }
+
+  json(name: string, lengthMax: number = VALUE_LENGTH_MAX): string {
+    const value = this.values[name];
+    if (!isObject(value)) throw this.error(name, "an object");
+    const text = JSON.stringify(value);
+    if (text.length <= lengthMax) return text;
+    throw lineError(this.#line, `"${name}" has ${text.length} characters: the limit is ${lengthMax}`);
+  }
+
+  message(name: string): string {
+    const text = this.json(name);
+    new Fields(this.#line, this.values[name] as object).string("type", NAME_LENGTH_MAX);
+    return text;
+  }
+
+  error(name: string, rule: string): Error {
+    const found = this.has(name) ? excerpt(JSON.stringify(this.values[name])) : "missing";
+    return lineError(this.#line, `"${name}" must be ${rule}, but is ${found}`);
+  }
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function excerpt(text: string): string {
+  return text.length > 40 ? `${text.slice(0, 40).toWellFormed()}...` : text;
+}
+
+/** Creates a reader that passes each line to `put`. */
+export function newLineReader(put: (row: IncomingRow) => void): LineReader {
   const decoder = new TextDecoder("utf-8", { fatal: true });
-  let lines = 0;
+  let line = 0;
+  /** Lines that are not empty. */
+  let records = 0;
   let events = 0;
   let tells = 0;
+  let last = { order: 0, line: 0 };
   let isOver = false;
+  /** The beginning of a line whose end has not arrived. */
   let rest: Uint8Array[] = [];
   let restBytes = 0;
 
-  function wrong(why: string, line = lines, name = "Invalid"): Error {
-    return Object.assign(new Error(`Line ${line}: ${why}`), { name });
-  }
-
-  function textIn(fields: Fields, name: string, lengthMax: number): string {
-    const text = fields[name];
-    if (typeof text !== "string" || text.length > lengthMax || text.includes("\0") || !text.isWellFormed()) {
-      throw wrong(`"${name}" must be a text of at most ${lengthMax} whole characters, without \\0`);
+  function checkStart(fields: Fields): void {
+    const { format, unicode = UNICODE_SAMPLE } = fields.values;
+    if (format !== "cinema-durable") {
+      const isOurs = ["end", "kind", "projection"].some((name) => fields.has(name));
+      const cause = isOurs ? "lines were sorted or removed" : "this is not an export of Cinema";
+      throw lineError(line, `${cause}: an export begins with {"format":"cinema-durable",...}`);
     }
-    return text;
-  }
-
-  function wholeIn(fields: Fields, name: string): number {
-    const value = fields[name];
-    if (Number.isSafeInteger(value)) return value as number;
-    throw wrong(`"${name}" must be a whole number`);
-  }
-
-  function countIn(fields: Fields, name: string): number {
-    const value = wholeIn(fields, name);
-    if (value >= 0) return value;
-    throw wrong(`"${name}" must not be negative`);
-  }
-
-  function jsonIn(fields: Fields, name: string): string {
-    const value = fields[name];
-    if (typeof value !== "object" || value === null || Array.isArray(value)) {
-      throw wrong(`"${name}" must be an object`);
+    const version = fields.values["version"];
+    if (typeof version !== "number") throw fields.error("version", "a number");
+    if (fields.integer("version", 1) > EXPORT_VERSION) {
+      const known = `this version of Cinema reads 1 to ${EXPORT_VERSION}; upgrade Cinema`;
+      throw lineError(line, `the export has version ${version}, but ${known}`);
     }
-    const text = JSON.stringify(value);
-    if (text.length <= VALUE_LENGTH_MAX) return text;
-    throw wrong(`"${name}" has ${text.length} characters: the limit is ${VALUE_LENGTH_MAX}`);
+    if (unicode === UNICODE_SAMPLE) return;
+    const found = `"${UNICODE_SAMPLE}" has become ${excerpt(JSON.stringify(unicode))}`;
+    throw lineError(line, `the text was garbled by a conversion from UTF-8 (${found}); copy the export as bytes`);
   }
 
-  function messageIn(fields: Fields, name: string): string {
-    const text = jsonIn(fields, name);
-    textIn(fields[name] as Fields, "type", NAME_LENGTH_MAX);
-    return text;
+  function checkEnd(fields: Fields): void {
+    const expected = fields.has("lines") ? fields.integer("lines") : records;
+    if (expected === records) return;
+    const cause = `lines were ${records < expected ? "removed" : "added"}`;
+    const remedy = 'if that was intended, delete "lines" from this line';
+    throw lineError(line, `${cause}: the export had ${expected}, but this file has ${records}; ${remedy}`);
   }
 
-  function takeFields(fields: Fields): void {
-    if (isOver) throw wrong('there is something after the line {"end":true}');
-    if (lines === 1) {
-      if (fields["format"] !== "cinema-durable") throw wrong("it is not the beginning of an exported store");
-      if (fields["version"] === 1) return;
-      throw wrong(`the format has version ${String(fields["version"])}, and this version of Cinema knows 1`);
+  function checkOrder(order: number): void {
+    if (order <= last.order) {
+      const found = `its "order" is ${order}, but that of line ${last.line} is ${last.order}`;
+      throw lineError(line, `lines were sorted or repeated: ${found}`);
     }
-    if (fields["end"] === true) {
-      isOver = true;
-      return;
+    last = { order, line };
+  }
+
+  function rowOf(fields: Fields): IncomingRow {
+    if (fields.has("projection")) {
+      const name = fields.string("projection", KEY_LENGTH_MAX);
+      return [line, "projection", "", name, 0, null, null, null, null, null, events, null];
     }
-    if ("projection" in fields) {
-      const name = textIn(fields, "projection", KEY_LENGTH_MAX);
-      return put([lines, "projection", "", name, 0, null, null, null, null, null, events]);
-    }
-    const kind = textIn(fields, "kind", KIND_LENGTH_MAX);
-    if (kind === "" || kind.includes("/")) throw wrong('"kind" must have at least one character, and no "/"');
-    const stream = `${kind}/${textIn(fields, "key", KEY_LENGTH_MAX)}`;
+    const kind = fields.string("kind", KIND_LENGTH_MAX);
+    if (kind === "" || kind.includes("/")) throw fields.error("kind", 'a name without "/"');
+    const stream = `${kind}/${fields.string("key", KEY_LENGTH_MAX)}`;
     for (const part of ["state", "snapshot"]) {
-      if (!(part in fields)) continue;
-      const text = part === "state" && fields[part] === null ? "" : jsonIn(fields, part);
-      const missing = fields["missing"] === undefined ? "" : JSON.stringify(fields["missing"]);
-      const [seq, version] = [countIn(fields, "seq"), countIn(fields, "version")];
-      return put([lines, part, stream, "", seq, version, null, null, text, missing, null]);
+      if (!fields.has(part)) continue;
+      const text = part === "state" && fields.values[part] === null ? "" : fields.json(part);
+      const missing = fields.has("missing") ? JSON.stringify(fields.values["missing"]) : "";
+      const [seq, version] = [fields.integer("seq", 0), fields.integer("version", 0, INT_MAX)];
+      return [line, part, stream, "", seq, version, null, null, text, missing, null, null];
     }
-    if ("answered" in fields) {
-      const [id, content] = [textIn(fields, "answered", NAME_LENGTH_MAX), textIn(fields, "content", NAME_LENGTH_MAX)];
-      const [at, until] = [wholeIn(fields, "at"), wholeIn(fields, "until")];
-      return put([lines, "answered", stream, id, 0, null, at, until, jsonIn(fields, "answer"), content, null]);
+    if (fields.has("event")) {
+      const name = fields.string("event", NAME_LENGTH_MAX);
+      const [seq, at, version] = [
+        fields.integer("seq", 0),
+        fields.integer("at"),
+        fields.integer("version", 0, INT_MAX),
+      ];
+      return [line, "event", stream, "", seq, version, at, null, fields.json("data"), name, events++, null];
     }
-    if ("timer" in fields) {
-      const name = textIn(fields, "timer", NAME_LENGTH_MAX);
+    if (fields.has("answered")) {
+      const [id, content] = [fields.string("answered", NAME_LENGTH_MAX), fields.string("content", NAME_LENGTH_MAX)];
+      const [at, until] = [fields.integer("at"), fields.integer("until")];
+      // The reply is JSON within JSON, so its escapes may take it beyond the limit of a value.
+      return [line, "answered", stream, id, 0, null, at, until, fields.json("answer", Infinity), content, null, null];
+    }
+    const [version, tries] = [
+      fields.optionalInteger("version", -1, INT_MAX),
+      fields.optionalInteger("tries", 0, INT_MAX),
+    ];
+    if (fields.has("timer")) {
+      const name = fields.string("timer", NAME_LENGTH_MAX);
       // A delay such as `Number.MAX_SAFE_INTEGER` stands for "never", and gives a time beyond the safe integers.
-      const isFar = typeof fields["dueAt"] === "number" && fields["dueAt"] > Number.MAX_SAFE_INTEGER;
-      const dueAt = isFar ? Number.MAX_SAFE_INTEGER : wholeIn(fields, "dueAt");
-      return put([lines, "timer", stream, name, 0, null, dueAt, null, messageIn(fields, "message"), null, null]);
+      const dueAt = Math.min(fields.integer("dueAt", undefined, Infinity), Number.MAX_SAFE_INTEGER);
+      return [line, "timer", stream, name, 0, version, dueAt, null, fields.message("message"), null, null, tries];
     }
-    if ("event" in fields) {
-      const name = textIn(fields, "event", NAME_LENGTH_MAX);
-      const [seq, at, version] = [countIn(fields, "seq"), wholeIn(fields, "at"), countIn(fields, "version")];
-      return put([lines, "event", stream, "", seq, version, at, null, jsonIn(fields, "data"), name, events++]);
+    if (fields.has("tell")) {
+      const at = fields.optionalInteger("at");
+      return [line, "tell", stream, "", tells, version, at, null, fields.message("tell"), null, tells++, tries];
     }
-    if ("tell" in fields) {
-      return put([lines, "tell", stream, "", tells, null, null, null, messageIn(fields, "tell"), null, tells++]);
-    }
-    throw wrong("nothing is known of a line with these fields");
+    throw lineError(line, 'it has none of the fields "state", "snapshot", "event", "answered", "timer" and "tell"');
   }
 
-  function takeLine(bytes: Uint8Array): void {
-    lines++;
-    let fields: unknown;
+  /** Undefined for an empty line, which editors may add. */
+  function parse(bytes: Uint8Array, isUnfinished: boolean): Fields | undefined {
+    let text: string | undefined;
+    let value: unknown;
     try {
-      const text = decoder.decode(bytes);
-      // Editors may add empty lines.
-      if (text.trim() === "") return void lines--;
-      fields = JSON.parse(text);
+      text = decoder.decode(bytes).trim();
+      if (text === "") return undefined;
+      value = JSON.parse(text);
     } catch (error) {
-      throw wrong(`it is no JSON: ${(error as Error).message}`);
+      throw lineError(line, whyUnparsed(text, error as Error, isUnfinished && !isOver && records > 0));
     }
-    if (typeof fields !== "object" || fields === null || Array.isArray(fields)) throw wrong("it must be an object");
-    takeFields(fields as Fields);
+    if (isObject(value)) return new Fields(line, value);
+    throw lineError(line, `expected one JSON object on each line, but found ${excerpt(text)}`);
   }
 
-  function takeBytes(bytes: Uint8Array): void {
-    let from = 0;
-    for (let end = bytes.indexOf(10); end !== -1; end = bytes.indexOf(10, from)) {
-      const line = bytes.subarray(from, end);
-      if (restBytes > 0) takeRest(line);
-      else takeLine(line);
-      from = end + 1;
+  function takeLine(end: Uint8Array, isUnfinished = false): void {
+    line++;
+    const fields = parse(restBytes === 0 ? end : joinRest(end), isUnfinished);
+    if (fields === undefined) return;
+    if (isOver) throw lineError(line, 'it comes after the line with "end": files were joined, or lines were sorted');
+    if (++records === 1) return checkStart(fields);
+    if (fields.values["end"] === true) {
+      isOver = true;
+      return checkEnd(fields);
     }
-    if (from === bytes.length) return;
-    rest.push(bytes.subarray(from));
-    restBytes += bytes.length - from;
-    if (restBytes <= LINE_BYTES_MAX) return;
-    throw wrong(`it is longer than ${LINE_BYTES_MAX} bytes`, lines + 1);
+    if (fields.has("format")) throw lineError(line, "a second export begins here, before the first has ended");
+    if (fields.has("order")) checkOrder(fields.integer("order", 1));
+    put(rowOf(fields));
   }
 
-  function takeRest(last: Uint8Array): void {
-    const bytes = new Uint8Array(restBytes + last.length);
+  function joinRest(end: Uint8Array): Uint8Array {
+    const bytes = new Uint8Array(restBytes + end.length);
     let at = 0;
-    for (const part of [...rest, last]) {
+    for (const part of [...rest, end]) {
       bytes.set(part, at);
       at += part.length;
     }
     rest = [];
     restBytes = 0;
-    takeLine(bytes);
+    return bytes;
   }
 
   return {
     get lines() {
-      return lines;
+      return line;
     },
     get events() {
       return events;
     },
-    take: takeBytes,
-    end() {
-      if (restBytes > 0) takeRest(new Uint8Array());
-      if (!isOver) throw wrong('the file was cut off: {"end":true} must come after it');
+    take(bytes) {
+      let from = 0;
+      for (let end = bytes.indexOf(LINE_FEED); end !== -1; end = bytes.indexOf(LINE_FEED, from)) {
+        takeLine(bytes.subarray(from, end));
+        from = end + 1;
+      }
+      if (from === bytes.length) return;
+      rest.push(bytes.subarray(from));
+      restBytes += bytes.length - from;
+      if (restBytes > LINE_BYTES_MAX) throw lineError(line + 1, `it is longer than ${LINE_BYTES_MAX} bytes`);
     },
-    wrong,
+    end() {
+      if (restBytes > 0) takeLine(new Uint8Array(), true);
+      if (records === 0) throw lineError(1, "the file is empty");
+      if (!isOver) throw lineError(line, 'the file was cut off after this line: an export ends with {"end":true,...}');
+    },
   };
+}
+
+/** The likely cause of a line that cannot be parsed. `text` is undefined if it cannot even be decoded. */
+function whyUnparsed(text: string | undefined, error: Error, isCut: boolean): string {
+  if (isCut) return "the file was cut off in this line";
+  if (text === undefined) return "it is not valid UTF-8; save the file as UTF-8";
+  if (text === "{" || text === "[") return "the JSON is indented, but each object must be on one line, as from jq -c";
+  if (text.includes("}\r{")) return "lines end with CR alone; save the file with LF or CRLF";
+  return `it is not valid JSON: ${error.message}`;
 }

@@ -3,11 +3,13 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
 import type { ExclusiveStore } from "../../../src/durable/store/store.ts";
+import { readImport } from "../../../src/durable/store/import_source.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
 import { needs } from "../../support/permissions.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
 import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
+import { assertRefusesDamage, formsOfSample, SAMPLE } from "./exports.ts";
 
 needs("read", "write");
 
@@ -58,7 +60,7 @@ Deno.test("What SqliteStore.export() has written is the same store after an impo
     const lines = await linesOf(one);
     for (const line of lines) assertEquals(typeof JSON.parse(line), "object");
     assertEquals(lines.slice(0, 2), [
-      '{"format":"cinema-durable","version":1}',
+      SAMPLE[0],
       '{"kind":"kept","key":"ada","state":{"total":0},"seq":0,"version":0}',
     ]);
     const progress: number[] = [];
@@ -86,15 +88,28 @@ Deno.test("What SqliteStore.export() has written is the same store after an impo
     assertEquals((await to.history("kept", 0)).events.at(-1)!.seq, 4);
   }));
 
-Deno.test("SqliteStore.import() takes lines as people save them, in pieces of any size", () =>
-  withStores(async (one, two, three) => {
-    await fill(engineOf(one));
-    const lines = await linesOf(one);
-    await two.import(streamOf(`\ufeff${lines.join("\r\n")}\r\n\r\n`));
-    assertEquals(await linesOf(two), lines);
-    const bytes = new TextEncoder().encode(lines.join("\n"));
-    await three.import(ReadableStream.from(Array.from(bytes, (byte) => Uint8Array.of(byte))));
-    assertEquals(await linesOf(three), lines);
+Deno.test("SqliteStore.import() takes an export as people save it, in pieces of any size", () =>
+  withStores(async (store) => {
+    const forms = Object.entries(await formsOfSample());
+    const signal = new AbortController().signal;
+    for (const [name, bytes] of forms.slice(2, -1)) {
+      const chunks = await Array.fromAsync(
+        readImport(ReadableStream.from(Array.from(bytes, (byte) => Uint8Array.of(byte))), signal),
+      );
+      assertEquals(await new Blob(chunks).text(), `${SAMPLE.join("\n")}\n`, name);
+    }
+    await store.import(ReadableStream.from(Array.from(forms[0]![1], (byte) => Uint8Array.of(byte))));
+    assertEquals(await linesOf(store), [...SAMPLE]);
+    // The last check of all is what refuses these.
+    for (const [name, bytes] of forms) {
+      await assertRejects(() => store.import(new Blob([bytes]).stream()), StoreError, "already has data", name);
+    }
+  }));
+
+Deno.test("An export that was filtered on purpose is imported once its count of lines is removed", () =>
+  withStores(async (store) => {
+    await store.import(streamOf([...SAMPLE.slice(0, 2), '{"end":true}']));
+    assertEquals(await linesOf(store), [...SAMPLE.slice(0, 2), '{"end":true,"lines":3}']);
   }));
 
 Deno.test("SqliteStore.import() stores nothing where a line is wrong, and names it", () =>
@@ -105,40 +120,12 @@ Deno.test("SqliteStore.import() stores nothing where a line is wrong, and names 
     const [first, last] = ['{"format":"cinema-durable","version":1}', '{"end":true}'];
     const about = '"kind":"k","key":"a"';
     const good = `{${about},"state":{},"seq":0,"version":0}`;
-    const happened = (seq: number) => `{${about},"event":"e","seq":${seq},"at":0,"version":0,"data":{}}`;
-    const cases: Record<string, [reason: string, lines: string[]]> = {
-      "Line 0: the file was cut off": ["invalid", []],
-      "Line 2: the file was cut off": ["invalid", [first, good]],
-      "Line 1: it is not the beginning": ["invalid", [good, last]],
-      "Line 1: the format has version 9": ["invalid", ['{"format":"cinema-durable","version":9}', last]],
-      "Line 3: it is no JSON": ["invalid", [first, good, good.slice(0, -1), last]],
-      "Line 2: it must be an object": ["invalid", [first, "[]", last]],
-      "Line 2: nothing is known": ["invalid", [first, `{${about}}`, last]],
-      'Line 2: "key" must be a text': ["invalid", [first, good.replace('"a"', "1"), last]],
-      'Line 2: "key" must be a text of': ["invalid", [first, good.replace('"a"', '"\\ud800"'), last]],
-      'Line 2: "kind" must have': ["invalid", [first, good.replace('"k"', '"k/k"'), last]],
-      'Line 2: "state" must be an object': ["invalid", [first, good.replace("{}", "7"), last]],
-      'Line 2: "seq" must be a whole number': ["invalid", [first, good.replace("0", "0.5"), last]],
-      'Line 2: "seq" must not be negative': ["invalid", [first, good.replace("0", "-1"), last]],
-      "Line 3: there is another line for the same state": ["invalid", [first, good, good, last]],
-      "Line 2: some events of k/a are missing": ["invalid", [first, happened(1), happened(3), last]],
-      "Line 3: some events of k/a are missing": ["invalid", [first, good, happened(2), last]],
-      "Line 3: there is something after": ["invalid", [first, last, good]],
-      "Line 3: there is something of kept/ada": [
-        "exists",
-        [first, good, good.replace('"k","key":"a"', '"kept","key":"ada"'), last],
-      ],
-    };
-    for (const [text, [reason, lines]] of Object.entries(cases)) {
-      const error = await assertRejects(() => store.import(streamOf(lines)), StoreError, text);
-      assertEquals([text, error.reason], [text, reason]);
-    }
-    const invalid = new Blob([`${first}\n`, Uint8Array.of(0xff)]).stream();
-    await assertRejects(() => store.import(invalid), StoreError, "Line 2");
-    const texts = ReadableStream.from(["{}"]) as unknown as ReadableStream<Uint8Array>;
-    await assertRejects(() => store.import(texts), TypeError, "no stream of bytes");
+    await assertRefusesDamage(store);
+    const known = streamOf([first, good, good.replace('"k","key":"a"', '"kept","key":"ada"'), last]);
+    const error = await assertRejects(() => store.import(known), StoreError, "Line 3: the store already has data of");
+    assertEquals(error.reason, "exists");
     const brokenOff = ReadableStream.from((async function* () {
-      for (const line of [first, good, good, good]) yield new TextEncoder().encode(`${line}\n`);
+      for (const line of [first, good]) yield new TextEncoder().encode(`${line}\n`);
       await Promise.resolve();
       throw new Error("the network is away");
     })()) as unknown as ReadableStream<Uint8Array>;
@@ -193,7 +180,7 @@ Deno.test("An actor that was written to during the import is not written over: t
     const lines = await linesOf(one);
     await live(two, async (entities) => {
       const slow = new TransformStream<Uint8Array, Uint8Array>();
-      const refused = assertRejects(() => two.import(slow.readable), StoreError, "something of plain/ada in the store");
+      const refused = assertRejects(() => two.import(slow.readable), StoreError, "already has data of plain/ada");
       const writer = slow.writable.getWriter();
       await writer.write(new TextEncoder().encode(`${lines.slice(0, -1).join("\n")}\n`));
       assertEquals(await entities.at(Plain, "ada").send(add(1)), 1);

@@ -33,5 +33,6 @@ alter table cinema.shard add column indexed bigint not null default 0;
 
 ${COMMIT_FUNCTION}
 
+alter table cinema.incoming add column tries int not null default 0;
 ${IMPORT_FUNCTION}
 `;

@@ -6,6 +6,7 @@
 import { StoreError } from "../../errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import { type IncomingRow, newLineReader } from "../exported_lines.ts";
+import { readImport } from "../import_source.ts";
 import { shardOf } from "../shard_of.ts";
 import { newClaimId } from "../store.ts";
 import { keyOf, kindOf } from "../turn.ts";
@@ -13,9 +14,6 @@ import { arrayOf } from "./commit.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
 import { storeError } from "./store_error.ts";
-
-/** Bytes that are read at a time, so that nothing holds the event loop up. */
-const STEP_BYTES = 262_144;
 
 /** What an import needs. */
 export interface ImportOptions {
@@ -44,15 +42,6 @@ export async function importLines(
     rows.push(row);
     length += row[8]?.length ?? 0;
   });
-  const write = async (bytes: Uint8Array): Promise<void> => {
-    if (!(bytes instanceof Uint8Array)) throw new TypeError("Cannot import what is no stream of bytes");
-    for (let from = 0; from < bytes.length; from += STEP_BYTES) {
-      signal.throwIfAborted();
-      reader.take(bytes.slice(from, from + STEP_BYTES));
-      if (rows.length >= PAGE_ROWS || length >= PAGE_LENGTH) await add();
-      onProgress?.(reader.lines);
-    }
-  };
   const add = async (): Promise<void> => {
     const columns = columnsOf(rows.splice(0), engine.shards);
     length = 0;
@@ -61,7 +50,11 @@ export async function importLines(
   try {
     await engine.ask("import lines", sql.DROP_OLD_LINES);
     await engine.ask("import lines", sql.ADD_MARK, markOf(id));
-    await lines.pipeTo(new WritableStream({ write }), { signal });
+    for await (const bytes of readImport(lines, signal)) {
+      reader.take(bytes);
+      if (rows.length >= PAGE_ROWS || length >= PAGE_LENGTH) await add();
+      onProgress?.(reader.lines);
+    }
     reader.end();
     if (rows.length > 0) await add();
     await takeIn(engine, id, action);
@@ -105,11 +98,11 @@ async function takeIn(engine: PostgresEngine, id: string, action: string): Promi
 
 /** The columns of the lines, as `ADD_LINES` takes them: missing values are empty or 0. */
 function columnsOf(rows: readonly IncomingRow[], shards: number): (string | number)[][] {
-  const columns: (string | number)[][] = Array.from({ length: 11 }, () => []);
-  for (const [line, part, stream, name, seq, version, at, until, text, more] of rows) {
+  const columns: (string | number)[][] = Array.from({ length: 12 }, () => []);
+  for (const [line, part, stream, name, seq, version, at, until, text, more, , tries] of rows) {
     const shard = `${kindOf(stream)}/${shardOf(keyOf(stream), shards)}`;
     const values = [line, part, shard, stream, name, seq, version ?? 0, at ?? 0, until ?? 0, text ?? "", more ?? ""];
-    for (const [index, value] of values.entries()) columns[index]!.push(value);
+    for (const [index, value] of [...values, tries ?? 0].entries()) columns[index]!.push(value);
   }
   return columns;
 }

@@ -4,7 +4,6 @@
  */
 
 import { EVENT_ID_STEP, LEASE_MS } from "../../limits.ts";
-import { DELETED } from "../turn.ts";
 
 /** Error code of `take_in`: a line is invalid. */
 export const INVALID = "ZI001";
@@ -32,13 +31,25 @@ begin
   select max(line) as line, part into wrong from cinema.incoming where import = this_import and part <> 'tell'
     group by part, stream, name, seq having count(*) > 1 limit 1;
   if found then
-    raise exception 'Line %: there is another line for the same %', wrong.line, wrong.part using errcode = '${INVALID}';
+    raise exception 'Line %: an earlier line has the same %', wrong.line, wrong.part using errcode = '${INVALID}';
   end if;
-  select min(line) as line, stream into wrong from cinema.incoming as e where import = this_import and part = 'event'
-    group by stream having count(*) <> max(seq) - min(seq) + 1 or min(seq) > 1 + coalesce((select seq from cinema.incoming
-      where import = this_import and part = 'state' and stream = e.stream), 0) limit 1;
+  -- Windows, not joins: the planner has no statistics of these lines.
+  select line, why into wrong from (select line, case
+      when state_seq is null then stream || ' has events or a snapshot, but its "state" line is missing'
+      when part = 'snapshot' then case when seq > greatest(state_seq, last_seq)
+        then 'event ' || seq || ' of ' || stream || ' is missing' end
+      when before_line > line
+        then 'lines were sorted: event ' || seq || ' of ' || stream || ' comes before event ' || before_seq
+      when seq > 1 + coalesce(before_seq, state_seq)
+        then 'event ' || (seq - 1) || ' of ' || stream || ' is missing' end as why
+    from (select line, part, stream, seq, lag(line) over same as before_line, lag(seq) over same as before_seq,
+        max(seq) filter (where part = 'state') over actor as state_seq,
+        max(seq) filter (where part = 'event') over actor as last_seq
+      from cinema.incoming where import = this_import and part in ('state', 'snapshot', 'event')
+      window actor as (partition by stream), same as (partition by stream, part order by seq)) as lines) as faults
+    where why is not null order by line limit 1;
   if found then
-    raise exception 'Line %: some events of % are missing', wrong.line, wrong.stream using errcode = '${INVALID}';
+    raise exception 'Line %: %', wrong.line, wrong.why using errcode = '${INVALID}';
   end if;
   insert into cinema.shard select distinct shard, 0, '', 0, null from cinema.incoming where import = this_import
     on conflict do nothing;
@@ -50,7 +61,7 @@ begin
       or exists (select from cinema.answered as t where t.stream = i.stream)
       or exists (select from cinema.timer as t where t.stream = i.stream)) order by i.line limit 1;
   if found then
-    raise exception 'Line %: there is something of % in the store already', wrong.line, wrong.stream
+    raise exception 'Line %: the store already has data of %', wrong.line, wrong.stream
       using errcode = '${EXISTS}';
   end if;
   insert into cinema.state select stream, seq, version, more, text from cinema.incoming
@@ -59,13 +70,14 @@ begin
     where import = this_import and part = 'snapshot';
   insert into cinema.answered select stream, name, more, text, at, until from cinema.incoming
     where import = this_import and part = 'answered';
-  insert into cinema.timer select shard, stream, name, at, text from cinema.incoming
+  insert into cinema.timer select shard, stream, name, at, text, version, tries from cinema.incoming
     where import = this_import and part = 'timer';
   insert into cinema.event select i.shard, (s.position + 1) * ${EVENT_ID_STEP} - 1
       + row_number() over (partition by i.shard order by i.line), i.stream, i.seq, i.version, i.more, i.at, i.text
     from cinema.incoming as i join cinema.shard as s on s.shard = i.shard where import = this_import and part = 'event';
-  insert into cinema.obsolete select shard, stream, max(seq) from cinema.incoming
-    where import = this_import and part = 'event' and more = '${DELETED}' group by shard, stream;
+  insert into cinema.obsolete select shard, stream, max(seq) filter (where part = 'state') from cinema.incoming
+    where import = this_import and part in ('state', 'event') group by shard, stream
+    having min(seq) filter (where part = 'event') <= max(seq) filter (where part = 'state');
   insert into cinema.epoch select shard, epoch, claim, position from cinema.shard
     where shard in (select shard from cinema.incoming where import = this_import);
   update cinema.shard as s set epoch = s.epoch + 1, claim = '',
@@ -73,7 +85,7 @@ begin
     from (select shard, count(*) filter (where part = 'event') as events from cinema.incoming
       where import = this_import group by shard) as i where s.shard = i.shard;
   insert into cinema.tell select i.shard, s.position, row_number() over (partition by i.shard order by i.line), i.stream,
-      i.text from cinema.incoming as i join cinema.shard as s on s.shard = i.shard
+      i.text, i.version, i.tries, i.at from cinema.incoming as i join cinema.shard as s on s.shard = i.shard
     where import = this_import and part = 'tell';
   delete from cinema.incoming where import = this_import;
 end $take_in$;`;

@@ -218,10 +218,10 @@ export const DELETE_OLD_NODES: string = statement("delete from cinema.node where
 // ------------------------------------------------------------------------------------------------- importing
 /** Stages lines of import $1 until all have arrived. */
 export const ADD_LINES: string = statement(
-  `insert into cinema.incoming(import, line, part, shard, stream, name, seq, version, at, until, text, more)
+  `insert into cinema.incoming(import, line, part, shard, stream, name, seq, version, at, until, text, more, tries)
   select $1, r.* from unnest($2::text::bigint[], $3::text::text[], $4::text::text[], $5::text::text[], $6::text::text[],
-    $7::text::bigint[], $8::text::int[], $9::text::bigint[], $10::text::bigint[], $11::text::text[], $12::text::text[])
-  as r on conflict do nothing`,
+    $7::text::bigint[], $8::text::int[], $9::text::bigint[], $10::text::bigint[], $11::text::text[], $12::text::text[],
+    $13::text::int[]) as r on conflict do nothing`,
 );
 /** Stages an empty line as the only one of import $1; see `markOf` in `import.ts`. */
 export const ADD_MARK: string = statement(

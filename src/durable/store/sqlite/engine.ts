@@ -47,7 +47,7 @@ const IO_CODE = 10;
 /** Actors whose events are removed in one step: their snapshots may be large. */
 const ACTORS_AT_A_TIME = 100;
 
-/** See the module. */
+/** The store contract on a SQLite file, which is one shard. */
 export class SqliteEngine implements ExclusiveStore {
   readonly forgets = false;
   readonly name: string;
@@ -101,17 +101,23 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async load(stream: string): Promise<Loaded> {
-    const [state, snapshot, events, timers] = await this.#ask(
+    const [state, snapshot, events, firstTimers] = await this.#ask(
       [NUMBERS.state, 0, stream],
       [NUMBERS.snapshot, 0, stream],
       [NUMBERS.firstEvents, 1, stream, 0, PAGE_ROWS],
-      [NUMBERS.timers, 0, stream],
+      [NUMBERS.timers, 2, stream, "", "", PAGE_ROWS],
     );
+    let page = rowsOf(firstTimers!, 6).map(timerFrom);
+    const timers = page;
+    while (!isLastPage(page)) {
+      page = (await this.#read(["timers", 2, stream, stream, page.at(-1)!.name, PAGE_ROWS], 6)).map(timerFrom);
+      timers.push(...page);
+    }
     return {
       state: rowsOf(state!, 4).map(stateFrom)[0],
       snapshot: rowsOf(snapshot!, 4).map(stateFrom)[0],
       events: rowsOf(events!, 6).map(eventFrom),
-      timers: rowsOf(timers!, 5).map(timerFrom),
+      timers,
     };
   }
 
@@ -233,7 +239,7 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   /** Replaces events with their snapshots. `done` receives the number of actors processed so far. */
-  async compact(signal: AbortSignal | undefined, done: (actors: number) => void): Promise<void> {
+  async compact(signal: AbortSignal | undefined, done: ((actors: number) => void) | undefined): Promise<void> {
     let count = 0;
     for (let after = "";;) {
       signal?.throwIfAborted();
@@ -243,7 +249,8 @@ export class SqliteEngine implements ExclusiveStore {
       const range = [after, last] as const;
       await this.#write(new Steps().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range));
       after = last;
-      done(count += page.length);
+      count += page.length;
+      done?.(count);
     }
   }
 
@@ -356,7 +363,7 @@ function stateFrom([seq, version, text, missing]: readonly string[]): StateRow {
   return { seq: Number(seq), version: Number(version), text: text!, missing: missing! };
 }
 
-function timerFrom([name, dueAt, version, tries, text]: readonly string[]): TimerRow {
+function timerFrom([, name, dueAt, version, tries, text]: readonly string[]): TimerRow {
   return { name: name!, dueAt: Number(dueAt), text: text!, ...termsFrom(version, tries) };
 }
 

@@ -61,29 +61,32 @@ const SQL = {
   endedAt: "select ended_at from epoch where epoch = ?",
   state: `select seq, version, text, missing from state where stream = ?`,
   snapshot: `select seq, version, text, missing from snapshot where stream = ?`,
-  // In paged queries the cursor columns come first, and the column that may be large comes last.
-  firstEvents: `select seq, id, version, name, at, text from event where stream = ?1 and seq > max(?2, coalesce(
+  // In paged queries the cursor columns come first, and the column that may be large comes last, marked as such.
+  firstEvents: `select seq, id, version, name, at, /* large */ text from event
+    where stream = ?1 and seq > max(?2, coalesce(
     (select seq from snapshot where stream = ?1), (select seq from state where stream = ?1), 0)) order by seq limit ?3 + 0`,
-  events: "select seq, id, version, name, at, text from event where stream = ? and seq > ? order by seq limit ? + 0",
-  timers: `select name, ${DUE_AT}, version, tries, text from timer where stream = ?` as string,
+  events: `select seq, id, version, name, at, /* large */ text from event where stream = ? and seq > ?
+    order by seq limit ? + 0`,
+  timers: `select stream, name, ${DUE_AT}, version, tries, /* large */ text from timer
+    where stream = ?1 and name >= ?3 and (stream, name) <> (?2, ?3) order by name limit ?4 + 0` as string,
   answer: "select id, content, answer, at, until from answered where stream = ? and id = ?",
-  dueTimers: `select due_at, stream, name, version, tries, text from timer
+  dueTimers: `select due_at, stream, name, version, tries, /* large */ text from timer
     where due_at <= ? and (due_at, stream, name) > (?, ?, ?)
     order by due_at, stream, name limit ? + 0`,
   nextTimer: `select ${DUE_AT} from timer where due_at > ? order by due_at limit 1` as string,
-  tells: `select position, n, target, version, tries, at, text from tell where (position, n) > (?, ?)
+  tells: `select position, n, target, version, tries, at, /* large */ text from tell where (position, n) > (?, ?)
     order by position, n limit ? + 0`,
   keys:
     `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ? + 0`,
   countRuns: `select position, not exists(select 1 from unindexed where kind = ?1),
     (select count(*) from run where kind = ?1 and status in ('running', 'undoing', 'held')),
     (select count(*) from run where kind = ?1 and status = 'held') from shard`,
-  runs: `select started_at, stream, error from run where kind = ? and status = ? and (started_at, stream) > (?, ?)
-    order by started_at, stream limit ? + 0`,
+  runs: `select started_at, stream, /* large */ error from run where kind = ? and status = ?
+    and (started_at, stream) > (?, ?) order by started_at, stream limit ? + 0`,
   journals: `select stream, (select count(ended_at) from run where run.stream = state.stream) from state
     where stream >= ? and stream < ? and text <> '' order by stream limit ? + 0`,
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
-    iif(stream >= ? and stream < ?, text, '') from event where id > ? order by id limit ? + 0`,
+    iif(stream >= ? and stream < ?, /* large */ text, '') from event where id > ? order by id limit ? + 0`,
   cursor: "select id from cursor where projection = ?",
   projections: `select projection, exists(select 1 from obsolete cross join event using (stream, seq)
     where event.id > cursor.id) from cursor order by projection`,

@@ -3,16 +3,15 @@
  * @module
  */
 
+import { ignore } from "../../../internal/ignore.ts";
 import { StoreError } from "../../errors.ts";
+import { IMPORT_STEP_BYTES, readImport } from "../import_source.ts";
 import { type Backend, type Compaction, compactionOf, type ProgressOptions, type Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
 import { APPLICATION_ID, FORMAT_VERSION, migrationFrom } from "./formats.ts";
 import { SETTINGS, STATEMENTS } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { SqliteThread } from "./thread.ts";
-
-/** Bytes of an import that the thread takes at a time. */
-const STEP_BYTES = 262_144;
 
 /** Options of {@linkcode SqliteStore.open}. */
 export interface SqliteStoreOptions {
@@ -89,8 +88,7 @@ export class SqliteStore implements Store {
       return new SqliteStore(fullName, thread);
     } catch (cause) {
       const error = storeError(`Cannot open ${file}`, cause);
-      // The file is unchanged, so an error from closing it would only hide why it could not be opened.
-      await thread.close(error).catch(isToldOtherwise);
+      await thread.close(error).catch(ignore("It would only hide why the file could not be opened"));
       throw error;
     }
   }
@@ -150,7 +148,7 @@ export class SqliteStore implements Store {
     let reader: SqliteThread | undefined;
     const end = async (): Promise<void> => {
       closed.removeEventListener("abort", end);
-      await reader?.close(closed.reason).catch(isToldOtherwise);
+      await reader?.close(closed.reason).catch(ignore("A reader has nothing to lose"));
       over.resolve();
     };
     const read = async (controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> => {
@@ -201,7 +199,7 @@ export class SqliteStore implements Store {
   import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
     // Imports share a staging table, so they run one at a time.
     const imported = this.#importing.then(() => this.#import(lines, options));
-    this.#importing = imported.catch(isToldOtherwise);
+    this.#importing = imported.catch(ignore("Its caller gets the error"));
     return imported;
   }
 
@@ -212,7 +210,7 @@ export class SqliteStore implements Store {
   async compact(options?: ProgressOptions): Promise<Compaction> {
     const { signal, onProgress } = options ?? {};
     const ended = this.#endedBy(signal);
-    await this.#engine.compact(ended, onProgress ?? isToldOtherwise);
+    await this.#engine.compact(ended, onProgress);
     await this.#engine.tidy(Number.MIN_SAFE_INTEGER);
     for (let pages = Infinity; pages > 0;) {
       ended.throwIfAborted();
@@ -253,6 +251,8 @@ export class SqliteStore implements Store {
 
   async #import(lines: ReadableStream<Uint8Array>, { signal, onProgress }: ProgressOptions): Promise<void> {
     const ended = this.#endedBy(signal);
+    /** Stops reading once a line is refused, even if the source is silent. */
+    const refused = new AbortController();
     let chunks: Uint8Array[] = [];
     let length = 0;
     /** Pending while the thread stages chunks. Each request waits for the disk, so new chunks are batched meanwhile. */
@@ -268,28 +268,22 @@ export class SqliteStore implements Store {
       }
       passing = undefined;
     };
-    const sink: UnderlyingSink<Uint8Array> = {
-      async write(bytes, controller) {
-        if (!ArrayBuffer.isView(bytes)) throw new TypeError("Cannot import what is no stream of bytes");
-        // Bounded slices let commits run in between, and do not block the event loop.
-        for (let from = 0; from < bytes.length; from += STEP_BYTES) {
-          chunks.push(bytes.slice(from, from + STEP_BYTES));
-          length += chunks.at(-1)!.length;
-          if (passing === undefined) {
-            passing = pass();
-            passing.catch((error) => controller.error(error));
-          }
-          if (length >= STEP_BYTES) await passing;
-        }
-      },
-      close: () => passing,
-    };
     try {
-      await lines.pipeTo(new WritableStream(sink), { signal: ended });
+      for await (const bytes of readImport(lines, AbortSignal.any([ended, refused.signal]))) {
+        chunks.push(bytes);
+        length += bytes.length;
+        if (passing === undefined) {
+          passing = pass();
+          passing.catch((error) => refused.abort(error));
+        }
+        if (length >= IMPORT_STEP_BYTES) await passing;
+      }
+      await passing;
+      ended.throwIfAborted();
       await this.#engine.endImport();
     } catch (error) {
       chunks = [];
-      await this.#thread.ask("dropImport").catch(isToldOtherwise);
+      await this.#thread.ask("dropImport").catch(ignore("The next import or open drops the staged lines"));
       ended.throwIfAborted();
       if (error instanceof TypeError) throw error;
       throw storeError(`Cannot import into ${this.#path}`, error);
@@ -346,6 +340,3 @@ function pathOf(path: string | URL): string {
   if (typeof path === "string" && /[^/\\]$/.test(path) && path !== ":memory:") return path;
   throw new TypeError(`Cannot use "${path}" as a file: for a store in memory there is MemoryStore`);
 }
-
-/** For errors that are reported elsewhere, and progress that has no listener. */
-function isToldOtherwise(): void {}

@@ -33,7 +33,10 @@ const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
 /** The error for something that a store could not do; `action` says what, as in "Cannot open counters.db". */
 export function storeError(action: string, cause: unknown): StoreError {
   if (cause instanceof StoreError) return cause;
-  if (!(cause instanceof SqliteError)) return new StoreError("unreadable", `${action}: ${textOf(cause)}`, { cause });
+  if (!(cause instanceof SqliteError)) {
+    const reason = cause instanceof Error && cause.name === "Invalid" ? "invalid" : "unreadable";
+    return new StoreError(reason, `${action}: ${textOf(cause)}`, { cause });
+  }
   const [reason, text] = BY_CODE[cause.code & 0xff] ?? [BY_NAME[cause.kind] ?? "unreadable", cause.message];
   return new StoreError(reason, `${action}: ${text}`, { cause });
 }

@@ -186,73 +186,366 @@ close: ()=>fs.closeSync(file)
 }
 return { isSupported, startThread, tryLock, platformFiles };
 })();
-modules["src/durable/store/exported_lines.ts"] = (() => {
-function newLineReader(put) {
-const LINE_BYTES_MAX = 67_108_864;
-const KIND_LENGTH_MAX = 100;
-const KEY_LENGTH_MAX = 1_000;
-const VALUE_LENGTH_MAX = 16_777_216;
-const NAME_LENGTH_MAX = 10_000;
-const decoder = new TextDecoder("utf-8", {
-fatal: true
+modules["src/durable/store/turn.ts"] = (() => {
+const UNKNOWN_VERSION = -1;
+function termsFrom(version, tries) {
+const terms = {
+version: Number(version),
+tries: Number(tries)
+};
+return terms.version === 0 && terms.tries === 0 ? undefined : terms;
+}
+const AT_START = 0;
+const DELETED = "~deleted";
+class Turn {
+stream;
+state;
+snapshot;
+events;
+answered;
+spent;
+timers;
+tells;
+handled;
+run;
+isDeleted = false;
+isCompacted = false;
+constructor(stream){
+this.stream = stream;
+}
+get length() {
+let length = (this.state?.text.length ?? 0) + (this.snapshot?.text.length ?? 0) + (this.answered?.answer.length ?? 0) + (this.run?.text.length ?? 0);
+if (this.events !== undefined) {
+for (const { text } of this.events)length += text.length;
+}
+if (this.tells !== undefined) {
+for (const { text } of this.tells)length += text.length;
+}
+this.timers?.forEach((timer)=>length += timer?.text.length ?? 0);
+return length;
+}
+}
+function idOf({ shard = "", position, n }) {
+return \`\${position}.\${n}\${shard}\`;
+}
+function streamOf(kind, key) {
+return \`\${kind}/\${key}\`;
+}
+function kindOf(stream) {
+return stream.slice(0, stream.indexOf("/"));
+}
+function keyOf(stream) {
+return stream.slice(stream.indexOf("/") + 1);
+}
+function afterPrefix(prefix) {
+const points = [
+...prefix
+];
+for(let last = points.pop(); last !== undefined; last = points.pop()){
+const next = last.codePointAt(0) + 1;
+if (next <= 0x10ffff) return points.join("") + String.fromCodePoint(next === 0xd800 ? 0xe000 : next);
+}
+return "";
+}
+return { UNKNOWN_VERSION, termsFrom, AT_START, DELETED, Turn, idOf, streamOf, kindOf, keyOf, afterPrefix };
+})();
+modules["src/durable/store/export_writer.ts"] = (() => {
+const { keyOf, kindOf } = modules["src/durable/store/turn.ts"];
+const EXPORT_VERSION = 2;
+const UNICODE_SAMPLE = "é€😀";
+class ExportWriter {
+#lines = 0;
+#order = 0;
+start() {
+return this.#line(\`"format":"cinema-durable","version":\${EXPORT_VERSION},"unicode":"\${UNICODE_SAMPLE}"\`);
+}
+state(part, stream, { seq, version, text, missing }) {
+const more = missing === "" ? "" : \`,"missing":\${missing}\`;
+return this.#line(\`\${about(stream)},"\${part}":\${text || "null"},"seq":\${seq},"version":\${version}\${more}\`);
+}
+answered(stream, { id, content, answer, at, until }) {
+const key = \`"answered":\${JSON.stringify(id)},"content":\${JSON.stringify(content)}\`;
+return this.#line(\`\${about(stream)},\${key},"answer":\${answer},"at":\${at},"until":\${until}\`);
+}
+timer(stream, { name, dueAt, text, version, tries }) {
+const timer = \`"timer":\${JSON.stringify(name)},"dueAt":\${dueAt},"message":\${text}\`;
+return this.#line(\`\${about(stream)},\${timer}\${optional({
+version,
+tries
+})}\`);
+}
+event(stream, { name, seq, at, version, text }) {
+const event = \`"event":\${JSON.stringify(name)},"seq":\${seq},"at":\${at},"version":\${version}\`;
+return this.#orderedLine(\`\${about(stream)},\${event},"data":\${text}\`);
+}
+projection(name) {
+return this.#orderedLine(\`"projection":\${JSON.stringify(name)}\`);
+}
+tell({ target, text, version, tries, at }) {
+return this.#orderedLine(\`\${about(target)},"tell":\${text}\${optional({
+version,
+tries,
+at
+})}\`);
+}
+end() {
+return this.#line(\`"end":true,"lines":\${this.#lines + 1}\`);
+}
+#orderedLine(fields) {
+return this.#line(\`\${fields},"order":\${++this.#order}\`);
+}
+#line(fields) {
+this.#lines++;
+return \`{\${fields}}\\n\`;
+}
+}
+function about(stream) {
+return \`"kind":\${JSON.stringify(kindOf(stream))},"key":\${JSON.stringify(keyOf(stream))}\`;
+}
+function optional(fields) {
+return Object.entries(fields).map(([name, value])=>value ? \`,"\${name}":\${value}\` : "").join("");
+}
+return { EXPORT_VERSION, UNICODE_SAMPLE, ExportWriter };
+})();
+modules["src/durable/store/sqlite/worker/pages.ts"] = (() => {
+const BATCH_ROWS = 100;
+const LARGE_BYTES = 32_768;
+function prepareRows(database, sql) {
+const statement = database.prepare(sql);
+statement.setReturnArrays(true);
+return statement;
+}
+class PagedQuery {
+#batch;
+#whole;
+constructor(database, sql){
+const bounded = sql.replace(/\\/\\* large \\*\\/ (\\w+)/, \`iif(octet_length($1) > \${LARGE_BYTES}, null, $1)\`);
+this.#batch = prepareRows(database, bounded);
+this.#whole = prepareRows(database, sql);
+}
+*rows(parameters, cursor, limit = Infinity) {
+for(let left = limit; left > 0; left -= BATCH_ROWS){
+const batch = this.#batch.all(...parameters, ...cursor, Math.min(left, BATCH_ROWS));
+for(let n = 0; n < batch.length; n++){
+const row = batch[n];
+if (row.at(-1) !== null) yield row;
+else yield this.#whole.all(...parameters, ...batch[n - 1]?.slice(0, cursor.length) ?? cursor, 1)[0];
+}
+if (batch.length < BATCH_ROWS) return;
+cursor = batch.at(-1).slice(0, cursor.length);
+}
+}
+}
+return { prepareRows, PagedQuery };
+})();
+modules["src/durable/store/sqlite/worker/export.ts"] = (() => {
+const { ExportWriter } = modules["src/durable/store/export_writer.ts"];
+const { PagedQuery } = modules["src/durable/store/sqlite/worker/pages.ts"];
+const CHUNK_LENGTH = 262_144;
+function* exportChunks(database) {
+for (const sql of [
+"begin",
+"select * from shard"
+])database.prepare(sql).all();
+const encoder = new TextEncoder();
+let text = "";
+for (const line of linesOf(database)){
+text += line;
+if (text.length < CHUNK_LENGTH) continue;
+yield encoder.encode(text);
+text = "";
+}
+if (text !== "") yield encoder.encode(text);
+}
+function* linesOf(database) {
+function rows(columns, table, ...first) {
+const key = columns.split(", ").slice(0, first.length).join(", ");
+const sql = \`select \${columns} from \${table} where (\${key}) > (\${first.map(()=>"?")}) order by \${key} limit ? + 0\`;
+return new PagedQuery(database, sql).rows([], first);
+}
+const writer = new ExportWriter();
+yield writer.start();
+for (const part of [
+"state",
+"snapshot"
+]){
+const states = rows("stream, seq, version, missing, /* large */ text", part, "");
+for (const [stream, seq, version, missing, text] of states){
+yield writer.state(part, stream, {
+seq,
+version,
+text,
+missing
 });
-let lines = 0;
-let events = 0;
-let tells = 0;
-let isOver = false;
-let rest = [];
-let restBytes = 0;
-function wrong(why, line = lines, name = "Invalid") {
+}
+}
+const answers = rows("stream, id, content, at, until, /* large */ answer", "answered", "", "");
+for (const [stream, id, content, at, until, answer] of answers){
+yield writer.answered(stream, {
+id,
+content,
+answer,
+at,
+until
+});
+}
+const timers = rows("stream, name, cast(due_at as real), version, tries, /* large */ text", "timer", "", "");
+for (const [stream, name, dueAt, version, tries, text] of timers){
+yield writer.timer(stream, {
+name,
+dueAt,
+text,
+version,
+tries
+});
+}
+const cursors = [
+...rows("id, projection", "cursor", -1, "")
+];
+const events = rows("id, stream, seq, version, name, at, /* large */ text", "event", 0);
+for (const [id, stream, seq, version, name, at, text] of events){
+while(cursors.length > 0 && cursors[0][0] < id)yield writer.projection(cursors.shift()[1]);
+yield writer.event(stream, {
+seq,
+version,
+name,
+text,
+at
+});
+}
+for (const [, name] of cursors)yield writer.projection(name);
+const tells = rows("position, n, target, version, tries, at, /* large */ text", "tell", 0, 0);
+for (const [, , target, version, tries, at, text] of tells)yield writer.tell({
+target,
+text,
+version,
+tries,
+at
+});
+yield writer.end();
+}
+return { exportChunks };
+})();
+modules["src/durable/store/exported_lines.ts"] = (() => {
+const { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } = {"KEY_LENGTH_MAX":1000,"KIND_LENGTH_MAX":100,"VALUE_LENGTH_MAX":16777216};
+const { EXPORT_VERSION, UNICODE_SAMPLE } = modules["src/durable/store/export_writer.ts"];
+const LINE_BYTES_MAX = 67_108_864;
+const NAME_LENGTH_MAX = 10_000;
+const INT_MAX = 2_147_483_647;
+const LINE_FEED = 10;
+function lineError(line, why, name = "Invalid") {
 return Object.assign(new Error(\`Line \${line}: \${why}\`), {
 name
 });
 }
-function textIn(fields, name, lengthMax) {
-const text = fields[name];
-if (typeof text !== "string" || text.length > lengthMax || text.includes("\\0") || !text.isWellFormed()) {
-throw wrong(\`"\${name}" must be a text of at most \${lengthMax} whole characters, without \\\\0\`);
+class Fields {
+#line;
+values;
+constructor(line, values){
+this.#line = line;
+this.values = values;
 }
+has(name) {
+return name in this.values;
+}
+string(name, lengthMax) {
+const text = this.values[name];
+if (typeof text !== "string") throw this.error(name, "a string");
+if (text.length > lengthMax) throw this.error(name, \`at most \${lengthMax} characters long\`);
+if (text.includes("\\0") || !text.isWellFormed()) throw this.error(name, "free of \\\\0 and of lone surrogates");
 return text;
 }
-function wholeIn(fields, name) {
-const value = fields[name];
-if (Number.isSafeInteger(value)) return value;
-throw wrong(\`"\${name}" must be a whole number\`);
+integer(name, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER) {
+const value = this.values[name];
+if (typeof value !== "number" || !Number.isInteger(value)) throw this.error(name, "an integer");
+if (value < min) throw this.error(name, \`at least \${min}\`);
+if (value > max) throw this.error(name, \`at most \${max}\`);
+return value;
 }
-function countIn(fields, name) {
-const value = wholeIn(fields, name);
-if (value >= 0) return value;
-throw wrong(\`"\${name}" must not be negative\`);
+optionalInteger(name, min, max) {
+return this.has(name) ? this.integer(name, min, max) : 0;
 }
-function jsonIn(fields, name) {
-const value = fields[name];
-if (typeof value !== "object" || value === null || Array.isArray(value)) {
-throw wrong(\`"\${name}" must be an object\`);
-}
+json(name, lengthMax = VALUE_LENGTH_MAX) {
+const value = this.values[name];
+if (!isObject(value)) throw this.error(name, "an object");
 const text = JSON.stringify(value);
-if (text.length <= VALUE_LENGTH_MAX) return text;
-throw wrong(\`"\${name}" has \${text.length} characters: the limit is \${VALUE_LENGTH_MAX}\`);
+if (text.length <= lengthMax) return text;
+throw lineError(this.#line, \`"\${name}" has \${text.length} characters: the limit is \${lengthMax}\`);
 }
-function messageIn(fields, name) {
-const text = jsonIn(fields, name);
-textIn(fields[name], "type", NAME_LENGTH_MAX);
+message(name) {
+const text = this.json(name);
+new Fields(this.#line, this.values[name]).string("type", NAME_LENGTH_MAX);
 return text;
 }
-function takeFields(fields) {
-if (isOver) throw wrong('there is something after the line {"end":true}');
-if (lines === 1) {
-if (fields["format"] !== "cinema-durable") throw wrong("it is not the beginning of an exported store");
-if (fields["version"] === 1) return;
-throw wrong(\`the format has version \${String(fields["version"])}, and this version of Cinema knows 1\`);
+error(name, rule) {
+const found = this.has(name) ? excerpt(JSON.stringify(this.values[name])) : "missing";
+return lineError(this.#line, \`"\${name}" must be \${rule}, but is \${found}\`);
 }
-if (fields["end"] === true) {
-isOver = true;
-return;
 }
-if ("projection" in fields) {
-const name = textIn(fields, "projection", KEY_LENGTH_MAX);
-return put([
-lines,
+function isObject(value) {
+return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+function excerpt(text) {
+return text.length > 40 ? \`\${text.slice(0, 40).toWellFormed()}...\` : text;
+}
+function newLineReader(put) {
+const decoder = new TextDecoder("utf-8", {
+fatal: true
+});
+let line = 0;
+let records = 0;
+let events = 0;
+let tells = 0;
+let last = {
+order: 0,
+line: 0
+};
+let isOver = false;
+let rest = [];
+let restBytes = 0;
+function checkStart(fields) {
+const { format, unicode = UNICODE_SAMPLE } = fields.values;
+if (format !== "cinema-durable") {
+const isOurs = [
+"end",
+"kind",
+"projection"
+].some((name)=>fields.has(name));
+const cause = isOurs ? "lines were sorted or removed" : "this is not an export of Cinema";
+throw lineError(line, \`\${cause}: an export begins with {"format":"cinema-durable",...}\`);
+}
+const version = fields.values["version"];
+if (typeof version !== "number") throw fields.error("version", "a number");
+if (fields.integer("version", 1) > EXPORT_VERSION) {
+const known = \`this version of Cinema reads 1 to \${EXPORT_VERSION}; upgrade Cinema\`;
+throw lineError(line, \`the export has version \${version}, but \${known}\`);
+}
+if (unicode === UNICODE_SAMPLE) return;
+const found = \`"\${UNICODE_SAMPLE}" has become \${excerpt(JSON.stringify(unicode))}\`;
+throw lineError(line, \`the text was garbled by a conversion from UTF-8 (\${found}); copy the export as bytes\`);
+}
+function checkEnd(fields) {
+const expected = fields.has("lines") ? fields.integer("lines") : records;
+if (expected === records) return;
+const cause = \`lines were \${records < expected ? "removed" : "added"}\`;
+const remedy = 'if that was intended, delete "lines" from this line';
+throw lineError(line, \`\${cause}: the export had \${expected}, but this file has \${records}; \${remedy}\`);
+}
+function checkOrder(order) {
+if (order <= last.order) {
+const found = \`its "order" is \${order}, but that of line \${last.line} is \${last.order}\`;
+throw lineError(line, \`lines were sorted or repeated: \${found}\`);
+}
+last = {
+order,
+line
+};
+}
+function rowOf(fields) {
+if (fields.has("projection")) {
+const name = fields.string("projection", KEY_LENGTH_MAX);
+return [
+line,
 "projection",
 "",
 name,
@@ -262,25 +555,26 @@ null,
 null,
 null,
 null,
-events
-]);
+events,
+null
+];
 }
-const kind = textIn(fields, "kind", KIND_LENGTH_MAX);
-if (kind === "" || kind.includes("/")) throw wrong('"kind" must have at least one character, and no "/"');
-const stream = \`\${kind}/\${textIn(fields, "key", KEY_LENGTH_MAX)}\`;
+const kind = fields.string("kind", KIND_LENGTH_MAX);
+if (kind === "" || kind.includes("/")) throw fields.error("kind", 'a name without "/"');
+const stream = \`\${kind}/\${fields.string("key", KEY_LENGTH_MAX)}\`;
 for (const part of [
 "state",
 "snapshot"
 ]){
-if (!(part in fields)) continue;
-const text = part === "state" && fields[part] === null ? "" : jsonIn(fields, part);
-const missing = fields["missing"] === undefined ? "" : JSON.stringify(fields["missing"]);
+if (!fields.has(part)) continue;
+const text = part === "state" && fields.values[part] === null ? "" : fields.json(part);
+const missing = fields.has("missing") ? JSON.stringify(fields.values["missing"]) : "";
 const [seq, version] = [
-countIn(fields, "seq"),
-countIn(fields, "version")
+fields.integer("seq", 0),
+fields.integer("version", 0, INT_MAX)
 ];
-return put([
-lines,
+return [
+line,
 part,
 stream,
 "",
@@ -290,59 +584,19 @@ null,
 null,
 text,
 missing,
+null,
 null
-]);
-}
-if ("answered" in fields) {
-const [id, content] = [
-textIn(fields, "answered", NAME_LENGTH_MAX),
-textIn(fields, "content", NAME_LENGTH_MAX)
 ];
-const [at, until] = [
-wholeIn(fields, "at"),
-wholeIn(fields, "until")
-];
-return put([
-lines,
-"answered",
-stream,
-id,
-0,
-null,
-at,
-until,
-jsonIn(fields, "answer"),
-content,
-null
-]);
 }
-if ("timer" in fields) {
-const name = textIn(fields, "timer", NAME_LENGTH_MAX);
-const isFar = typeof fields["dueAt"] === "number" && fields["dueAt"] > Number.MAX_SAFE_INTEGER;
-const dueAt = isFar ? Number.MAX_SAFE_INTEGER : wholeIn(fields, "dueAt");
-return put([
-lines,
-"timer",
-stream,
-name,
-0,
-null,
-dueAt,
-null,
-messageIn(fields, "message"),
-null,
-null
-]);
-}
-if ("event" in fields) {
-const name = textIn(fields, "event", NAME_LENGTH_MAX);
+if (fields.has("event")) {
+const name = fields.string("event", NAME_LENGTH_MAX);
 const [seq, at, version] = [
-countIn(fields, "seq"),
-wholeIn(fields, "at"),
-countIn(fields, "version")
+fields.integer("seq", 0),
+fields.integer("at"),
+fields.integer("version", 0, INT_MAX)
 ];
-return put([
-lines,
+return [
+line,
 "event",
 stream,
 "",
@@ -350,169 +604,161 @@ seq,
 version,
 at,
 null,
-jsonIn(fields, "data"),
+fields.json("data"),
 name,
-events++
-]);
+events++,
+null
+];
 }
-if ("tell" in fields) {
-return put([
-lines,
+if (fields.has("answered")) {
+const [id, content] = [
+fields.string("answered", NAME_LENGTH_MAX),
+fields.string("content", NAME_LENGTH_MAX)
+];
+const [at, until] = [
+fields.integer("at"),
+fields.integer("until")
+];
+return [
+line,
+"answered",
+stream,
+id,
+0,
+null,
+at,
+until,
+fields.json("answer", Infinity),
+content,
+null,
+null
+];
+}
+const [version, tries] = [
+fields.optionalInteger("version", -1, INT_MAX),
+fields.optionalInteger("tries", 0, INT_MAX)
+];
+if (fields.has("timer")) {
+const name = fields.string("timer", NAME_LENGTH_MAX);
+const dueAt = Math.min(fields.integer("dueAt", undefined, Infinity), Number.MAX_SAFE_INTEGER);
+return [
+line,
+"timer",
+stream,
+name,
+0,
+version,
+dueAt,
+null,
+fields.message("message"),
+null,
+null,
+tries
+];
+}
+if (fields.has("tell")) {
+const at = fields.optionalInteger("at");
+return [
+line,
 "tell",
 stream,
 "",
 tells,
+version,
+at,
 null,
+fields.message("tell"),
 null,
-null,
-messageIn(fields, "tell"),
-null,
-tells++
-]);
+tells++,
+tries
+];
 }
-throw wrong("nothing is known of a line with these fields");
+throw lineError(line, 'it has none of the fields "state", "snapshot", "event", "answered", "timer" and "tell"');
 }
-function takeLine(bytes) {
-lines++;
-let fields;
+function parse(bytes, isUnfinished) {
+let text;
+let value;
 try {
-const text = decoder.decode(bytes);
-if (text.trim() === "") return void lines--;
-fields = JSON.parse(text);
+text = decoder.decode(bytes).trim();
+if (text === "") return undefined;
+value = JSON.parse(text);
 } catch (error) {
-throw wrong(\`it is no JSON: \${error.message}\`);
+throw lineError(line, whyUnparsed(text, error, isUnfinished && !isOver && records > 0));
 }
-if (typeof fields !== "object" || fields === null || Array.isArray(fields)) throw wrong("it must be an object");
-takeFields(fields);
+if (isObject(value)) return new Fields(line, value);
+throw lineError(line, \`expected one JSON object on each line, but found \${excerpt(text)}\`);
 }
-function takeBytes(bytes) {
-let from = 0;
-for(let end = bytes.indexOf(10); end !== -1; end = bytes.indexOf(10, from)){
-const line = bytes.subarray(from, end);
-if (restBytes > 0) takeRest(line);
-else takeLine(line);
-from = end + 1;
+function takeLine(end, isUnfinished = false) {
+line++;
+const fields = parse(restBytes === 0 ? end : joinRest(end), isUnfinished);
+if (fields === undefined) return;
+if (isOver) throw lineError(line, 'it comes after the line with "end": files were joined, or lines were sorted');
+if (++records === 1) return checkStart(fields);
+if (fields.values["end"] === true) {
+isOver = true;
+return checkEnd(fields);
 }
-if (from === bytes.length) return;
-rest.push(bytes.subarray(from));
-restBytes += bytes.length - from;
-if (restBytes <= LINE_BYTES_MAX) return;
-throw wrong(\`it is longer than \${LINE_BYTES_MAX} bytes\`, lines + 1);
+if (fields.has("format")) throw lineError(line, "a second export begins here, before the first has ended");
+if (fields.has("order")) checkOrder(fields.integer("order", 1));
+put(rowOf(fields));
 }
-function takeRest(last) {
-const bytes = new Uint8Array(restBytes + last.length);
+function joinRest(end) {
+const bytes = new Uint8Array(restBytes + end.length);
 let at = 0;
 for (const part of [
 ...rest,
-last
+end
 ]){
 bytes.set(part, at);
 at += part.length;
 }
 rest = [];
 restBytes = 0;
-takeLine(bytes);
+return bytes;
 }
 return {
 get lines () {
-return lines;
+return line;
 },
 get events () {
 return events;
 },
-take: takeBytes,
-end () {
-if (restBytes > 0) takeRest(new Uint8Array());
-if (!isOver) throw wrong('the file was cut off: {"end":true} must come after it');
+take (bytes) {
+let from = 0;
+for(let end = bytes.indexOf(LINE_FEED); end !== -1; end = bytes.indexOf(LINE_FEED, from)){
+takeLine(bytes.subarray(from, end));
+from = end + 1;
+}
+if (from === bytes.length) return;
+rest.push(bytes.subarray(from));
+restBytes += bytes.length - from;
+if (restBytes > LINE_BYTES_MAX) throw lineError(line + 1, \`it is longer than \${LINE_BYTES_MAX} bytes\`);
 },
-wrong
+end () {
+if (restBytes > 0) takeLine(new Uint8Array(), true);
+if (records === 0) throw lineError(1, "the file is empty");
+if (!isOver) throw lineError(line, 'the file was cut off after this line: an export ends with {"end":true,...}');
+}
 };
 }
-return { newLineReader };
+function whyUnparsed(text, error, isCut) {
+if (isCut) return "the file was cut off in this line";
+if (text === undefined) return "it is not valid UTF-8; save the file as UTF-8";
+if (text === "{" || text === "[") return "the JSON is indented, but each object must be on one line, as from jq -c";
+if (text.includes("}\\r{")) return "lines end with CR alone; save the file with LF or CRLF";
+return \`it is not valid JSON: \${error.message}\`;
+}
+return { LINE_FEED, lineError, newLineReader };
 })();
-modules["src/durable/store/sqlite/worker/transfer.ts"] = (() => {
+modules["src/durable/store/sqlite/worker/import.ts"] = (() => {
 const { EVENT_ID_STEP } = {"EVENT_ID_STEP":1024};
-const { newLineReader } = modules["src/durable/store/exported_lines.ts"];
-function exportLines(database) {
-const CHUNK_LENGTH = 262_144;
-const encoder = new TextEncoder();
-function* rows(columns, table, ...first) {
-const names = columns.split(", ").slice(0, first.length).join(", ");
-const query = database.prepare(\`select \${columns} from \${table}
-where (\${names}) > (\${first.map(()=>"?")}) order by \${names} limit 100\`);
-query.setReturnArrays(true);
-for(let last = first;;){
-const page = query.all(...last);
-yield* page;
-if (page.length === 0) return;
-last = page.at(-1).slice(0, first.length);
-}
-}
-function about(stream) {
-const [kind] = \`\${stream}\`.split("/", 1);
-return \`{"kind":\${JSON.stringify(kind)},"key":\${JSON.stringify(\`\${stream}\`.slice(kind.length + 1))}\`;
-}
-function* lines() {
-yield '{"format":"cinema-durable","version":1}';
-for (const part of [
-"state",
-"snapshot"
-]){
-const states = rows("stream, seq, version, text, missing", part, "");
-for (const [stream, seq, version, text, missing] of states){
-const more = missing === "" ? "" : \`,"missing":\${missing}\`;
-yield \`\${about(stream)},"\${part}":\${text === "" ? "null" : text},"seq":\${seq},"version":\${version}\${more}}\`;
-}
-}
-for (const row of rows("stream, id, content, answer, at, until", "answered", "", "")){
-const [stream, id, content, answer, at, until] = row;
-const given = \`"content":\${JSON.stringify(content)},"answer":\${answer},"at":\${at},"until":\${until}\`;
-yield \`\${about(stream)},"answered":\${JSON.stringify(id)},\${given}}\`;
-}
-for (const [stream, name, dueAt, text] of rows("stream, name, cast(due_at as real), text", "timer", "", "")){
-yield \`\${about(stream)},"timer":\${JSON.stringify(name)},"dueAt":\${dueAt},"message":\${text}}\`;
-}
-const projections = [
-...rows("id, projection", "cursor", -1, "")
-];
-function* toldUpTo(id) {
-while(projections[0] !== undefined && Number(projections[0][0]) < id){
-yield \`{"projection":\${JSON.stringify(projections.shift()[1])}}\`;
-}
-}
-for (const row of rows("id, stream, seq, version, name, text, at", "event", 0)){
-const [id, stream, seq, version, name, text, at] = row;
-if (projections.length > 0) yield* toldUpTo(Number(id));
-const happened = \`"event":\${JSON.stringify(name)},"seq":\${seq},"at":\${at},"version":\${version}\`;
-yield \`\${about(stream)},\${happened},"data":\${text}}\`;
-}
-yield* toldUpTo(Infinity);
-for (const [, , target, text] of rows("position, n, target, text", "tell", 0, 0)){
-yield \`\${about(target)},"tell":\${text}}\`;
-}
-yield '{"end":true}';
-}
-for (const sql of [
-"begin",
-"select * from shard"
-])database.prepare(sql).all();
-const all = lines();
-return {
-next () {
-let text = "";
-while(text.length < CHUNK_LENGTH){
-const { value, done } = all.next();
-if (done) break;
-text += \`\${value}\\n\`;
-}
-return text === "" ? undefined : encoder.encode(text);
-}
-};
-}
+const { lineError, newLineReader } = modules["src/durable/store/exported_lines.ts"];
+const SQLITE_CONSTRAINT = 19;
 function newImport(database) {
 run("drop table if exists incoming", \`create table incoming(line integer primary key, part text not null, stream text not null, name text not null,
-seq integer not null, version integer, at integer, until integer, text text, more text, n integer)\`, "create unique index incoming_of on incoming(stream, part, name, seq)");
-const insert = database.prepare("insert into incoming values(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+seq integer not null, version integer, at integer, until integer, text text, more text, n integer,
+tries integer)\`, "create unique index incoming_of on incoming(stream, part, name, seq)");
+const insert = database.prepare("insert into incoming values(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
 function run(...texts) {
 for (const sql of texts)database.prepare(sql).run();
 }
@@ -520,8 +766,8 @@ const reader = newLineReader((row)=>{
 try {
 insert.run(...row);
 } catch (error) {
-if ((error.errcode & 0xff) !== 19) throw error;
-throw reader.wrong(\`there is another line for the same \${row[1]}\`);
+if ((error.errcode & 0xff) !== SQLITE_CONSTRAINT) throw error;
+throw lineError(row[0], \`an earlier line has the same \${row[1]}\`);
 }
 });
 function inTransaction(act) {
@@ -538,22 +784,32 @@ throw error;
 function first(sql) {
 return database.prepare(sql).get();
 }
+function refuse(sql, name) {
+const found = first(\`\${sql} order by line limit 1\`);
+if (found !== undefined) throw lineError(Number(found["line"]), \`\${found["why"]}\`, name);
+}
 function check() {
-const gap = first(\`select min(line) as line, stream from incoming as event where part = 'event' group by stream
-having count(*) <> max(seq) - min(seq) + 1 or min(seq) > 1 + coalesce((select seq from incoming
-where stream = event.stream and part = 'state'), 0) limit 1\`);
-if (gap !== undefined) throw reader.wrong(\`some events of \${gap["stream"]} are missing\`, Number(gap["line"]));
+const stateSeq = "(select seq from incoming where stream = this.stream and part = 'state')";
+refuse(\`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
+from incoming as this where part in ('event', 'snapshot') group by stream having \${stateSeq} is null
+union all select line, iif(before_line > line,
+'lines were sorted: event ' || seq || ' of ' || stream || ' comes before event ' || before_seq,
+'event ' || (seq - 1) || ' of ' || stream || ' is missing')
+from (select line, stream, seq, lag(line) over actor as before_line, lag(seq) over actor as before_seq
+from incoming where part = 'event' and name = '' window actor as (partition by stream order by seq)) as this
+where (before_line > line or seq > 1 + coalesce(before_seq, \${stateSeq})) and \${stateSeq} is not null
+union all select line, 'event ' || seq || ' of ' || stream || ' is missing' from incoming as this
+where part = 'snapshot' and seq > \${stateSeq} and not exists(select 1 from incoming
+where stream = this.stream and part = 'event' and name = '' and seq >= this.seq)\`);
 const known = [
 "state",
 "event",
 "answered",
 "timer"
-].map((table)=>\`exists(select 1 from \${table} where \${table}.stream = actor.stream)\`);
-const taken = first(\`select stream, (select min(line) from incoming where incoming.stream = actor.stream) as line
-from (select distinct stream from incoming where part not in ('projection', 'tell')) as actor
-where \${known.join(" or ")} limit 1\`);
-if (taken === undefined) return;
-throw reader.wrong(\`there is something of \${taken["stream"]} in the store already\`, Number(taken["line"]), "Exists");
+].map((table)=>\`exists(select 1 from \${table} where \${table}.stream = this.stream)\`);
+const taken = \`select min(line) as line, 'the store already has data of ' || stream as why from incoming as this
+where part not in ('projection', 'tell') group by stream having \${known.join(" or ")}\`;
+refuse(taken, "Exists");
 }
 return {
 take (chunks) {
@@ -568,9 +824,10 @@ const { position } = first("select position from shard");
 const next = position + 1 + Math.ceil(reader.events / EVENT_ID_STEP);
 const from = (position + 1) * EVENT_ID_STEP;
 run(\`insert into cursor select name, \${from} + n - 1 from incoming where part = 'projection'
-and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer(stream, name, due_at, text) select stream, name, at, text from incoming where part = 'timer'", \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
-where part = 'event' order by line\`, \`insert into tell(position, n, target, text) select \${next}, n, stream, text from incoming where part = 'tell'\`, \`insert into obsolete select stream, max(seq) from incoming where part = 'event' and more = '~deleted'
-group by stream\`, "insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming where part = 'state'", "insert into epoch select epoch, position from shard", "drop table incoming");
+and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'", \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
+where part = 'event' order by line\`, \`insert into tell select \${next}, n, stream, text, version, tries, at from incoming where part = 'tell'\`, \`insert or replace into obsolete select stream, seq from incoming as this where part = 'state' and seq > 0
+and exists(select 1 from event where event.stream = this.stream and event.seq <= this.seq)\`, \`insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming
+where part = 'state'\`, "insert into epoch select epoch, position from shard", "drop table incoming");
 database.prepare("update shard set epoch = epoch + 1, claim = ?, position = ?").run(id, next);
 return Object.values(first("select epoch, claim, position from shard")).join("\\0") + "\\0";
 });
@@ -580,20 +837,21 @@ run("drop table if exists incoming");
 }
 };
 }
-return { exportLines, newImport };
+return { newImport };
 })();
 modules["src/durable/store/sqlite/worker/main.ts"] = (() => {
 const { backup, DatabaseSync } = sqlite;
 const { PAGE_LENGTH } = {"PAGE_LENGTH":1048576};
 const { serveSlot } = modules["src/durable/store/sqlite/commit_slot.ts"];
 const { platformFiles, startThread, tryLock } = modules["src/durable/store/sqlite/platform.ts"];
-const { exportLines, newImport } = modules["src/durable/store/sqlite/worker/transfer.ts"];
+const { exportChunks } = modules["src/durable/store/sqlite/worker/export.ts"];
+const { newImport } = modules["src/durable/store/sqlite/worker/import.ts"];
+const { PagedQuery, prepareRows } = modules["src/durable/store/sqlite/worker/pages.ts"];
 const [SQLITE_BUSY, SQLITE_IOERR] = [
 5,
 10
 ];
 const BUSY_MS = 5_000;
-const ROWS_AT_A_TIME = 100;
 const CHECK_INTERVAL_MS = 50;
 const TIMESTAMP_STEP_MS = 2_000;
 const nowMs = ()=>performance.now();
@@ -607,6 +865,7 @@ settings: [],
 statements: []
 };
 let prepared = [];
+let paged = [];
 let [begin, beginReading, commit, rollback] = [];
 let watched;
 let checkedAt = -Infinity;
@@ -650,11 +909,8 @@ const transaction = [
 "rollback"
 ];
 [begin, beginReading, commit, rollback] = transaction.map((sql)=>database.prepare(sql));
-prepared = setup.statements.map((sql)=>{
-const statement = database.prepare(sql);
-statement.setReturnArrays(true);
-return statement;
-});
+prepared = setup.statements.map((sql)=>prepareRows(database, sql));
+paged = [];
 }
 function checkFilesIfDue() {
 if (gone !== undefined) throw gone;
@@ -721,20 +977,18 @@ for (const row of rows)text += \`\${row.join("\\0")}\\0\`;
 return text;
 }
 function read([statement, keys, ...parameters]) {
-const query = prepared[statement];
-if (keys === 0) return textOf(query.all(...parameters));
-let left = parameters.pop();
-let text = "";
-for(let length = 0; left > 0; left -= ROWS_AT_A_TIME){
-const limit = Math.min(left, ROWS_AT_A_TIME);
-const rows = query.all(...parameters, limit);
-for (const row of rows){
+if (keys === 0) return textOf(prepared[statement].all(...parameters));
+const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]);
+const limit = parameters.pop();
+const cursor = parameters.splice(-keys);
+let [text, length] = [
+"",
+0
+];
+for (const row of query.rows(parameters, cursor, limit)){
 text += \`\${row.join("\\0")}\\0\`;
 length += row.at(-1).length;
-if (length >= PAGE_LENGTH) return text;
-}
-if (rows.length < limit) break;
-parameters.splice(-keys, keys, ...rows.at(-1).slice(0, keys));
+if (length >= PAGE_LENGTH) break;
 }
 return text;
 }
@@ -754,11 +1008,7 @@ connect(isReader);
 return file;
 },
 run,
-query (sql) {
-const query = database.prepare(sql);
-query.setReturnArrays(true);
-return textOf(query.all());
-},
+query: (sql)=>textOf(prepareRows(database, sql).all()),
 prepare,
 write (steps) {
 const parts = steps.split("\\0");
@@ -841,7 +1091,7 @@ unlockPart();
 remove(\`\${name}-lock\`);
 }
 },
-export: ()=>(exported ??= exportLines(database)).next(),
+export: ()=>(exported ??= exportChunks(database)).next().value,
 import: (chunks)=>(imported ??= newImport(database)).take(chunks),
 endImport (id) {
 checkFilesIfDue();

@@ -9,14 +9,14 @@ import { PAGE_LENGTH } from "../../../limits.ts";
 import { serveSlot, type SlotMemory } from "../commit_slot.ts";
 import { type Channel, platformFiles, startThread, tryLock, type WatchedFile } from "../platform.ts";
 import type { Query, Reply, Requests, Setup } from "../requests.ts";
-import { type ExportedLines, exportLines, type Import, newImport, type Prepared, type Row } from "./transfer.ts";
+import { exportChunks } from "./export.ts";
+import { type Import, newImport } from "./import.ts";
+import { PagedQuery, type Prepared, prepareRows, type Row } from "./pages.ts";
 
 /** After `SQLITE_BUSY` nothing was written. After `SQLITE_IOERR` the outcome is unknown. */
 const [SQLITE_BUSY, SQLITE_IOERR] = [5, 10] as const;
 /** How long a transaction of another program is waited for. */
 const BUSY_MS = 5_000;
-/** Rows that are in memory at a time: a page of a thousand large ones may not fit. */
-const ROWS_AT_A_TIME = 100;
 /** The minimum time between two calls of `checkFiles` before writes. */
 const CHECK_INTERVAL_MS = 50;
 /** The coarsest resolution of timestamps in file systems. */
@@ -32,6 +32,8 @@ let database: DatabaseSync;
 let unlock: (() => void) | undefined;
 let setup: Setup = { settings: [], statements: [] };
 let prepared: Prepared[] = [];
+/** The statements that were read in pages so far, by their number. */
+let paged: (PagedQuery | undefined)[] = [];
 let [begin, beginReading, commit, rollback]: (StatementSync | undefined)[] = [];
 /** Handles for detecting deletion. Closing the file's handle releases SQLite's locks, so it is closed last. */
 let watched: readonly [file: WatchedFile, log: WatchedFile] | undefined;
@@ -39,7 +41,7 @@ let checkedAt = -Infinity;
 let folderPath: string;
 let folder = { changedAt: NaN, seenAt: 0, isSettled: false };
 let slot: SlotMemory | undefined;
-let exported: ExportedLines | undefined;
+let exported: ReturnType<typeof exportChunks> | undefined;
 let imported: Import | undefined;
 /** Why nothing can be read or written any more. */
 let gone: unknown;
@@ -71,11 +73,8 @@ function prepare(given: Setup): void {
   run(setup.settings);
   const transaction = ["begin immediate", "begin", "commit", "rollback"];
   [begin, beginReading, commit, rollback] = transaction.map((sql) => database.prepare(sql));
-  prepared = setup.statements.map((sql) => {
-    const statement = database.prepare(sql) as unknown as Prepared;
-    statement.setReturnArrays(true);
-    return statement;
-  });
+  prepared = setup.statements.map((sql) => prepareRows(database, sql));
+  paged = [];
 }
 
 /** Called before each write. The check is throttled, because it takes longer than a statement. */
@@ -144,20 +143,15 @@ function textOf(rows: readonly Row[]): string {
 }
 
 function read([statement, keys, ...parameters]: Query): string {
-  const query = prepared[statement]!;
-  if (keys === 0) return textOf(query.all(...parameters));
-  let left = parameters.pop() as number;
-  let text = "";
-  for (let length = 0; left > 0; left -= ROWS_AT_A_TIME) {
-    const limit = Math.min(left, ROWS_AT_A_TIME);
-    const rows = query.all(...parameters, limit);
-    for (const row of rows) {
-      text += `${row.join("\0")}\0`;
-      length += (row.at(-1) as string).length;
-      if (length >= PAGE_LENGTH) return text;
-    }
-    if (rows.length < limit) break;
-    parameters.splice(-keys, keys, ...rows.at(-1)!.slice(0, keys));
+  if (keys === 0) return textOf(prepared[statement]!.all(...parameters));
+  const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]!);
+  const limit = parameters.pop() as number;
+  const cursor = parameters.splice(-keys);
+  let [text, length] = ["", 0];
+  for (const row of query.rows(parameters, cursor, limit)) {
+    text += `${row.join("\0")}\0`;
+    length += (row.at(-1) as string).length;
+    if (length >= PAGE_LENGTH) break;
   }
   return text;
 }
@@ -176,11 +170,7 @@ const requests: Requests = {
     return file;
   },
   run,
-  query(sql) {
-    const query = database.prepare(sql) as unknown as Prepared;
-    query.setReturnArrays(true);
-    return textOf(query.all());
-  },
+  query: (sql) => textOf(prepareRows(database, sql).all()),
   prepare,
   write(steps) {
     const parts = steps.split("\0");
@@ -256,7 +246,7 @@ const requests: Requests = {
       remove(`${name}-lock`);
     }
   },
-  export: () => (exported ??= exportLines(database)).next(),
+  export: () => (exported ??= exportChunks(database)).next().value,
   import: (chunks) => (imported ??= newImport(database)).take(chunks),
   endImport(id) {
     checkFilesIfDue();

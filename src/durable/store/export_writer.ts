@@ -1,0 +1,109 @@
+/**
+ * Writes a store as lines of JSON. `exported_lines.ts` reads them. Each line is one object:
+ *
+ * ```text
+ * {"format":"cinema-durable","version":2,"unicode":"é€😀"}
+ * {"kind":"counter","key":"visits","state":{"total":3},"seq":0,"version":0}
+ * {"kind":"account","key":"ada","snapshot":{"cents":70},"seq":120,"version":0}
+ * {"kind":"account","key":"ada","answered":"withdraw 17","content":"1x2y","answer":{"reply":"70"},"at":0,"until":0}
+ * {"kind":"account","key":"ada","timer":"remind","dueAt":1767225600000,"message":{"type":"remind"}}
+ * {"kind":"account","key":"ada","event":"withdrawn","seq":1,"at":0,"version":0,"data":{"cents":30},"order":1}
+ * {"projection":"totals","order":2}
+ * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":3}
+ * {"end":true,"lines":9}
+ * ```
+ *
+ * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
+ * are 0. What a store derives from these lines, such as the table of workflow runs, is not exported.
+ *
+ * Three fields show what tools did to the file: `unicode` that its encoding was converted wrongly, `order` that lines
+ * whose order matters were sorted, and `lines` that some were dropped. Version 1 has none of them.
+ * @module
+ */
+
+import {
+  type AnsweredRow,
+  type EventRow,
+  keyOf,
+  kindOf,
+  type StateRow,
+  type TellId,
+  type TellRow,
+  type TimerRow,
+} from "./turn.ts";
+
+/** The version of the exports that this release writes. It reads all earlier ones. */
+export const EXPORT_VERSION = 2;
+
+/** Characters of two, three and four bytes, which no other encoding reads as the same text. */
+export const UNICODE_SAMPLE = "é€😀";
+
+/**
+ * Makes the lines of one export, each with its line break. Write every line that a method returns, in the order of the
+ * calls, from `start` to `end`.
+ */
+export class ExportWriter {
+  #lines = 0;
+  #order = 0;
+
+  /** The first line. */
+  start(): string {
+    return this.#line(`"format":"cinema-durable","version":${EXPORT_VERSION},"unicode":"${UNICODE_SAMPLE}"`);
+  }
+
+  /** A state or a snapshot. */
+  state(part: "state" | "snapshot", stream: string, { seq, version, text, missing }: StateRow): string {
+    const more = missing === "" ? "" : `,"missing":${missing}`;
+    return this.#line(`${about(stream)},"${part}":${text || "null"},"seq":${seq},"version":${version}${more}`);
+  }
+
+  /** The answer for an idempotency key. */
+  answered(stream: string, { id, content, answer, at, until }: AnsweredRow): string {
+    const key = `"answered":${JSON.stringify(id)},"content":${JSON.stringify(content)}`;
+    return this.#line(`${about(stream)},${key},"answer":${answer},"at":${at},"until":${until}`);
+  }
+
+  /** A timer. */
+  timer(stream: string, { name, dueAt, text, version, tries }: TimerRow): string {
+    const timer = `"timer":${JSON.stringify(name)},"dueAt":${dueAt},"message":${text}`;
+    return this.#line(`${about(stream)},${timer}${optional({ version, tries })}`);
+  }
+
+  /** An event. Projections get events in the order of their lines, so those of an actor must come by `seq`. */
+  event(stream: string, { name, seq, at, version, text }: EventRow): string {
+    const event = `"event":${JSON.stringify(name)},"seq":${seq},"at":${at},"version":${version}`;
+    return this.#orderedLine(`${about(stream)},${event},"data":${text}`);
+  }
+
+  /** A projection that has processed the events before this line, and none after it. */
+  projection(name: string): string {
+    return this.#orderedLine(`"projection":${JSON.stringify(name)}`);
+  }
+
+  /** A message between actors. Messages are delivered in the order of their lines. */
+  tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>): string {
+    return this.#orderedLine(`${about(target)},"tell":${text}${optional({ version, tries, at })}`);
+  }
+
+  /** The last line. */
+  end(): string {
+    return this.#line(`"end":true,"lines":${this.#lines + 1}`);
+  }
+
+  #orderedLine(fields: string): string {
+    return this.#line(`${fields},"order":${++this.#order}`);
+  }
+
+  #line(fields: string): string {
+    this.#lines++;
+    return `{${fields}}\n`;
+  }
+}
+
+function about(stream: string): string {
+  return `"kind":${JSON.stringify(kindOf(stream))},"key":${JSON.stringify(keyOf(stream))}`;
+}
+
+function optional(fields: Readonly<Record<string, number | undefined>>): string {
+  return Object.entries(fields).map(([name, value]) => value ? `,"${name}":${value}` : "").join("");
+}

@@ -1,0 +1,133 @@
+/**
+ * The bytes of an import, in whatever form the export was kept.
+ * @module
+ */
+
+import { textOf } from "../../internal/error_text.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { LINE_FEED, lineError } from "./exported_lines.ts";
+
+/** Bytes that are handled at a time, so that neither the event loop nor commits are held up. */
+export const IMPORT_STEP_BYTES = 262_144;
+
+/** Bytes that are decoded at a time: gzip can expand them a thousand times. */
+const DECODE_STEP_BYTES = 16_384;
+
+/** Enough to recognize a file. */
+const HEAD_BYTES = 6;
+
+/** Files that cannot be imported, by their first bytes in hex. */
+const REFUSED: Readonly<Record<string, string>> = {
+  "504b0304": "the file is a ZIP archive; extract the export first",
+  "28b52ffd": "the file is compressed with zstd; decompress it first",
+  "fd377a585a": "the file is compressed with xz; decompress it first",
+  "425a68": "the file is compressed with bzip2; decompress it first",
+  "377abcaf": "the file is a 7z archive; extract the export first",
+  "53514c697465": "the file is a SQLite database; open it with SqliteStore.open(), and import its export()",
+  "fffe0000": "the file is UTF-32; save it as UTF-8",
+  "0000feff": "the file is UTF-32; save it as UTF-8",
+};
+
+type Chunk = Uint8Array<ArrayBuffer>;
+type Chunks = AsyncGenerator<Chunk, void>;
+
+/**
+ * Reads an export as UTF-8, in chunks of at most `IMPORT_STEP_BYTES` that the caller owns. It undoes gzip and UTF-16.
+ * The source is cancelled if the caller stops early or `signal` aborts.
+ *
+ * @throws {TypeError} If `source` is not a `ReadableStream` of bytes.
+ */
+export async function* readImport(source: ReadableStream<Uint8Array>, signal: AbortSignal): Chunks {
+  if (typeof source?.getReader !== "function") {
+    const remedy = "use Readable.toWeb() for a Node.js stream, and new Blob([text]).stream() for a string";
+    throw new TypeError(`Cannot import: the argument must be a ReadableStream of bytes; ${remedy}`);
+  }
+  const reader = source.getReader();
+  const cancel = () => reader.cancel(signal.reason).catch(ignore("The import ends anyway, and says why"));
+  signal.addEventListener("abort", cancel);
+  try {
+    yield* asUtf8(chunksOf(reader, signal), true);
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    await cancel();
+    reader.releaseLock();
+  }
+}
+
+async function* chunksOf(reader: ReadableStreamDefaultReader<Uint8Array>, signal: AbortSignal): Chunks {
+  for (signal.throwIfAborted();;) {
+    const { value, done } = await reader.read();
+    signal.throwIfAborted();
+    if (done) return;
+    // Not `instanceof`, which fails for arrays of another realm, as under Jest.
+    if (!ArrayBuffer.isView(value)) {
+      throw new TypeError(`Cannot import: the stream must have Uint8Array chunks, but has one of type ${typeof value}`);
+    }
+    const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+    for (let from = 0; from < bytes.length; from += IMPORT_STEP_BYTES) {
+      yield bytes.slice(from, from + IMPORT_STEP_BYTES);
+      signal.throwIfAborted();
+    }
+  }
+}
+
+/** Recognizes the form of a file by its first bytes. */
+async function* asUtf8(source: Chunks, mayBeGzip: boolean): Chunks {
+  const first: Chunk[] = [];
+  let head = "";
+  while (head.length < 2 * HEAD_BYTES) {
+    const { value, done } = await source.next();
+    if (done) break;
+    first.push(value);
+    for (const byte of value.subarray(0, HEAD_BYTES)) head += byte.toString(16).padStart(2, "0");
+  }
+  const refused = Object.keys(REFUSED).find((start) => head.startsWith(start));
+  if (refused !== undefined) throw lineError(1, REFUSED[refused]!);
+  const all = (async function* (): Chunks {
+    yield* first;
+    yield* source;
+  })();
+  if (head.startsWith("1f8b")) {
+    if (!mayBeGzip) throw lineError(1, "the file was compressed with gzip twice; decompress it first");
+    yield* asUtf8(decoded(all, "gzip", new DecompressionStream("gzip")), false);
+  } else if (/^(fffe|7b00)/.test(head)) yield* decoded(all, "UTF-16", transcoder("utf-16le"));
+  else if (/^(feff|007b)/.test(head)) yield* decoded(all, "UTF-16", transcoder("utf-16be"));
+  else yield* all;
+}
+
+function transcoder(encoding: string): ReadableWritablePair<Chunk, Chunk> {
+  const [decoder, encoder] = [new TextDecoder(encoding, { fatal: true }), new TextEncoder()];
+  return new TransformStream({
+    transform: (bytes, controller) => controller.enqueue(encoder.encode(decoder.decode(bytes, { stream: true }))),
+    flush: () => void decoder.decode(),
+  });
+}
+
+/** Passes `source` through `decoder`, and tells the decoder's errors from those of the source. */
+async function* decoded(source: Chunks, form: string, decoder: ReadableWritablePair<Chunk, Chunk>): Chunks {
+  let failure: { readonly error: unknown } | undefined;
+  const input = new ReadableStream<Chunk>({
+    async pull(controller) {
+      const { value, done } = await source.next().catch((error) => {
+        failure = { error };
+        throw error;
+      });
+      if (done) return controller.close();
+      for (let from = 0; from < value.length; from += DECODE_STEP_BYTES) {
+        controller.enqueue(value.slice(from, from + DECODE_STEP_BYTES));
+      }
+    },
+  }, { highWaterMark: 0 });
+  let line = 1;
+  try {
+    for await (const bytes of input.pipeThrough(decoder)) {
+      for (let at = bytes.indexOf(LINE_FEED); at !== -1; at = bytes.indexOf(LINE_FEED, at + 1)) line++;
+      for (let from = 0; from < bytes.length; from += IMPORT_STEP_BYTES) {
+        yield bytes.slice(from, from + IMPORT_STEP_BYTES);
+      }
+    }
+  } catch (error) {
+    if (failure !== undefined) throw failure.error;
+    throw lineError(line, `the ${form} data is damaged or was cut off, in this line or after it: ${textOf(error)}`);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Exports a SQLite store.
+ * @module
+ */
+
+import type { DatabaseSync } from "node:sqlite";
+import { ExportWriter } from "../../export_writer.ts";
+import { PagedQuery, type Row } from "./pages.ts";
+
+/** Characters that are sent at a time, unless a single line has more. */
+const CHUNK_LENGTH = 262_144;
+
+/** The export of the database as it is when the first chunk is requested. */
+export function* exportChunks(database: DatabaseSync): Generator<Uint8Array<ArrayBuffer>, undefined> {
+  // A transaction takes its snapshot at its first read.
+  for (const sql of ["begin", "select * from shard"]) database.prepare(sql).all();
+  const encoder = new TextEncoder();
+  let text = "";
+  for (const line of linesOf(database)) {
+    text += line;
+    if (text.length < CHUNK_LENGTH) continue;
+    yield encoder.encode(text);
+    text = "";
+  }
+  if (text !== "") yield encoder.encode(text);
+}
+
+function* linesOf(database: DatabaseSync): Generator<string> {
+  /** A table, ordered by its leading columns. `first` is a key that sorts before all rows. */
+  function rows<T extends Row>(columns: string, table: string, ...first: Row): Iterable<T> {
+    const key = columns.split(", ").slice(0, first.length).join(", ");
+    const sql = `select ${columns} from ${table} where (${key}) > (${
+      first.map(() => "?")
+    }) order by ${key} limit ? + 0`;
+    return new PagedQuery(database, sql).rows([], first) as Iterable<T>;
+  }
+
+  const writer = new ExportWriter();
+  yield writer.start();
+
+  type State = [string, number, number, string, string];
+  for (const part of ["state", "snapshot"] as const) {
+    const states = rows<State>("stream, seq, version, missing, /* large */ text", part, "");
+    for (const [stream, seq, version, missing, text] of states) {
+      yield writer.state(part, stream, { seq, version, text, missing });
+    }
+  }
+
+  type Answer = [string, string, string, number, number, string];
+  const answers = rows<Answer>("stream, id, content, at, until, /* large */ answer", "answered", "", "");
+  for (const [stream, id, content, at, until, answer] of answers) {
+    yield writer.answered(stream, { id, content, answer, at, until });
+  }
+
+  // The driver refuses to read integers that are not safe. An import caps them.
+  type Timer = [string, string, number, number, number, string];
+  const timers = rows<Timer>("stream, name, cast(due_at as real), version, tries, /* large */ text", "timer", "", "");
+  for (const [stream, name, dueAt, version, tries, text] of timers) {
+    yield writer.timer(stream, { name, dueAt, text, version, tries });
+  }
+
+  type Event = [number, string, number, number, string, number, string];
+  const cursors = [...rows<[number, string]>("id, projection", "cursor", -1, "")];
+  const events = rows<Event>("id, stream, seq, version, name, at, /* large */ text", "event", 0);
+  for (const [id, stream, seq, version, name, at, text] of events) {
+    while (cursors.length > 0 && cursors[0]![0] < id) yield writer.projection(cursors.shift()![1]);
+    yield writer.event(stream, { seq, version, name, text, at });
+  }
+  for (const [, name] of cursors) yield writer.projection(name);
+
+  type Tell = [number, number, string, number, number, number, string];
+  const tells = rows<Tell>("position, n, target, version, tries, at, /* large */ text", "tell", 0, 0);
+  for (const [, , target, version, tries, at, text] of tells) yield writer.tell({ target, text, version, tries, at });
+
+  yield writer.end();
+}
