@@ -8,6 +8,7 @@ import type { Clock } from "../clock.ts";
 import { TURNS_PER_LOOK, TURNS_PER_YIELD, YIELD_AFTER_MS } from "../limits.ts";
 import { Queue } from "./queue.ts";
 import { queueInRootContext } from "./root_context.ts";
+import { busyMacrotasks } from "./virtual_time.ts";
 
 /** How many microtasks a run polls for more actors before it ends. Polling is cheaper than starting a new run. */
 const IDLE_POLLS = 5;
@@ -125,6 +126,7 @@ export class Scheduler {
   /** Fills the budget in the next macrotask, and wakes no more actors than it has turns for: a million may wait. */
   async #refill(): Promise<void> {
     while (this.#waiting.length > 0) {
+      if (this.#clock.tickMs === 0) busyMacrotasks.count++;
       await this.#clock.yield();
       this.#earlier = this.turns;
       this.#turnsLeft = TURNS_PER_YIELD;

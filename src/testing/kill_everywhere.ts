@@ -3,13 +3,17 @@
  * @module
  */
 
-import type { Clock, ClockTimer } from "../clock.ts";
 import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
+import type { Kind } from "../durable/kind.ts";
 import { MemoryStore } from "../durable/store/memory/store.ts";
-import type { Store } from "../durable/store/store.ts";
+import type { WorkflowRef } from "../durable/workflow/kind.ts";
+import { isRejection } from "../errors.ts";
+import { checkNumber } from "../internal/check_number.ts";
+import { ignore } from "../internal/ignore.ts";
+import type { AnyMessage } from "../message.ts";
 import { ActorSystem } from "../system.ts";
-import { interceptedStore } from "./intercepted_store.ts";
+import { KillableProcess, type Side } from "./killable_process.ts";
 import { ManualClock } from "./manual_clock.ts";
 
 /** A test scenario that must end correctly wherever the process is killed. */
@@ -18,7 +22,8 @@ export interface Story {
   readonly before?: (() => void) | undefined;
   /**
    * Hosts the entities and acts as their client, in virtual time. After a kill, the next process calls it again on the
-   * same store.
+   * same store. A message to a workflow then arrives again unless it has an idempotency key; if the workflow has ended
+   * meanwhile, the repeated `send` resolves.
    */
   readonly run: (entities: Entities) => Promise<unknown>;
   /** Checks the final result, and throws if it is wrong. */
@@ -33,13 +38,29 @@ export interface KillOptions {
    * @default {1}
    */
   readonly kills?: 1 | 2;
+  /**
+   * The maximum number of kill points to try, spread evenly over the story. Each costs a run, and a story of 1,000 steps
+   * has 2,000 of them.
+   *
+   * @default {Infinity}
+   */
+  readonly maxPoints?: number;
 }
 
 /** How many open workflows the error lists when a story does not end. */
 const OPEN_SHOWN_MAX = 3;
 
-/** Virtual days that a story may take; long, because workflows may wait for people. */
-const STORY_DAYS_MAX = 128;
+/** The virtual time for which all timers fire: 255 days, because workflows may wait for people. */
+const STORY_MS = 255 * 86_400_000;
+
+/** How many timers may fire after `STORY_MS`, while `run` is running and once it is done. Some repeat for ever. */
+const LATE_TIMERS_MAX = { running: 100_000, done: 100 } as const;
+
+/**
+ * Kill points up to which the store replays the code after each step in every run. That takes most of the time, so
+ * longer stories get it only in the run without a kill.
+ */
+const FORGETTING_POINTS_MAX = 100;
 
 /** Attempts after which a step is assumed never to succeed: almost a day of retries. */
 const TRIES_MAX = 1_000;
@@ -82,60 +103,117 @@ const TRIES_MAX = 1_000;
  * ```
  */
 export async function killEverywhere(story: Story, options?: KillOptions): Promise<number> {
-  const { kills = 1 } = options ?? {};
-  const places = await play(story, []);
+  const { kills = 1, maxPoints = Infinity } = options ?? {};
+  if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill a story ${kills} times: kills must be 1 or 2`);
+  if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });
+  const points = await play(story, [], true);
+  const forgets = points <= FORGETTING_POINTS_MAX;
   let killed = 0;
-  for (let first = 1; first <= places; first++) {
-    const after = await play(story, [first]);
+  for (const first of spread(1, points, maxPoints)) {
+    const after = await play(story, [first], forgets);
     killed++;
     if (kills === 1) continue;
-    for (let second = first + 1; second <= after; second++) {
-      await play(story, [first, second]);
+    for (const second of spread(first + 1, after, maxPoints)) {
+      await play(story, [first, second], forgets);
       killed += 2;
     }
   }
   return killed;
 }
 
+/** At most `count` of the numbers from `first` to `last`, at even distances. */
+function spread(first: number, last: number, count: number): number[] {
+  const length = Math.min(count, last - first + 1);
+  return Array.from({ length }, (_, n) => first + Math.round(n * (last - first) / Math.max(1, length - 1)));
+}
+
+/** How `Story.run` has ended in one process. It has neither field while it runs. */
+interface Outcome {
+  isDone?: true;
+  failure?: { readonly cause: unknown };
+}
+
 /** Runs a story with kills at the given points; returns how many kill points it passed. */
-async function play(story: Story, killAt: readonly number[]): Promise<number> {
+async function play(story: Story, killAt: readonly number[], forgets: boolean): Promise<number> {
   story.before?.();
-  const store = new MemoryStore();
+  const store = new MemoryStore({ forgets });
   const clock = new ManualClock();
-  const counter = { places: 0 };
+  const kills: string[] = [];
+  const where = (): string => kills.length === 0 ? "without a kill" : `after a kill ${kills.join(" and another ")}`;
+  const sent = new Set<string>();
+  let points = 0;
+  let commits = 0;
+  const diesHere = (side: Side): boolean => {
+    if (side === "before") commits++;
+    if (!killAt.includes(++points)) return false;
+    kills.push(`just ${side} commit ${commits}`);
+    return true;
+  };
   for (;;) {
-    const process = new KillableProcess(clock, counter, killAt);
-    const system = new ActorSystem({ clock: process, onUnobservedFailure: isSeenByTheStory });
-    const entities = await Entities.open(system, { store: process.storeOf(store) });
-    let end: { readonly error?: unknown } | undefined;
-    story.run(entities).then(() => end = {}, (error) => end = { error });
-    const idle = await runToTheEnd(clock, system);
+    const process = new KillableProcess(clock, store, diesHere);
+    const onUnobservedFailure = ignore("The story's own checks decide the result");
+    const system = new ActorSystem({ clock: process, onUnobservedFailure });
+    const entities = await Entities.open(system, { store: process.store });
+    acceptRepeatedSends(entities, sent);
+    const outcome: Outcome = {};
+    story.run(entities).then(() => outcome.isDone = true, (cause) => outcome.failure = { cause });
+    await runToTheEnd({ clock, process, system }, outcome).catch((cause) => {
+      throw new Error(`The story does not end ${where()}${openIn(system)}`, { cause });
+    });
     if (process.isDead) continue;
-    const where = killAt.length === 0 ? "without a kill" : `killed at place ${killAt.join(" and ")}`;
-    if (end === undefined) throw new Error(`The story does not come to its end, ${where}${openIn(system)}`, idle);
-    if (end.error !== undefined) throw new Error(`The story has failed, ${where}`, { cause: end.error });
-    await entities.close();
-    const down = system.shutdown();
-    await clock.runUntilIdle();
-    await down;
+    if (outcome.failure !== undefined) throw new Error(`The story's run() failed ${where()}`, outcome.failure);
+    if (!outcome.isDone) throw new Error(`The story does not end ${where()}${openIn(system)}`);
+    await Promise.all([entities.close().then(() => system.shutdown()), clock.runUntilIdle()]);
     try {
       await story.after();
     } catch (cause) {
-      throw new Error(`The story has ended badly, ${where}`, { cause });
+      throw new Error(`The story's after() failed ${where()}`, { cause });
     }
-    return counter.places;
+    return points;
   }
 }
 
-/** Advances the time until no timer is left. Returns a `cause` if the story evidently never ends. */
-async function runToTheEnd(clock: ManualClock, system: ActorSystem): Promise<{ readonly cause?: unknown }> {
-  for (let days = 1;; days *= 2) {
-    try {
-      await clock.runUntilIdle({ maxMs: days * 86_400_000 });
-      return {};
-    } catch (cause) {
-      if (days >= STORY_DAYS_MAX || openOnes(system).some(({ tries = 0 }) => tries > TRIES_MAX)) return { cause };
-    }
+/**
+ * After a kill the story sends its messages again. A workflow that has ended thanks to such a message refuses the
+ * repetition, which is not a fault of the story. `sent` has the messages of earlier processes.
+ */
+function acceptRepeatedSends(entities: Entities, sent: Set<string>): void {
+  const earlier = new Set(sent);
+  const counts = new Map<string, number>();
+  const at = entities.at.bind(entities) as (...args: unknown[]) => WorkflowRef<unknown, unknown, AnyMessage>;
+  entities.at = ((kind: Kind, ...rest: unknown[]) => {
+    const ref = at(kind, ...rest);
+    if (!("~workflow" in kind)) return ref;
+    const send = ref.send.bind(ref);
+    ref.send = async (message, options) => {
+      const name = `${ref.id} ${message?.type}`;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+      const id = `${name} ${counts.get(name)}`;
+      sent.add(id);
+      try {
+        await send(message, options);
+      } catch (error) {
+        if (isRejection(error) && earlier.has(id) && (await ref.status()).kind !== "none") return;
+        sent.delete(id);
+        throw error;
+      }
+    };
+    return ref;
+  }) as never;
+}
+
+/** Advances the time until the process is dead, has no timer left, or evidently has timers that never end. */
+async function runToTheEnd(
+  { clock, process, system }: { clock: ManualClock; process: KillableProcess; system: ActorSystem },
+  outcome: Outcome,
+): Promise<void> {
+  await clock.settle();
+  let late = 0;
+  for (let fired = 1; process.nextTimerAt < Infinity && outcome.failure === undefined; fired++) {
+    const dueAt = process.nextTimerAt;
+    if (dueAt > STORY_MS && ++late > (outcome.isDone ? LATE_TIMERS_MAX.done : LATE_TIMERS_MAX.running)) return;
+    if (fired % TRIES_MAX === 0 && openOnes(system).some(({ tries = 0 }) => tries > TRIES_MAX)) return;
+    await clock.advance(Math.max(0, dueAt - clock.now()));
   }
 }
 
@@ -151,67 +229,3 @@ function openIn(system: ActorSystem): string {
     }`
   ).join("");
 }
-
-/** A simulated process. Once it is killed, its timers, yields and commits never complete, so it does nothing more. */
-class KillableProcess implements Clock {
-  readonly tickMs = 0;
-  isDead = false;
-  readonly #clock: ManualClock;
-  readonly #counter: { places: number };
-  readonly #killAt: readonly number[];
-  readonly #timers: Set<ClockTimer> = new Set();
-
-  constructor(clock: ManualClock, counter: { places: number }, killAt: readonly number[]) {
-    this.#clock = clock;
-    this.#counter = counter;
-    this.#killAt = killAt;
-  }
-
-  now(): number {
-    return this.#clock.now();
-  }
-
-  schedule(delayMs: number, callback: () => void): ClockTimer {
-    const timer = this.#clock.schedule(delayMs, () => {
-      this.#timers.delete(timer);
-      if (!this.isDead) callback();
-    });
-    this.#timers.add(timer);
-    return {
-      cancel: () => {
-        this.#timers.delete(timer);
-        timer.cancel();
-      },
-    };
-  }
-
-  async yield(): Promise<void> {
-    await this.#clock.yield();
-    if (this.isDead) await NEVER;
-  }
-
-  /** Wraps the store with a kill point before and after each commit. */
-  storeOf(store: MemoryStore): Store {
-    return interceptedStore(store, {
-      commit: async (commit) => {
-        await this.#place();
-        const result = await commit();
-        await this.#place();
-        return result;
-      },
-    });
-  }
-
-  async #place(): Promise<void> {
-    if (!this.isDead && this.#killAt.includes(++this.#counter.places)) {
-      this.isDead = true;
-      for (const timer of this.#timers) timer.cancel();
-    }
-    await this.yield();
-  }
-}
-
-const NEVER: Promise<never> = new Promise(() => {});
-
-/** Ignores actor failures, because the story's own checks decide the result. */
-function isSeenByTheStory(): void {}

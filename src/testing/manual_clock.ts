@@ -6,6 +6,7 @@
 import { type Clock, type ClockTimer, systemClock } from "../clock.ts";
 import { refuseText } from "../internal/check_number.ts";
 import { type Due, Heap, isDueBefore } from "../internal/heap.ts";
+import { busyMacrotasks, virtualTimes } from "../internal/virtual_time.ts";
 
 /**
  * Options of {@linkcode ManualClock.runUntilIdle}.
@@ -39,14 +40,23 @@ interface ManualTimer extends ClockTimer, Due {
 const PRUNE_MIN = 64;
 
 /** Macrotasks in which actors may keep each other busy at one instant before it counts as endless. */
-const ROUNDS_MAX = 1_000;
+const BUSY_ROUNDS_MAX = 1_000;
+
+/**
+ * Macrotasks of any kind at one instant before the work counts as endless. With a `MemoryStore`, which replays their
+ * code, workflows take about a hundred for each step.
+ */
+const ROUNDS_MAX = 1_000_000;
+
+/** How many macrotasks a wait for a store's file counts as, because it takes as long. */
+const ROUNDS_PER_IO = 20;
 
 /**
  * A clock that moves only when told. A system that has it runs in virtual time: five minutes of back-off take a
  * millisecond of a test, and nothing depends on how fast the machine is.
  *
- * Between any two timers, actors run until they are idle. The clock does not wait for real I/O. If a shutdown has to
- * abandon a handler, the test must advance the clock past the stop time-out.
+ * Between any two timers, actors run until they are idle. The clock waits for a `SqliteStore`, but for no other real
+ * I/O. If a shutdown has to abandon a handler, the test must advance the clock past the stop time-out.
  *
  * @example
  * ```ts
@@ -83,11 +93,27 @@ export class ManualClock implements Clock {
   /** How many timers were cancelled and are still kept. */
   #cancelled = 0;
   readonly #timers: Heap<ManualTimer> = new Heap<ManualTimer>(isDueBefore);
+  /** The timers that `runUntilIdle` may leave, each with a function that tells whether it is needed. */
+  readonly #optional: Map<ClockTimer, () => Promise<boolean>> = new Map();
+  /** Real I/O that has not finished. */
+  readonly #io: Set<Promise<unknown>> = new Set();
 
   /** Creates a clock that starts at `startMs` ms; 0 by default. */
   constructor(startMs: number = 0) {
     refuseText("startMs", startMs);
     this.#now = startMs;
+    virtualTimes.set(this, {
+      waitFor: (io) => {
+        const finished = () => this.#io.delete(io);
+        this.#io.add(io);
+        io.then(finished, finished);
+      },
+      scheduleOptional: (delayMs, callback, isNeeded) => {
+        const timer = this.schedule(delayMs, callback);
+        this.#optional.set(timer, isNeeded);
+        return timer;
+      },
+    });
   }
 
   /** The virtual time in ms. */
@@ -106,6 +132,7 @@ export class ManualClock implements Clock {
       cancel: () => {
         if (timer.isOver) return;
         timer.isOver = true;
+        this.#optional.delete(timer);
         this.#cancelled++;
         this.#prune();
       },
@@ -124,14 +151,23 @@ export class ManualClock implements Clock {
   /**
    * Lets actors run until none has anything left to do at this instant. No virtual time passes.
    *
-   * @throws {Error} When they keep each other busy endlessly: after 1,000 macrotasks.
+   * @throws {Error} When the work seems endless: after two million messages, or about 10,000 steps of a workflow on a
+   * `MemoryStore`.
    */
   async settle(): Promise<void> {
-    for (let round = 0; round < ROUNDS_MAX; round++) {
+    const busyBefore = busyMacrotasks.count;
+    let rounds = 0;
+    for (; rounds < ROUNDS_MAX && busyMacrotasks.count - busyBefore < BUSY_ROUNDS_MAX; rounds++) {
       await systemClock.yield();
-      if (this.#yields === 0) return;
+      if (this.#yields > 0) continue;
+      if (this.#io.size === 0) return;
+      await Promise.allSettled(this.#io);
+      rounds += ROUNDS_PER_IO;
     }
-    throw new Error(`Cannot settle: actors are still busy after ${ROUNDS_MAX} macrotasks at ${this.#now} ms`);
+    throw new Error(
+      `Cannot settle at ${this.#now} ms: actors are still busy after ${rounds} macrotasks. ` +
+        "Look for messages or workflow steps that follow each other without end",
+    );
   }
 
   /**
@@ -166,7 +202,7 @@ export class ManualClock implements Clock {
 
   /**
    * Moves the time from timer to timer until there is none left and nobody has anything to do. The time stays at the
-   * last timer.
+   * last timer. It does not wait for the removal of the histories of ended workflows, as `advance` does.
    *
    * @throws {RangeError} When `maxMs` is not a number >= 0; the time has not moved.
    * @throws {Error} When that has not happened within `maxMs`, or actors keep each other busy endlessly; the time stays
@@ -179,9 +215,36 @@ export class ManualClock implements Clock {
     const last = this.#now + maxMs;
     await this.settle();
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
-      if (next.dueAt > last) throw new Error(`Cannot run until idle: a timer is still set after ${maxMs} ms`);
+      if (this.#optional.size === this.#timers.size - this.#cancelled) {
+        next = await this.#needsOptional() ? this.#next() : undefined;
+        if (next === undefined) return;
+      }
+      if (next.dueAt > last) {
+        throw new Error(
+          `Cannot run until idle: a timer is still set after ${maxMs} ms, and is due in ${
+            next.dueAt - this.#now
+          } ms. ` +
+            "Pass a larger maxMs, or use advance() if the timer repeats",
+        );
+      }
       await this.#fire(next);
     }
+  }
+
+  /** Whether any optional timer is needed. */
+  async #needsOptional(): Promise<boolean> {
+    let isNeeded: boolean | undefined;
+    Promise.all(this.#optional.values().map((ask) => ask())).then(
+      (answers) => isNeeded = answers.includes(true),
+      () => isNeeded = true,
+    );
+    await this.settle();
+    // The answer comes from a store, which a test may delay in virtual time.
+    for (let next = this.#next(); isNeeded === undefined && next !== undefined; next = this.#next()) {
+      if (this.#optional.has(next)) return true;
+      await this.#fire(next);
+    }
+    return isNeeded ?? true;
   }
 
   /** The next timer that was not cancelled. */
@@ -204,6 +267,7 @@ export class ManualClock implements Clock {
     this.#timers.pop();
     this.#now = timer.dueAt;
     timer.isOver = true;
+    this.#optional.delete(timer);
     timer.callback();
     await this.settle();
   }

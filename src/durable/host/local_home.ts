@@ -5,6 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { unixMs } from "../../clock.ts";
+import { virtualTimes } from "../../internal/virtual_time.ts";
 import type { Claim, ExclusiveStore, KeyRange } from "../store/store.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
@@ -42,6 +43,7 @@ export class LocalHome implements EntitiesHome {
 
   /** Takes a store over; without one there are only ordinary actors. */
   static async open(context: HomeContext, engine?: ExclusiveStore): Promise<LocalHome> {
+    engine?.onIo?.(virtualTimes.get(context.clock)?.waitFor);
     return new LocalHome(context, engine && { engine, claim: await engine.claim() });
   }
 

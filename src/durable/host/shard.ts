@@ -10,6 +10,7 @@ import { CLASS_NAME, type Described, LABEL } from "../../internal/described.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
+import { virtualTimes } from "../../internal/virtual_time.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";
@@ -19,7 +20,7 @@ import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
 import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
-import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
+import { type Claim, type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
 import { AT_START, idOf, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import { type WorkflowPlan, Workflows } from "../workflow/workflows.ts";
@@ -311,11 +312,26 @@ export class Shard implements EntityHost {
   #wakeAt(at: number): void {
     if (this.actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
     this.#nextTimer?.timer.cancel();
-    const timer = this.clock.schedule(Math.max(0, at - this.now()), () => {
+    const delayMs = Math.max(0, at - this.now());
+    const wake = (): void => {
       this.#nextTimer = undefined;
       this.#scanTimers();
-    });
+    };
+    const timer = virtualTimes.get(this.clock)?.scheduleOptional(delayMs, wake, () => this.#hasTimerToWaitFor()) ??
+      this.clock.schedule(delayMs, wake);
     this.#nextTimer = { at, timer };
+  }
+
+  /** For tests: whether a stored timer of a hosted kind does more than remove the history of an ended workflow. */
+  async #hasTimerToWaitFor(): Promise<boolean> {
+    const matters = ({ stream, name }: DueTimer): boolean =>
+      this.kinds.has(kindOf(stream)) && !(name === "forget" && this.workflows.has(kindOf(stream)));
+    for (let after = AFTER_STARTS;;) {
+      const page = await this.store.dueTimers(Number.MAX_SAFE_INTEGER, after);
+      if (page.some(matters)) return true;
+      if (isLastPage(page)) return false;
+      after = page.at(-1)!;
+    }
   }
 
   /** Each of the two reads the clock. In the other order, neither would find a timer that became due between them. */

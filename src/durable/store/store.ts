@@ -203,6 +203,8 @@ export interface ExclusiveStore extends ShardStore, ProjectionStore {
    * actors may be stale afterwards.
    */
   onImport(imported: (claim: Claim) => void): void;
+  /** Sets the one listener that is told of each wait for real I/O, so that a test's clock can wait for it too. */
+  onIo?(listener: ((io: Promise<unknown>) => void) | undefined): void;
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
 }

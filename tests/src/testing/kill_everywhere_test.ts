@@ -33,7 +33,7 @@ test("killEverywhere finds an effect that happens twice, and says where", async 
   const { cause } = await assertRejects(
     () => killEverywhere(story),
     Error,
-    "The story has ended badly, killed at place ",
+    "The story's after() failed after a kill just before commit 3",
   );
   assertEquals((cause as Error).name, "AssertionError");
 });
@@ -64,7 +64,7 @@ test("killEverywhere says what a story waits for that does not end", async () =>
   await assertRejects(
     () => killEverywhere(story(down)),
     Error,
-    'The story does not come to its end, without a kill; payment "a" is running at "pay": 503',
+    'The story does not end without a kill; payment "a" is running at "pay": 503',
   );
   await assertRejects(
     () => killEverywhere(story(() => new Map())),
@@ -74,7 +74,7 @@ test("killEverywhere says what a story waits for that does not end", async () =>
   await assertRejects(
     () => killEverywhere({ run: () => Promise.reject(new Error("A mistake")), after: () => {} }),
     Error,
-    "The story has failed, without a kill",
+    "The story's run() failed without a kill",
   );
 });
 
@@ -97,5 +97,72 @@ test("killEverywhere kills durable actors, too", async () => {
     after: () => assertEquals(total, 1),
   });
   assertEquals(await killEverywhere(story({ idempotencyKey: "k" })), 2);
-  await assertRejects(() => killEverywhere(story()), Error, "killed at place 2");
+  await assertRejects(() => killEverywhere(story()), Error, "after a kill just after commit 1");
+});
+
+const YEAR = 365 * 86_400_000;
+interface Approve extends Message {
+  readonly type: "approve";
+}
+const Orders: Workflow<number, string, Approve> = workflow<number, string, Approve>("order");
+
+test("killEverywhere takes a story of hundreds of steps, and spreads maxPoints over it", async () => {
+  const keys = new Set<string>();
+  const kills = await killEverywhere({
+    before: () => keys.clear(),
+    run: async (entities) => {
+      entities.host(Orders, async (count, { step }) => {
+        for (let n = 0; n < count; n++) await step("page", ({ idempotencyKey }) => void keys.add(idempotencyKey));
+        return "imported";
+      });
+      await entities.at(Orders, "a").start(200);
+      await entities.at(Orders, "a").result();
+    },
+    after: () => assertEquals(keys.size, 200),
+  }, { maxPoints: 3 });
+  assertEquals(kills, 3);
+});
+
+test("killEverywhere takes sleeps of years, whether or not the story awaits the result", async () => {
+  for (const awaitsResult of [true, false]) {
+    let isRenewed = false;
+    await killEverywhere({
+      before: () => isRenewed = false,
+      run: async (entities) => {
+        entities.host(Orders, async (years, { step, sleep }) => {
+          for (let n = 0; n < years; n++) await sleep(YEAR);
+          await step("renew", () => void (isRenewed = true));
+          return "renewed";
+        });
+        await entities.at(Orders, "a").start(3);
+        if (awaitsResult) await entities.at(Orders, "a").result();
+      },
+      after: () => assertEquals(isRenewed, true),
+    });
+  }
+});
+
+test("killEverywhere takes a story that sends and awaits the result, and reports a send that was never accepted", async () => {
+  const story = (sendsLate: boolean): Story => ({
+    run: async (entities) => {
+      entities.host(Orders, async (_, { receive, step }) => {
+        await receive("approve");
+        return await step("ship", () => "shipped");
+      });
+      const order = entities.at(Orders, "a");
+      await order.start(1);
+      await order.send({ type: "approve" });
+      assertEquals(await order.result(), "shipped");
+      if (sendsLate) await order.send({ type: "approve" });
+    },
+    after: () => {},
+  });
+  await killEverywhere(story(false), { kills: 2 });
+  await assertRejects(() => killEverywhere(story(true)), Error, "The story's run() failed without a kill");
+});
+
+test("killEverywhere refuses options that it cannot follow", async () => {
+  const story: Story = { run: () => Promise.resolve(), after: () => {} };
+  await assertRejects(() => killEverywhere(story, { kills: 3 as 2 }), RangeError, "kills must be 1 or 2");
+  await assertRejects(() => killEverywhere(story, { maxPoints: NaN }), RangeError, "maxPoints");
 });

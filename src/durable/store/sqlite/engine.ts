@@ -53,6 +53,7 @@ export class SqliteEngine implements ExclusiveStore {
   readonly name: string;
   readonly #thread: SqliteThread;
   readonly #reads: Reads;
+  #onIo: ((io: Promise<unknown>) => void) | undefined;
   #imported: (claim: Claim) => void = isNotAsked;
 
   /** Uses a thread that has a store open, with its statements prepared. */
@@ -71,6 +72,10 @@ export class SqliteEngine implements ExclusiveStore {
     this.#imported = imported;
   }
 
+  onIo(listener: ((io: Promise<unknown>) => void) | undefined): void {
+    this.#onIo = listener;
+  }
+
   async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
     const steps = new Steps().mustAdd("fence", batch.turns, epoch, id, batch.before);
     for (const { position, n } of batch.handled) steps.mustAdd("deleteTell", position, n);
@@ -80,7 +85,7 @@ export class SqliteEngine implements ExclusiveStore {
     }
     for (const { stream, id } of batch.spent) steps.add("deleteAnswer", stream, id);
     try {
-      const stopped = await this.#thread.ask("write", steps.text);
+      const stopped = await this.#watched(this.#thread.ask("write", steps.text));
       if (stopped === undefined) return { kind: "stored" };
       return { kind: stopped.stoppedAt === 0 ? "fenced" : "handled" };
     } catch (cause) {
@@ -260,6 +265,11 @@ export class SqliteEngine implements ExclusiveStore {
     this.#imported(claimFrom(rowsOf(row, 3)[0]!));
   }
 
+  #watched<T>(io: Promise<T>): Promise<T> {
+    this.#onIo?.(io);
+    return io;
+  }
+
   async #owner(): Promise<Claim> {
     const [row] = await this.#read(["shard", 0], 3);
     return claimFrom(row!);
@@ -272,7 +282,7 @@ export class SqliteEngine implements ExclusiveStore {
 
   async #write({ text }: Steps): Promise<{ readonly stoppedAt: number } | undefined> {
     try {
-      return await this.#thread.ask("write", text);
+      return await this.#watched(this.#thread.ask("write", text));
     } catch (error) {
       throw storeError(`Cannot write ${this.name}`, error);
     }
@@ -280,7 +290,7 @@ export class SqliteEngine implements ExclusiveStore {
 
   async #ask(...queries: readonly Query[]): Promise<readonly string[]> {
     try {
-      return await this.#reads.ask(queries);
+      return await this.#watched(this.#reads.ask(queries));
     } catch (error) {
       throw storeError(`Cannot read ${this.name}`, error);
     }
