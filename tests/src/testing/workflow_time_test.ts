@@ -6,6 +6,9 @@ import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { inFolder } from "../durable/engines.ts";
 import { FaultyStore } from "../durable/faulty_store.ts";
 import { at, type Code, Counters, live, test } from "../durable/workflow/jobs.ts";
+import { needs } from "../../support/permissions.ts";
+
+needs("read", "write");
 
 const DAY = 86_400_000;
 
