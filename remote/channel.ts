@@ -87,7 +87,7 @@ export class Channel implements LinkSession, ChannelPeer {
 
   receive(envelope: Envelope): void {
     if (isChannel(envelope)) return this.#receive(envelope.payload, this);
-    if (envelope.fault !== undefined) throw new CinemaError("The other side is no node of a cluster");
+    if (envelope.fault !== undefined) throw new CinemaError("The peer is not a cluster node");
     if (envelope.control !== "goodbye") return;
     // A channel has no replies to wait for, so it can close immediately.
     this.#isLeft = true;

@@ -41,7 +41,7 @@ export function faultOf(error: unknown): FaultReason {
 /** A fault for a tell that was not accepted. */
 export function faultOfResult(result: Exclude<SendResult, "sent">): FaultReason {
   const code = result === "timeout" || result === "aborted" ? "closed" : result;
-  return { code, message: `The mailbox has answered "${result}"`, name: "", detail: "" };
+  return { code, message: `The mailbox did not accept the message ("${result}")`, name: "", detail: "" };
 }
 
 /** Creates a fault from an error's name, its message, and the messages of its causes. */
@@ -71,7 +71,7 @@ export function errorOf(fault: Fault, about: MessageErrorOptions, timeoutMs: num
     case "unhandled":
       return new UnhandledMessageError(`Cannot handle ${what}: ${message}`, about);
     case "refused":
-      return new MessageRefusedError(`Cannot take ${what}: it was refused there`, { ...about, cause });
+      return new MessageRefusedError(`Cannot deliver ${what}: the receiver refused it`, { ...about, cause });
     case "abandoned":
       return new HandlerAbandonedError(`Cannot get a reply to ${what}: ${message}`, about);
     case "no-such-actor":

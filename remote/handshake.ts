@@ -158,7 +158,11 @@ class Handshake {
       inner.close();
       signal.throwIfAborted();
       if (error instanceof WireError) {
-        throw new HandshakeError("malformed", "The other side speaks another protocol, or nonsense", { cause: error });
+        throw new HandshakeError(
+          "malformed",
+          "The peer does not speak Cinema's protocol: check the port, and that both sides use TLS or neither",
+          { cause: error },
+        );
       }
       throw error;
     } finally {
@@ -221,7 +225,9 @@ class Handshake {
       this.#decoder.push(chunk);
     }
     const { handshake } = decodeEnvelope(this.#decoder, strings);
-    if (handshake === undefined) throw new WireError("malformed", "Cannot shake hands: the frame is no step of it");
+    if (handshake === undefined) {
+      throw new WireError("malformed", "Expected a handshake message, but got another frame");
+    }
     return handshake;
   }
 }
@@ -230,5 +236,5 @@ class Handshake {
 function lost(cause?: unknown): never {
   if (cause instanceof WireError) throw cause;
   const options = cause === undefined ? {} : { cause };
-  throw new HandshakeError("closed", "The other side went away during the handshake", options);
+  throw new HandshakeError("closed", "The peer closed the connection during the handshake", options);
 }

@@ -110,7 +110,7 @@ function textOf(value: unknown, allowsToJson: boolean): string {
   if (loss === undefined) return jsonWithoutAddress(value, look.hasNegativeZero ? keepNegativeZero : undefined) ?? "";
   // Throws a more specific error if the value is an actor address.
   if (look.instance !== undefined) jsonWithoutAddress(look.instance);
-  throw new TypeError(`Cannot write this as JSON: ${keepEnd(loss, LOSS_CHARS_MAX)}`);
+  throw new TypeError(`Cannot encode the value as JSON: ${keepEnd(loss, LOSS_CHARS_MAX)}`);
 }
 
 function keepNegativeZero(_key: string, value: unknown): unknown {

@@ -91,15 +91,17 @@ export class KeyRing {
  */
 export function checkSecrets(secrets: Secret | readonly Secret[]): Uint8Array[] {
   const list = Array.isArray(secrets) ? secrets as readonly Secret[] : [secrets as Secret];
-  if (list.length === 0) throw new TypeError("Cannot use an empty list of keys: leave `key` out to have none");
+  if (list.length === 0) throw new TypeError("Cannot use an empty list of keys: omit `key` to use none");
   if (list.length > SECRETS_MAX) throw new RangeError(`Cannot use ${list.length} keys: the limit is ${SECRETS_MAX}`);
   return list.map((secret) => {
     const bytes = typeof secret === "string" ? new TextEncoder().encode(secret) : secret;
     if (!(bytes instanceof Uint8Array)) {
-      throw new TypeError("Cannot use this as a key: it must be text or a Uint8Array");
+      throw new TypeError("A key must be a string or a Uint8Array");
     }
     if (bytes.length >= SECRET_BYTES_MIN) return bytes;
-    throw new RangeError(`Cannot use a key of ${bytes.length} bytes: it must have ${SECRET_BYTES_MIN} random ones`);
+    throw new RangeError(
+      `Cannot use a key of ${bytes.length} bytes: it must have at least ${SECRET_BYTES_MIN} random bytes`,
+    );
   });
 }
 

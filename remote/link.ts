@@ -220,7 +220,7 @@ export class Link {
       const isStuck = this.#writes.isStuck() && !toleratesStalledWrites;
       const beat = this.#heartbeat.beat({ isListening: this.#isListening, isStuck });
       if (beat === "lost") {
-        return this.close(new CinemaError(`The peer was silent, or took nothing, for ${silenceMs} ms`));
+        return this.close(new CinemaError(`The peer sent nothing, or stopped reading, for ${silenceMs} ms`));
       }
       if (beat !== "quiet") this.#sendControl(beat);
       this.#beat();

@@ -34,7 +34,7 @@ export class Handler {
   /** The actor behind a handler. */
   static refOf(handler: object): ActorRef<AnyMessage> {
     if (typeof handler === "object" && handler !== null && #ref in handler) return handler.#ref;
-    throw new TypeError("Cannot route to this: it was not made by LocalNode.handler()");
+    throw new TypeError("The target of a route must be created by LocalNode.handler()");
   }
 }
 
@@ -87,5 +87,7 @@ export function checkName(what: string, name: string): string {
   // UTF-8 encodes every lone surrogate as U+FFFD, so different names would collide.
   if (typeof name === "string" && name !== "" && name.length <= NAME_MAX && name.isWellFormed()) return name;
   const text = String(name).slice(0, 64);
-  throw new TypeError(`Cannot name ${what} "${text}": it must have 1 to ${NAME_MAX} whole characters`);
+  throw new TypeError(
+    `Cannot name ${what} "${text}": the name must be a well-formed string of 1 to ${NAME_MAX} characters`,
+  );
 }

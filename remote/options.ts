@@ -212,7 +212,7 @@ export function checkOptions(action: "connect" | "listen", options: Options): vo
   const isFrame = (value: number) => value >= FRAME_BYTES_LEAST && value <= FRAME_BYTES_MOST;
   expect("frameBytesMax", isFrame, `between ${FRAME_BYTES_LEAST} and ${FRAME_BYTES_MOST}`);
   if (options.compat !== undefined && options.key !== undefined) {
-    throw new TypeError(`Cannot ${action} with key and compat: a Cinema-rs peer knows no handshake`);
+    throw new TypeError(`Cannot ${action} with key and compat: Cinema-rs peers do not support keys`);
   }
   if (options.key !== undefined) checkSecrets(options.key);
 }

@@ -85,7 +85,7 @@ export type ProtocolTable<M extends AnyMessage> = [M] extends [never]
     readonly [K in M as K["type"]]: string extends K["type"]
       ? "the `type` of a message must be a literal: in a class, `readonly type = ...`"
       : Payload<K> & { readonly type: K["type"] } extends K ? MessageCodec<K>
-      : `'${K["type"]}' has private members, which cannot travel`;
+      : `'${K["type"]}' has private members, which cannot be serialized`;
   };
 
 /**
@@ -114,7 +114,7 @@ export class CodecTable {
   /** The codecs of a protocol, by message type. */
   static of(protocol: object): ReadonlyMap<string, MessageCodecs> {
     if (typeof protocol === "object" && protocol !== null && #byType in protocol) return protocol.#byType;
-    throw new TypeError("Cannot use this as a protocol: it was not made by protocol()");
+    throw new TypeError("Expected a protocol created by protocol()");
   }
 }
 
@@ -144,7 +144,9 @@ export function protocol<M extends AnyMessage = never>(table: ProtocolTable<M>):
   const names = new Set<string>();
   for (const [type, entry] of Object.entries(table as object)) {
     const codecs = codecOf(type, entry);
-    if (names.has(codecs.name)) throw new TypeError(`Cannot name two messages "${codecs.name}": each needs its own`);
+    if (names.has(codecs.name)) {
+      throw new TypeError(`Cannot name two messages "${codecs.name}": each name must be unique`);
+    }
     names.add(codecs.name);
     byType.set(type, codecs);
   }
@@ -204,7 +206,9 @@ export class MessageCodecs {
   decode(payload: Uint8Array): AnyMessage {
     const decoded = this.#request.decode(payload);
     if (typeof decoded !== "object" || decoded === null) {
-      throw new TypeError(`Cannot take ${typeof decoded} for a message: decode() must give an object`);
+      throw new TypeError(
+        `The codec's decode() must return an object, but returned ${decoded === null ? "null" : typeof decoded}`,
+      );
     }
     // Set `type` in place, because protobufjs keeps field defaults on the prototype and a copy would lose them. Copy
     // only if a schema library has frozen the object.
@@ -233,11 +237,17 @@ export class MessageCodecs {
 function codecOf(type: string, entry: unknown): MessageCodecs {
   const { name, request, reply, replyName = name } = (entry ?? {}) as TableEntry;
   for (const text of [name, replyName]) {
-    if (typeof text !== "string" || text === "") throw new TypeError(`Cannot send "${type}" without a name`);
-    if (!text.isWellFormed()) throw new TypeError(`Cannot send "${type}" as "${text}": it must have whole characters`);
+    if (typeof text !== "string" || text === "") {
+      throw new TypeError(`The protocol's entry for "${type}" needs a non-empty name`);
+    }
+    if (!text.isWellFormed()) {
+      throw new TypeError(`Cannot use "${text}" as the name of "${type}": it has an unpaired surrogate`);
+    }
     // A UTF-16 code unit takes at most three bytes in UTF-8. The peer would disconnect on a longer name.
     if (3 * text.length > NAME_BYTES_MAX) {
-      throw new TypeError(`Cannot send "${type}" with a name of ${text.length} characters: it is too long`);
+      throw new TypeError(
+        `The name of "${type}" has ${text.length} characters: the limit is ${Math.floor(NAME_BYTES_MAX / 3)}`,
+      );
     }
   }
   check(type, "request", request);
@@ -261,5 +271,5 @@ function finish(encoded: unknown): Uint8Array {
   if (encoded instanceof Uint8Array) return encoded;
   const bytes = finishWriter(encoded ?? {});
   if (bytes instanceof Uint8Array) return bytes;
-  throw new TypeError("Cannot send what is no bytes: encode() must give a Uint8Array, or a writer with finish()");
+  throw new TypeError("The codec's encode() must return a Uint8Array, or a writer with finish()");
 }

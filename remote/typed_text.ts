@@ -45,10 +45,12 @@ function cleanHost(hostname: unknown): string {
   const scheme = /^[a-z][a-z\d+.-]*:\/\//i.exec(host)?.[0];
   const port = /^(?:[^:]*|\[.*\])(:\d*)$/.exec(host)?.[1];
   if (host === "") throw wrongHost(hostname, "it must be a name or an IP address");
-  if (scheme !== undefined) throw wrongHost(hostname, `leave out "${scheme}"`);
-  if (port !== undefined) throw wrongHost(hostname, `leave out "${port}", for the port is an option of its own`);
+  if (scheme !== undefined) throw wrongHost(hostname, `omit "${scheme}"`);
+  if (port !== undefined) throw wrongHost(hostname, `omit "${port}", and pass it as \`port\``);
   // deno-lint-ignore no-control-regex -- a line end or an escape code is what is looked for
-  if (/[\s/@?#\\"'<>\x00-\x1f\x7f]/.test(host)) throw wrongHost(hostname, "a host has no such characters");
+  if (/[\s/@?#\\"'<>\x00-\x1f\x7f]/.test(host)) {
+    throw wrongHost(hostname, "it contains characters that are not allowed in a host name");
+  }
   return host;
 }
 

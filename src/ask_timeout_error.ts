@@ -75,10 +75,12 @@ export class AskTimeoutError extends MessageError {
     const { outcome = started === false ? "not-delivered" : "unknown" } = options;
     const idle = started ? "its LateReply is still open" : "no handler is running"; // it waits for no other reason
     const busy = busyMs === undefined ? idle : `a handler has run for ${Math.round(busyMs)} ms`;
-    const here = `it was ${started ? "" : "not "}started, ${counted(queued ?? 0, "is", "are")} queued, ${busy}`;
+    const here = `its handler had ${started ? "" : "not "}started, ${
+      counted(queued ?? 0, "is", "are")
+    } queued, ${busy}`;
     const waiting = queued === undefined
-      ? "and took too long over there"
-      : `${counted(queued, "waits", "wait")} to be sent`;
+      ? "but the receiver did not answer in time"
+      : `${counted(queued, "is", "are")} waiting to be sent`;
     const elsewhere = `it was ${outcome === "unknown" ? "" : "not "}sent, ${waiting}`;
     super(
       `Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ` +

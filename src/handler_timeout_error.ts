@@ -46,7 +46,7 @@ export class HandlerTimeoutError extends CinemaError {
 
   /** Creates the error. Normally only the runtime calls this. */
   constructor(target: string, messageType: string, timeoutMs: number) {
-    super(`Cannot wait for "${messageType}" any longer: ${target} did not settle it within ${timeoutMs} ms`);
+    super(`The handler of "${messageType}" in ${target} did not finish within its handlerTimeout of ${timeoutMs} ms`);
     this.target = target;
     this.messageType = messageType;
     this.timeoutMs = timeoutMs;

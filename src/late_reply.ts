@@ -170,7 +170,7 @@ export class LateReply<in out R = void> {
   }
 
   #return(asker: Asker | undefined): void {
-    if (this.#isReturned) throw new TypeError("Cannot return a LateReply twice: it is for one ask");
+    if (this.#isReturned) throw new TypeError("Cannot return a LateReply twice: create a new one for each ask");
     this.#isReturned = true;
     this.#ask = asker;
   }

@@ -75,10 +75,10 @@ export interface MailboxOptions<in M extends AnyMessage> {
 export function checkMailboxOptions(options: MailboxOptions<never>): void {
   const { capacity, mailbox, maxWaiting } = options;
   if (capacity !== undefined && mailbox !== undefined) {
-    throw new TypeError("Cannot use both capacity and mailbox: capacity is short for a mailbox strategy");
+    throw new TypeError("Cannot use both capacity and mailbox: set the highWaterMark of mailbox instead of capacity");
   }
   if (mailbox?.size !== undefined && typeof mailbox.size !== "function") {
-    throw new TypeError("Cannot create a mailbox: size of its strategy must be a function");
+    throw new TypeError("Cannot create a mailbox: mailbox.size must be a function");
   }
   const mark = capacity ?? mailbox?.highWaterMark;
   if (mark !== undefined) {
@@ -591,5 +591,5 @@ export class Mailbox implements Resumable {
 
 function checkSize(size: unknown): number {
   if (typeof size === "number" && size >= 0 && size < Infinity) return size;
-  throw new RangeError(`Cannot count a message of size ${size}: size() must give a finite number >= 0`);
+  throw new RangeError(`Cannot count a message of size ${size}: size() must return a finite number >= 0`);
 }

@@ -73,7 +73,7 @@ export function pool<M extends AnyMessage>(
   options?: PoolOptions<NoInfer<M>>,
 ): ActorRef<M> {
   if (!Array.isArray(workers) || workers.length === 0 || !workers.every((ref) => typeof ref?.doSend === "function")) {
-    throw new TypeError("Cannot make a pool: it needs a list of one or more addresses");
+    throw new TypeError("Cannot create a pool: expected an array of at least one address");
   }
   const first: ActorRef<AnyMessage> = workers[0];
   let living = workers.map((ref, index): PoolWorker => ({ name: `${index}`, ref }));
@@ -121,7 +121,7 @@ export class PoolAddr {
   constructor(source: PoolSource, options: PoolOptions<never> | undefined) {
     const { routing = "round-robin" } = options ?? {};
     if (routing !== "round-robin" && routing !== "least-busy" && typeof routing?.key !== "function") {
-      throw new TypeError('Cannot make a pool: routing must be "round-robin", "least-busy" or { key: a function }');
+      throw new TypeError('Cannot create a pool: routing must be "round-robin", "least-busy" or { key: a function }');
     }
     this.id = source.id;
     this.#source = source;
@@ -175,7 +175,10 @@ export class PoolAddr {
       return rendezvous(key, workers, ({ name }) => name)!.ref;
     } catch (cause) {
       const about = { target: this.id, messageType: typeOf(message), cause };
-      return new MessageRefusedError(`Cannot send "${about.messageType}" to ${this.id}: it has no key`, about);
+      return new MessageRefusedError(
+        `Cannot send "${about.messageType}" to ${this.id}: routing.key() did not return a key for it`,
+        about,
+      );
     }
   }
 }

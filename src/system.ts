@@ -176,7 +176,7 @@ export class ActorSystem implements AsyncDisposable {
     const matches = cell?.isInstanceOf(actor);
     if (cell === undefined || matches === undefined) return undefined;
     if (matches) return cell.addr;
-    throw new TypeError(`Cannot look up "${name}" as ${actor.name}: ${cell.id} is of another class`);
+    throw new TypeError(`Cannot look up "${name}" as ${actor.name}: ${cell.id} is an instance of another class`);
   }
 
   /**
@@ -234,6 +234,6 @@ export class ActorSystem implements AsyncDisposable {
   #local(addr: AnyAddr, action: string): Cell {
     const cell = cellOf(addr);
     if (cell?.runtime === this.#runtime) return cell;
-    throw new TypeError(`Cannot ${action} ${addr?.id}: it is no actor of this system`);
+    throw new TypeError(`Cannot ${action} ${addr?.id}: it is not an actor of this system`);
   }
 }

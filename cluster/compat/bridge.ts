@@ -141,7 +141,7 @@ export class CompatBridge implements AsyncDisposable {
 
   /** Adds a seed address, as `host:port`, which is retried indefinitely. */
   addPeer(addr: string): void {
-    if (parseAddress(addr).port === 0) throw new TypeError(`Cannot reach a peer at ${addr}: port 0 is none`);
+    if (parseAddress(addr).port === 0) throw new TypeError(`Cannot reach a peer at ${addr}: the port must not be 0`);
     this.#peers.seed(addr, this.#options.clock.now());
   }
 
@@ -289,15 +289,18 @@ function check(options: CompatBridgeOptions): void {
     if (!(value > 0 && value < Infinity)) throw new RangeError(`Cannot gossip with ${name} ${value}: it must be > 0`);
   }
   if (options.key !== undefined || options.tls !== undefined) {
-    throw new TypeError("Cannot listen for Cinema-rs peers with key or tls: they know neither");
+    throw new TypeError("Cannot listen for Cinema-rs peers with key or tls: they support neither");
   }
   if (advertise !== undefined) parseAddress(advertise);
   else if (isEveryHost(hostname)) {
-    throw new TypeError(`Cannot tell peers to connect to ${hostname}: say what to advertise`);
+    throw new TypeError(
+      `Cannot tell peers to connect to ${hostname}: set \`advertise\` to an address that they can reach`,
+    );
   }
   if (transport === undefined && insecure !== true && !isLoopback(hostname)) {
     throw new BindError(
-      `Cannot listen on ${hostname}:${port} for Cinema-rs peers: others can reach it, and they prove nothing`,
+      `Cannot listen on ${hostname}:${port} for Cinema-rs peers: other hosts could connect without authentication. ` +
+        "Use loopback, or set `insecure: true`",
     );
   }
 }
@@ -359,5 +362,5 @@ async function readAnswer(connection: Connection): Promise<Answer> {
   }
   const { sender, content } = decodeClusterFrame(decoder, new StringCache());
   if (content?.kind === "gossip") return { sender, gossip: content.gossip };
-  throw new WireError("malformed", "Cannot take the answer to gossip: it is none");
+  throw new WireError("malformed", "Expected gossip as the peer's answer, but got another frame");
 }

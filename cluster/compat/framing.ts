@@ -267,7 +267,7 @@ export class FramedConnection implements Connection {
     const start = clock.now();
     try {
       const chunk = await this.#inner.read();
-      if (isLate && !this.#isClosed) throw new CinemaError("Cannot wait any longer for the rest of a frame");
+      if (isLate && !this.#isClosed) throw new CinemaError("Timed out waiting for the rest of a frame");
       return chunk;
     } finally {
       timer.cancel();
@@ -285,7 +285,9 @@ export class FramedConnection implements Connection {
     const more = bytes - this.#kept;
     this.#kept = bytes;
     if (this.#host === undefined || this.#isClosed || this.#host.keep(more)) return;
-    throw new CinemaError("Cannot take more of a frame: all connections have too much of others");
+    throw new CinemaError(
+      "Cannot receive the rest of a frame: incomplete frames have filled the server's receive buffers",
+    );
   }
 
   #end(error?: unknown): void {

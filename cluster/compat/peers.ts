@@ -136,7 +136,7 @@ export class Peers {
     this.#moved(this.#actors.take(sender, own, asked !== undefined && gossip.isCut !== true));
     this.#addCandidates(heard);
     if (gossip.isCut) {
-      this.#reject(heard, "it names more members or actors than are taken: the rest is missing");
+      this.#reject(heard, "it lists more members or actors than the limit: the rest are ignored");
     }
     return { isRejected: false, events: this.#take() };
   }
@@ -163,7 +163,7 @@ export class Peers {
   #refuse(sender: string, asked: string | undefined): string | undefined {
     if (!isName(sender)) return `its id has ${sender.length} characters, not 1 to ${NAME_MAX}`;
     if (sender === this.#options.nodeId) {
-      return asked === undefined ? `it claims to be "${sender}", as this node is called` : "it is this node itself";
+      return asked === undefined ? `it claims to be "${sender}", which is this node's id` : "it is this node itself";
     }
     for (const own of this.#options.ownMembers()) {
       if (own === sender) return `it claims to be "${sender}", a node of our own cluster`;
@@ -175,7 +175,7 @@ export class Peers {
   #recordAlive({ gossip, sender, asked }: Heard): string | undefined {
     const said = gossip.members.find(({ id }) => id === sender)?.addr ?? "";
     const claim = isAddress(said) ? said : asked;
-    if (claim === undefined) return `"${sender}" does not say where it can be reached`;
+    if (claim === undefined) return `"${sender}" did not advertise an address`;
     const peer = this.#peers.get(sender);
     if (peer === undefined) return this.#addPeer(sender, asked ?? claim, claim);
     if (peer.claim !== claim && peer.addr !== asked) {
@@ -202,7 +202,7 @@ export class Peers {
     const { peersMax = PEERS_MAX } = this.#options;
     if (this.#peers.size >= peersMax) {
       const gone = [...this.#peers.values()].find(({ status }) => status === "down");
-      if (gone === undefined) return `there are ${peersMax} peers already`;
+      if (gone === undefined) return `the limit of ${peersMax} peers is reached`;
       this.#forget(gone);
     }
     const peer: PeerRecord = { id, addr, moves: 0, claim, status: "up", heardAt: this.#livedMs };
@@ -228,7 +228,9 @@ export class Peers {
       if (!isName(id) || own.has(id) || !isAddress(addr)) continue;
       const peer = this.#peers.get(id);
       if (peer !== undefined && (peer.status === "up" || peer.claim === addr)) continue;
-      if (!this.#contacts.report(addr, this.#now)) this.#reject(heard, "it reports more addresses than can be asked");
+      if (!this.#contacts.report(addr, this.#now)) {
+        this.#reject(heard, "it reports more addresses than this node can contact");
+      }
     }
   }
 

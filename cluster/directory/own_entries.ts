@@ -50,12 +50,16 @@ export class OwnEntries {
   set(name: string, actorType: string, isGroup: boolean): boolean {
     if (!isRegistrable(name)) {
       throw new TypeError(
-        `Cannot register "${String(name).slice(0, 64)}": a name has 1 to ${NAME_MAX} whole characters`,
+        `Cannot register "${
+          String(name).slice(0, 64)
+        }": the name must be a well-formed string of 1 to ${NAME_MAX} characters`,
       );
     }
     const known = this.#entries.get(name);
     if (known === undefined && this.#entries.size >= this.#max) {
-      throw new CinemaError(`Cannot register "${name}": there are ${this.#max} actors already`);
+      throw new CinemaError(
+        `Cannot register "${name}": this node has reached its limit of ${this.#max} names (maxEntries)`,
+      );
     }
     const type = textOf(actorType);
     const isSame = known?.actorType === type && (known.entryUid === 0) === isGroup;

@@ -151,7 +151,7 @@ export function checkConfig(config: MembershipConfig): MembershipConfig {
   }
   if (config.probeTimeoutMs > config.probeIntervalMs) {
     const { probeTimeoutMs, probeIntervalMs } = config;
-    throw new CinemaError(`Cannot wait ${probeTimeoutMs} ms for an answer: a probe has ${probeIntervalMs} ms in all`);
+    throw new CinemaError(`probeTimeoutMs (${probeTimeoutMs}) must not exceed probeIntervalMs (${probeIntervalMs})`);
   }
   return config;
 }

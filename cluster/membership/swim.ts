@@ -326,7 +326,7 @@ export class Swim {
   }
 
   #refuse({ sender }: Packet): void {
-    const event = { kind: "rejected", addr: sender.addr, reason: "it is of another cluster" } as const;
+    const event = { kind: "rejected", addr: sender.addr, reason: "it belongs to another cluster" } as const;
     this.#effects.push({ kind: "event", event });
     const message = `this is the cluster "${this.#options.clusterName}", version ${PROTOCOL_VERSION}`;
     this.#send(sender, { kind: "refusal", code: "cluster", message });
@@ -334,16 +334,16 @@ export class Swim {
 
   /** Refuses a sender whose id is in use: accepting its record would take the id from a healthy node. */
   #refuseName({ id, addr }: MemberRecord): void {
-    const message = `a node "${id}" lives at another address`;
+    const message = `the id "${id}" is in use by a node at another address`;
     this.#effects.push({ kind: "event", event: { kind: "rejected", addr, reason: message } });
     this.#send({ id, addr }, { kind: "refusal", code: "id-taken", message });
   }
 
   /** Two nodes advertise one address: a setting that was copied, or "localhost" on several hosts. */
   #refuseAddress({ id, addr }: MemberRecord): void {
-    const reason = `"${id}" says that others reach it at ${addr}, where this node is`;
+    const reason = `"${id}" advertises ${addr}, which is this node's address`;
     this.#effects.push({ kind: "event", event: { kind: "rejected", addr, reason } });
-    const message = `${addr} leads to the node "${this.self.id}": set \`advertise\` to an address of your own`;
+    const message = `${addr} leads to the node "${this.self.id}": set \`advertise\` to the joining node's own address`;
     this.#send({ id, addr }, { kind: "refusal", code: "unreachable", message });
   }
 

@@ -220,7 +220,9 @@ export class View {
     if (self.status === "left") return;
     const isSame = update.uid === self.uid;
     const base = isSame ? self.incarnation : 0;
-    if (update.incarnation > base + INCARNATION_STEP_MAX) return this.#reject(update, "it lies about this node");
+    if (update.incarnation > base + INCARNATION_STEP_MAX) {
+      return this.#reject(update, "its incarnation for this node is implausibly high");
+    }
     if (isSame) {
       const isAhead = update.incarnation === self.incarnation && update.version > self.version;
       if (!overrides(update, self) && !isAhead) return;
@@ -256,8 +258,7 @@ export class View {
       kind: "refused",
       addr: this.list.get(from)?.addr ?? addr,
       code: "unreachable",
-      message:
-        `nobody can connect to this node at ${addr}: check \`advertise\`, and that a firewall lets connections in`,
+      message: `no other node can connect to this node at ${addr}: check \`advertise\`, and the firewall`,
     });
     return false;
   }

@@ -41,7 +41,7 @@ export class ActorConnections {
     const { id, uid, addr } = destination;
     const known = this.#clients.get(id);
     if (known?.uid === uid) return known.client;
-    if (known !== undefined) this.giveUp(id, `The node ${id} has started anew`);
+    if (known !== undefined) this.giveUp(id, `The node ${id} has restarted`);
     const client = this.#open(destination);
     if (this.#lost !== undefined) this.#listen(client.events, this.#lost);
     this.#clients.set(id, { uid, addr, client });

@@ -31,15 +31,15 @@ function problemOf(text: string): string {
   const port = /:(\d+)$/.exec(text)?.[1];
   if (text === "") return "it is empty";
   if (text.length > ADDRESS_MAX) return `it has more than ${ADDRESS_MAX} characters`;
-  if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return "leave out the scheme and the path";
+  if (/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return "omit the scheme and the path";
   if (/[,;]/.test(text)) return "it looks like a list, which must be split first";
-  if (/\s/.test(text)) return "there is white space in it";
-  if (text.includes("/")) return "leave out the path";
+  if (/\s/.test(text)) return "it contains whitespace";
+  if (text.includes("/")) return "omit the path";
   if (/^[0-9a-f:.]*:[0-9a-f:.]*:[0-9a-f:.]*$/i.test(text)) {
     return "an IPv6 address needs brackets, and a port after them";
   }
   if (port !== undefined && Number(port) > 65_535) return `a port is at most 65535, not ${port}`;
-  return port === undefined ? "it has no port" : "its host is none";
+  return port === undefined ? "it has no port" : "its host is invalid";
 }
 
 function wrong(text: unknown, problem: string): TypeError {
@@ -60,7 +60,9 @@ export function isEveryHost(hostname: string): boolean {
 export function checkReachable(text: string): string {
   const address = parseAddress(text);
   const clean = formatAddress(address);
-  if (address.port === 0) throw new TypeError(`Cannot reach a node at "${clean}": port 0 is none`);
+  if (address.port === 0) throw new TypeError(`Cannot reach a node at "${clean}": the port must not be 0`);
   if (!isEveryHost(address.hostname)) return clean;
-  throw new TypeError(`Cannot reach a node at "${clean}": that is every host and none`);
+  throw new TypeError(
+    `Cannot reach a node at "${clean}": that is a wildcard address; use the host's own name or IP address`,
+  );
 }

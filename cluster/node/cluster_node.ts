@@ -81,13 +81,17 @@ export class ClusterNode implements AsyncDisposable {
     const address = formatAddress(parseAddress(addr));
     const advertise = given.advertise === undefined ? {} : { advertise: checkReachable(given.advertise) };
     if (given.advertise === undefined && isEveryHost(parseAddress(addr).hostname)) {
-      throw new TypeError(`Cannot be reached at "${address}": say where, with advertise`);
+      throw new TypeError(
+        `Other nodes cannot connect to "${address}": set \`advertise\` to an address that other nodes can reach`,
+      );
     }
     checkOptions("connect", given);
     checkNumber("maxEntries", given.maxEntries);
     checkNumber("forgetAfter", given.forgetAfter, 1);
     if (clusterName !== undefined) checkName("a cluster", clusterName);
-    if (!Object.hasOwn(PRESETS, preset)) throw new TypeError(`Cannot use the preset "${preset}": there is none`);
+    if (!Object.hasOwn(PRESETS, preset)) {
+      throw new TypeError(`Unknown preset "${preset}": it must be one of ${Object.keys(PRESETS).join(", ")}`);
+    }
     this.id = checkName("a node", id);
     this.#engine = new NodeEngine(id, address, { ...given, ...advertise });
   }
@@ -182,7 +186,9 @@ export class ClusterNode implements AsyncDisposable {
    */
   addMember(member: ClusterMember): void {
     const { id, addr, status } = member;
-    if (!STATUSES.includes(status)) throw new TypeError(`Cannot add a member that is "${status}": that is no status`);
+    if (!STATUSES.includes(status)) {
+      throw new TypeError(`Cannot add a member with the status "${status}": it must be one of ${STATUSES.join(", ")}`);
+    }
     const record = {
       id: checkName("a node", id),
       addr: checkReachable(addr),

@@ -103,7 +103,9 @@ export class DialBack implements JoinCheck {
     } catch (error) {
       // This process lacks the permission to connect, which says nothing about whether other nodes can.
       if (isForbidden(error)) return undefined;
-      return `nobody can connect to it: ${textOf(error)}; check \`advertise\`, and that firewalls let connections in`;
+      return `it does not accept connections: ${
+        textOf(error)
+      }; check \`advertise\`, and that firewalls let connections in`;
     }
   }
 

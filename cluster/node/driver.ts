@@ -128,7 +128,9 @@ export class Driver {
     }
     if (message === undefined) return;
     const { sender } = message.kind === "packet" ? message.packet : message.message;
-    if (sender.id !== peer.node) return this.#reject(peer, `"${peer.node}" speaks for "${sender.id}"`);
+    if (sender.id !== peer.node) {
+      return this.#reject(peer, `"${peer.node}" sent a packet in the name of "${sender.id}"`);
+    }
     if (this.#isSelf(sender)) {
       // This node has connected to itself by another name of its address. The accepting side sends the message back, so
       // that the connecting side notices.

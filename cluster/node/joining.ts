@@ -112,7 +112,7 @@ export class Joining {
     const { seeds, ask } = this.#options;
     const seed = seeds.seedOf(address);
     if (!this.#isAsking || seed === undefined) return;
-    if (!isAlways) return this.#failed(address, new CinemaError(`Only this node itself answers at ${address}`));
+    if (!isAlways) return this.#failed(address, new CinemaError(`No other node answers at ${address}`));
     seeds.delete(seed);
     ask(seeds.addresses);
     if (seeds.isEmpty) this.#beFirst();
@@ -127,7 +127,7 @@ export class Joining {
       this.#refusedAt ??= clock.now();
       if (clock.now() - this.#refusedAt < UNREACHABLE_MS) return;
     }
-    this.giveUp(new JoinError(`Cannot join by way of ${address}: ${message}`, { code, cause }));
+    this.giveUp(new JoinError(`Cannot join through ${address}: ${message}`, { code, cause }));
   }
 
   /** A connection could not be made, or has failed. */
@@ -166,7 +166,7 @@ export class Joining {
     const retryInMs = Math.max(0, Math.ceil(this.#retryAt - clock.now()));
     const reason = failures.length === 1
       ? error
-      : new CinemaError(`No other node can be reached by way of ${seed}: ${failures.map(textOf).join("; ")}`);
+      : new CinemaError(`No other node can be reached through ${seed}: ${failures.map(textOf).join("; ")}`);
     emit({ kind: "unreachable", addr: seed, error: reason, retryInMs });
   }
 

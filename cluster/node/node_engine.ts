@@ -170,7 +170,7 @@ export class NodeEngine implements ClusterHome {
   startGossip(options: GossipOptions | undefined): void {
     this.#checkOpen("gossip");
     if (this.#endpoint === undefined) throw new CinemaError("Cannot gossip: start the server first");
-    if (this.#isGossiping) throw new CinemaError(`Cannot start to gossip: "${this.#id}" does so already`);
+    if (this.#isGossiping) throw new CinemaError(`Cannot start gossip: "${this.#id}" is already gossiping`);
     if (options !== undefined) {
       checkNumber("interval", options.interval, 1);
       checkNumber("suspectTimeout", options.suspectTimeout, 1);
@@ -192,7 +192,7 @@ export class NodeEngine implements ClusterHome {
     signal?.throwIfAborted();
     this.#checkOpen("join");
     if (!this.#isGossiping) this.startGossip(undefined);
-    this.#joining?.giveUp(new JoinError("Cannot go on joining: another join has begun", { code: "closed" }));
+    this.#joining?.giveUp(new JoinError("The join was superseded by a later call of join()", { code: "closed" }));
     this.#joining = undefined;
     const others = [...new Set(seeds)].filter((seed) => seed !== this.core.self.addr && seed !== this.#address);
     if (others.length === 0) return void (this.#isOpenForJoin = false);
@@ -444,7 +444,7 @@ export class NodeEngine implements ClusterHome {
   }
 
   get #server(): Endpoint {
-    if (this.#endpoint === undefined) throw new CinemaError("Cannot talk to others: start the server first");
+    if (this.#endpoint === undefined) throw new CinemaError("Cannot contact other nodes: start the server first");
     return this.#endpoint;
   }
 

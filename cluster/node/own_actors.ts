@@ -75,7 +75,7 @@ export class OwnActors {
   offer(group: string, offer: Offer, actorType: string, isGroup: boolean): void {
     const members = this.#groups.get(group);
     if (members !== undefined && (!isGroup || members.addrs.has(offer.addr))) {
-      const why = isGroup ? "the actor has that name already" : "this node has a group of that name";
+      const why = isGroup ? "the actor is already registered under that name" : "this node has a group of that name";
       throw new TypeError(`Cannot register "${group}": ${why}`);
     }
     const number = members?.free.at(-1) ?? (members === undefined ? 1 : members.names.size + 1);
@@ -141,5 +141,5 @@ export class OwnActors {
 /** Throws if the name is routed already: those routes would be removed when the offer ends. */
 function checkFree(routes: Routes, name: string): void {
   if (routes.refOf(name) === undefined) return;
-  throw new TypeError(`Cannot register "${name}": this node routes to an actor of that name already`);
+  throw new TypeError(`Cannot register "${name}": this node already has an actor of that name`);
 }

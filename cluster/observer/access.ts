@@ -36,7 +36,7 @@ export class Access {
 
   /** Returns an error response or a login redirect, or `undefined` if the request may proceed. */
   async refusal(request: Request, route: Route, info: ObserverRequestInfo | undefined): Promise<Response | undefined> {
-    if (isCrossSite(request)) return text(403, "Refused: another site asks");
+    if (isCrossSite(request)) return text(403, "Refused: cross-site requests are not allowed");
     if (this.#token === undefined) return nonLocalRefusal(request, route, info);
     const bearer = /^bearer +(.+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
     if (bearer !== undefined) return await isSame(bearer, this.#token) ? undefined : unauthorized();
@@ -78,12 +78,12 @@ export class Access {
 
 function checkToken(token: string): void {
   if (token.length < TOKEN_CHARS_MIN || token.length > TOKEN_CHARS_MAX) {
-    const range = `it must have ${TOKEN_CHARS_MIN} to ${TOKEN_CHARS_MAX}`;
+    const range = `its length must be ${TOKEN_CHARS_MIN} to ${TOKEN_CHARS_MAX}`;
     throw new RangeError(`Cannot use a token of ${token.length} characters: ${range}`);
   }
   if (/^[!-~]+$/.test(token)) return;
   throw new TypeError(
-    "Cannot use a token with spaces, or with characters that are not ASCII: no header could carry it",
+    "A token must consist of printable ASCII characters without spaces, because it is sent in a header",
   );
 }
 
@@ -104,17 +104,17 @@ function nonLocalRefusal(
 ): Response | undefined {
   const from = info?.remoteAddr;
   if (from === undefined) {
-    const how = "hand on the second argument of the handler, as in (request, info) => page(request, info)";
-    return text(403, `Refused: it is not known who asks: ${how}, or set a token`);
+    const how = "pass the second argument of the handler, as in (request, info) => page(request, info)";
+    return text(403, `Refused: the client's address is unknown: ${how}, or set a token`);
   }
   const isProxied = [...request.headers.keys()].some((name) => PROXY_HEADER.test(name));
   if (isProxied || from.hostname === undefined || !isLoopbackAddress(from.hostname)) {
-    return text(403, "Refused: without a token, only this machine is answered, and no proxy");
+    return text(403, "Refused: without a token, only direct requests from this machine are allowed");
   }
   // Check the host name too, because another site's name may resolve to this machine (DNS rebinding).
   const host = request.headers.get("host");
   if (isLoopbackName(url.hostname) && (host === null || isLoopbackName(nameOf(host)))) return undefined;
-  return text(403, "Refused: without a token, only localhost and the addresses of it are answered");
+  return text(403, "Refused: without a token, the Host must be localhost or a loopback address");
 }
 
 /** The name in a `Host` header, without its port. */

@@ -119,7 +119,7 @@ function troubleOf(
     case "projection-failed":
       return { kind, about: idText(event.name), error: `event ${event.id}: ${errorText(event.error)}` };
     case "projection-incomplete":
-      return { kind, about: idText(event.name), error: `misses the compacted events of ${event.actors} actors` };
+      return { kind, about: idText(event.name), error: `has missed the compacted events of ${event.actors} actors` };
     case "delivery-failed":
       return {
         kind,

@@ -178,9 +178,11 @@ class ObserverServer {
 
   async handle(request: Request, info: ObserverRequestInfo | undefined): Promise<Response> {
     const { method } = request;
-    if (method !== "GET" && method !== "HEAD") return text(405, "Only GET and HEAD", { allow: "GET, HEAD" });
+    if (method !== "GET" && method !== "HEAD") {
+      return text(405, "Only GET and HEAD are allowed", { allow: "GET, HEAD" });
+    }
     const route = routeOf(request);
-    if (route === undefined) return text(400, "What is asked for has no URL");
+    if (route === undefined) return text(400, "The request's URL is invalid");
     if (request.url.length > URL_CHARS_MAX) return text(414, "The URL is too long");
     const response = await this.#access.refusal(request, route, info) ?? await this.#show(route, method);
     if (method === "GET" || response.body === null) return response;
@@ -206,14 +208,14 @@ class ObserverServer {
     if (isJsonRoute(segment)) {
       const node = url.searchParams.get("node");
       if (node === null || node === this.#nodeId) return json(this.#jsonOf(segment));
-      return this.#otherNodes?.answer(node, segment) ?? text(404, "This process is in no cluster");
+      return this.#otherNodes?.answer(node, segment) ?? text(404, "This process is not in a cluster");
     }
     if (segment === "metrics") return answer(200, this.#prometheus.make(), { "content-type": PROMETHEUS_TYPE });
     if (segment === "events") return method === "HEAD" ? events(null) : this.#stream();
     const name = segment === "" ? "index.html" : segment;
     const asset = Object.hasOwn(ASSETS, name) ? ASSETS[name as keyof typeof ASSETS] : undefined;
     if (asset !== undefined) return answer(200, asset.text, { "content-type": asset.type });
-    return isMountPoint(segment) ? redirect(`${segment}/`) : text(404, "There is nothing here");
+    return isMountPoint(segment) ? redirect(`${segment}/`) : text(404, "Not found");
   }
 
   #jsonOf(route: "state" | "history"): string {
@@ -228,7 +230,7 @@ class ObserverServer {
     }
     const stream = this.#broadcast.open();
     return stream === undefined
-      ? text(503, "Too many look at once", { "retry-after": `${RETRY_AFTER_S}` })
+      ? text(503, "Too many viewers: try again later", { "retry-after": `${RETRY_AFTER_S}` })
       : events(stream);
   }
 

@@ -36,7 +36,7 @@ export function json(body: string): Response {
 /** Redirects to another segment of the same path, dropping the query. */
 export function redirect(segment: string, headers: Readonly<Record<string, string>> = {}): Response {
   // The "./" prefix keeps a segment from being read as a host or a scheme.
-  return text(303, "See the other place", { location: `./${segment}`, ...headers });
+  return text(303, "See Other", { location: `./${segment}`, ...headers });
 }
 
 /** Redirects with a meta refresh, so that the next request counts as same-origin even after a cross-site link. */

@@ -46,6 +46,9 @@ export class Guard {
   #report(error: unknown): void {
     if (this.#hasReported) return;
     this.#hasReported = true;
-    diag.error("Cinema: cannot tell OpenTelemetry of actors; the actors go on, and this is told only once", error);
+    diag.error(
+      "Cinema: reporting to OpenTelemetry failed; actors are not affected, and further failures are not logged",
+      error,
+    );
   }
 }

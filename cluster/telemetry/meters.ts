@@ -108,7 +108,7 @@ export class Meters implements Disposable {
     this.bytes = count("cinema.remote.io", "By", "Bytes of those frames, before encryption");
     this.connections = meter.createUpDownCounter("cinema.remote.connections", {
       unit: "{connection}",
-      description: "Connections that have shaken hands and are open",
+      description: "Open connections that have completed their handshake",
     });
     this.commits = meter.createHistogram("cinema.durable.commit.duration", seconds("How long the store took"));
     this.commitTurns = meter.createHistogram("cinema.durable.commit.size", {

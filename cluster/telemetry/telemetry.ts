@@ -196,7 +196,7 @@ function attributesOf({ target, messageType, server }: RemoteMessage): Attribute
  */
 export function startTelemetry(options?: TelemetryOptions): Telemetry {
   const { spans = true, metrics = true, legacyAttributes = true } = options ?? {};
-  if (currentInstrument() !== undefined) throw new CinemaError("Cannot start telemetry: it is on already");
+  if (currentInstrument() !== undefined) throw new CinemaError("Cannot start telemetry: it is already running");
   const guard = new Guard();
   const meters = metrics ? guard.get(() => new Meters(guard), undefined) : undefined;
   const instrument = new OpenInstrument({

@@ -221,7 +221,7 @@ export class Engine {
     const { network, trace } = this.#parts;
     const { from, to } = connection;
     if (this.#isGone(connection) || connection.isOpen) return;
-    if (this.now >= endsAt) return this.#fail(connection, "nobody has answered", false);
+    if (this.now >= endsAt) return this.#fail(connection, "the connection timed out", false);
     const again = (at: number) => this.at(Math.min(at, endsAt), () => this.#dial(connection, endsAt));
     if (!this.#isLinked(from, to) || !network.mayConnect(from.name, to.name) || to.state === "dark") {
       return again(this.now + RETRY_MS);

@@ -117,13 +117,13 @@ export class Judge {
   #checkAlive(observer: SimulatedHost, { id, uid }: MemberRecord, before: MemberRecord | undefined): void {
     const { fail, now, graceMs } = this.#options;
     const start = `${id} ${uid}`;
-    if (!this.#starts.has(start)) fail(`${observer.name} believes in a start of ${id} that never was`);
+    if (!this.#starts.has(start)) fail(`${observer.name} knows a run of ${id} that never existed`);
     const forgottenAt = this.#forgotten.get(start);
     // Stale gossip may reach a node that is new or did not know this run, and any node after a network fault.
     const isCalm = now() - this.#changedAt >= graceMs;
     if (forgottenAt === undefined || before?.uid !== uid || !isCalm) return;
     const isNew = (this.#starts.get(`${observer.id} ${observer.uid}`) ?? 0) > forgottenAt;
-    if (!isNew) fail(`${observer.name} believes that ${id} is back: it is dead`);
+    if (!isNew) fail(`${observer.name} believes that ${id} is back, but it is dead`);
   }
 
   #checkDown(observer: SimulatedHost, { id, uid }: MemberRecord, wasBelieved: boolean): void {
@@ -154,7 +154,7 @@ export class Judge {
       subject: subject.name,
       isObserverHealthy: !isLately(observer.pausedAt),
     });
-    if (!countsFalseDowns) fail(`${observer.name} takes ${subject.name} for down, which is healthy and connected`);
+    if (!countsFalseDowns) fail(`${observer.name} declared ${subject.name} down, although it is healthy and connected`);
   }
 
   /**

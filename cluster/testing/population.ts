@@ -51,7 +51,7 @@ export class Population {
   /** Starts a process, on a new host or on one whose process has ended. */
   start(name: string, id: string): SimulatedHost {
     const known = this.hosts.get(name);
-    if (known?.isThere === true) throw new TypeError(`Cannot start ${name}: it runs`);
+    if (known?.isThere === true) throw new TypeError(`Cannot start ${name}: it is already running`);
     const { config, random, now } = this.#options;
     const uid = 1 + Math.floor(random.next() * UID_MAX);
     const [addr, cluster, entriesMax] = [addrOf(name), CLUSTER_TAG, ENTRIES_MAX];

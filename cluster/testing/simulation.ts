@@ -136,7 +136,7 @@ export class Simulation {
   async start<T>(host: string, program: (process: SimulatedProcess) => T | Promise<T>, limitMs = 60_000): Promise<T> {
     const known = this.#processes.get(host);
     if (known !== undefined && !known.isOver) {
-      throw new TypeError(`Cannot start a process on "${host}": one runs there`);
+      throw new TypeError(`Cannot start a process on "${host}": one is already running there`);
     }
     const random = new SeededRandom(Math.floor(this.#random.next() * 2 ** 32));
     const process = new Process(host, known?.index ?? this.#processes.size, this.#timeline, random);
@@ -186,7 +186,7 @@ export class Simulation {
     await this.#timeline.settle();
     while (!holds()) {
       const isMoving = await this.#timeline.step(start + limitMs);
-      if (!isMoving && !holds()) this.fail(`What was waited for did not come within ${limitMs} ms: ${holds}`);
+      if (!isMoving && !holds()) this.fail(`The condition was not met within ${limitMs} ms: ${holds}`);
     }
     return this.now - start;
   }

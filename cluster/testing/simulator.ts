@@ -138,7 +138,7 @@ export class ClusterSimulator {
     refuseText("everyMs", everyMs);
     const start = this.now;
     while (!condition()) {
-      if (this.now - start >= limitMs) this.fail(`What was waited for did not come within ${limitMs} ms: ${condition}`);
+      if (this.now - start >= limitMs) this.fail(`The condition was not met within ${limitMs} ms: ${condition}`);
       this.#engine.runTo(this.now + everyMs);
     }
     return this.now - start;
@@ -296,7 +296,9 @@ export class ClusterSimulator {
   check(): void {
     for (const { name, core, isThere } of this.#population.hosts.values()) {
       const size = isThere ? core.newsSize : 0;
-      if (size > updatesMax(core.members, this.#config)) this.fail(`${name} keeps ${size} pieces of news`);
+      if (size > updatesMax(core.members, this.#config)) {
+        this.fail(`${name} has ${size} gossip updates queued, which exceeds the limit`);
+      }
     }
   }
 

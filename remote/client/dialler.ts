@@ -116,7 +116,7 @@ export class Dialler {
     const expected = this.#expected;
     if (expected === undefined || (expected.node === node && expected.uid === uid)) return dialled;
     dialled.connection.close();
-    const which = expected.node === node ? "a later or earlier start of it" : `the node "${node}"`;
-    throw new ConnectError(`Cannot reach the node "${expected.node}": ${which} is there`);
+    const which = expected.node === node ? "another run of that node" : `the node "${node}"`;
+    throw new ConnectError(`Cannot reach the node "${expected.node}": its address now belongs to ${which}`);
   }
 }

@@ -205,7 +205,7 @@ export class Outbox {
 
   #reportUnhandled(message: AnyMessage, error: unknown): void {
     const { target, outcome } = error instanceof MessageError ? error : { target: "", outcome: "unknown" as const };
-    if (!this.events.isObserved) console.error(`An ask has failed: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`);
+    if (!this.events.isObserved) console.error(`An ask failed: ${lineOf(textOf(error), LOGGED_CHARS_MAX)}`);
     this.deadLetter(target, message, outcome, error);
   }
 
@@ -251,7 +251,7 @@ export class Outbox {
    * the current connection ends, or immediately if there is none.
    */
   endWithSession(cause: unknown): void {
-    this.#closed = { reason: "it takes nothing new", cause };
+    this.#closed = { reason: "the server is shutting down", cause };
     this.#endsWithSession = true;
     if (this.#session === undefined) this.#rejectAll();
   }
@@ -383,7 +383,8 @@ export class Outbox {
     const bytes = outgoing.about === undefined ? outgoing.payload.length : 1;
     if (this.#waiting < waitingMax && this.#waitingBytes + bytes <= waitingBytesMax) return undefined;
     const { target, messageType } = aboutOf(outgoing);
-    const message = `Cannot wait for room to send "${messageType}" to ${target}: too many wait already`;
+    const limit = this.#waiting < waitingMax ? `${waitingBytesMax} bytes (sendBytesMax)` : `${waitingMax} (maxWaiting)`;
+    const message = `Cannot send "${messageType}" to ${target}: too many messages are waiting; the limit is ${limit}`;
     return new MailboxFullError(message, { target, messageType });
   }
 

@@ -68,7 +68,7 @@ export class ConnectionPool implements AsyncDisposable {
     const { signal } = this.#closed;
     if (signal.aborted) return Promise.reject(new ConnectError(`Cannot connect to ${address}: the pool is closed`));
     if (this.#clients.size >= maxConnections) {
-      const text = `the pool has ${maxConnections} connection${maxConnections === 1 ? "" : "s"} already`;
+      const text = `the pool is full (maxConnections is ${maxConnections})`;
       return Promise.reject(new ConnectError(`Cannot connect to ${address}: ${text}`));
     }
     const connecting = RemoteClient.connect({ ...this.#options, hostname, port, signal });
@@ -85,7 +85,7 @@ export class ConnectionPool implements AsyncDisposable {
    */
   async close(options?: CloseOptions): Promise<void> {
     checkTimeout(options?.timeout);
-    this.#closed.abort(new ConnectError("Cannot connect: the pool has closed"));
+    this.#closed.abort(new ConnectError("Cannot connect: the pool is closed"));
     const closing = [...this.#clients.values()].map(async (connecting) => (await connecting).close(options));
     // A failed attempt leaves nothing to close, and its error goes to the caller of `connect`.
     await Promise.allSettled(closing);

@@ -228,7 +228,7 @@ export class ClientAddr implements Loaded {
       const keyBytes = 3 * key.length;
       const bytes = payload.length + route.length + MESSAGE_OVERHEAD + traceBytes + keyBytes;
       const limit = this.#client.frameBytesMax();
-      if (bytes > limit) throw new RangeError(`It takes a frame of ${bytes} bytes: the limit is ${limit}`);
+      if (bytes > limit) throw new RangeError(`It needs a frame of ${bytes} bytes: the limit is ${limit}`);
       const { large } = this.#client;
       const target = large === undefined ? this.#target : this.#target.targetFor(payload.length > largeBytes, large);
       return {

@@ -41,7 +41,7 @@ export function writableTo(addr: StreamedAddr): WritableStream<AnyMessage> {
       const about = { target: addr.id, messageType: typeOf(message) };
       const text = `Cannot send "${about.messageType}" to ${about.target}`;
       if (result === "refused") throw refusedMessage(about.target, about.messageType, undefined);
-      if (result === "full") throw new MailboxFullError(`${text}: too many wait already`, about);
+      if (result === "full") throw new MailboxFullError(`${text}: too many messages are waiting`, about);
       throw new MailboxClosedError(`${text}: there is no connection`, about);
     },
     close: async () => {

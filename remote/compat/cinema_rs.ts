@@ -25,7 +25,7 @@ export const CINEMA_RS: PeerProtocol = {
     const node = `${hostname}:${port}`;
     const peer = { node, uid: `${node}#${++clients}`, epoch: 1, frameBytesMax };
     const refusal = admit(peer);
-    if (refusal !== undefined) throw new CinemaError(`Cannot take a connection: ${refusal.message}`);
+    if (refusal !== undefined) throw new CinemaError(`Cannot accept a connection: ${refusal.message}`);
     return { connection, decoder: new FrameDecoder(frameBytesMax), peer };
   },
   openClientSession: (writer, effects, options, node) => new CinemaRsClientSession(writer, effects, options, node),

@@ -184,13 +184,13 @@ export class Acceptor {
   async #shakeHands(incoming: IncomingConnection): Promise<Connected<ClientPeer>> {
     const { clock, handshakeTimeout = HANDSHAKE_TIMEOUT_MS, maxHandshakes = HANDSHAKES_MAX } = this.#options;
     const { server, keys, random, frameBytesMax = FRAME_BYTES_MAX, keyBlocksMax } = this.#options;
-    const late = () => incoming.end(new CinemaError(`Cannot shake hands within ${handshakeTimeout} ms`));
+    const late = () => incoming.end(new CinemaError(`The handshake did not finish within ${handshakeTimeout} ms`));
     const timer = clock.schedule(handshakeTimeout, late);
     this.#handshakes.add(incoming);
     // An honest client is done within milliseconds, so the oldest handshake is the least likely to succeed.
     if (this.#handshakes.size > maxHandshakes) {
       const [oldest] = this.#handshakes;
-      oldest!.end(new CinemaError(`Too many handshakes: ${maxHandshakes} are under way`));
+      oldest!.end(new CinemaError(`Too many handshakes: ${maxHandshakes} are in progress`));
       this.#handshakes.delete(oldest!);
     }
     try {
@@ -224,13 +224,15 @@ export class Acceptor {
     const older = this.#clients.get(uid);
     if (this.#isClosing) return { code: "closing", message: "The server is closing" };
     if (older === undefined && this.#clients.size >= maxConnections) {
-      const text = maxConnections === 1 ? "is 1 connection" : `are ${maxConnections} connections`;
-      return { code: "connections", message: `There ${text} already` };
+      return { code: "connections", message: `The server is full (maxConnections is ${maxConnections})` };
     }
     if (older !== undefined && older.peer!.epoch >= epoch) {
-      return { code: "epoch", message: `There is a session of epoch ${older.peer!.epoch}: this one is of ${epoch}` };
+      return {
+        code: "epoch",
+        message: `The client has a session of epoch ${older.peer!.epoch}, which supersedes ${epoch}`,
+      };
     }
-    older?.end(new CinemaError("The client has connected anew"));
+    older?.end(new CinemaError("The client has reconnected"));
     incoming.peer = peer;
     this.#clients.set(uid, incoming);
     return undefined;

@@ -57,7 +57,9 @@ export class MessageRouter {
     const { name, node } = handler;
     const routes = this.#routes;
     if (routes.node !== undefined && routes.node !== node) {
-      throw new TypeError(`Cannot route to "${name}" of the node ${node}: the other routes are of ${routes.node}`);
+      throw new TypeError(
+        `Cannot route to "${name}" of the node ${node}: the other routes belong to the node ${routes.node}`,
+      );
     }
     routes.add(name, ref, table.values());
     routes.node = node;

@@ -187,13 +187,13 @@ function check(options: BindOptions): Address {
   const at = `Cannot listen on ${hostname}:${port}`;
   if (tls === undefined) {
     throw new BindError(
-      `${at} without key and tls: others can reach it, and could call every actor. Give \`key\`, or \`tls\` with ` +
-        "`ca`, or say `insecure: true`",
+      `${at} without key or tls: anyone who can reach it could call every actor. Set \`key\`, or \`tls\` with ` +
+        "`ca`, or `insecure: true`",
     );
   }
   throw new BindError(
-    `${at} with tls alone: it does not tell who calls, so that others could call every actor. Give \`tls.ca\`, so ` +
-      "that clients must show a certificate, or `key`, or say `insecure: true`",
+    `${at} with tls alone: clients are not authenticated, so anyone could call every actor. Set \`tls.ca\` ` +
+      "to require client certificates, or `key`, or `insecure: true`",
   );
 }
 

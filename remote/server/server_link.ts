@@ -141,7 +141,11 @@ export class ServerLink implements LinkSession, ChannelPeer {
     const budget = this.#unfinished;
     budget.add(bytes - budget.used);
     // Pausing would not free the budget, because an incomplete frame can only complete by further reading.
-    if (budget.isSpent) throw new CinemaError("Cannot take more of a frame: all connections have too much of others");
+    if (budget.isSpent) {
+      throw new CinemaError(
+        "Cannot receive the rest of a frame: incomplete frames have filled the server's receive buffers",
+      );
+    }
   }
 
   pauseReading(): Promise<void> | undefined {
@@ -279,7 +283,7 @@ export class ServerLink implements LinkSession, ChannelPeer {
       if (!this.#isOver) this.#session.reply(message, payload, replyName);
       this.#checkIfDone();
     } else {
-      const text = `it has ${payload.length} bytes, and the asker takes frames of ${frameBytesMax}`;
+      const text = `it has ${payload.length} bytes, but the client's frameBytesMax is ${frameBytesMax}`;
       this.#replyLost(message, text, undefined);
     }
   }

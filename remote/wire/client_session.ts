@@ -182,7 +182,10 @@ export class ClientSession<A, T> {
     else if (envelope.fault !== undefined) this.#refuse(envelope, envelope.fault);
     else if (envelope.control === "goodbye") this.#close();
     else {
-      throw new WireError("malformed", "Cannot take a frame from the server: it is no answer, grant, fault or control");
+      throw new WireError(
+        "malformed",
+        "Unexpected frame from the server: expected a reply, a grant, a fault or a control frame",
+      );
     }
   }
 
@@ -256,7 +259,7 @@ export class ClientSession<A, T> {
   #existingWindow(target: string): SendWindow<T> {
     const window = this.#windows.get(target);
     if (window !== undefined) return window;
-    throw new WireError("malformed", `Cannot take a grant or fault for "${target}": nothing was sent there`);
+    throw new WireError("malformed", `Unexpected grant or fault for "${target}": nothing was sent to it`);
   }
 }
 
@@ -336,8 +339,8 @@ export class SendWindow<T> {
    */
   grant({ accepted, messages, bytes }: Credit): boolean {
     if (accepted > this.#sent) {
-      const told = `${accepted} messages for ${this.target}: ${this.#sent} were sent`;
-      throw new WireError("malformed", `Cannot believe a grant that confirms ${told}`);
+      const told = `${accepted} messages for ${this.target}, but only ${this.#sent} were sent`;
+      throw new WireError("malformed", `Invalid grant: it acknowledges ${told}`);
     }
     const hadRoom = this.hasRoom;
     // Grants may arrive late or twice, so the limits never decrease.

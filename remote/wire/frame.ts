@@ -329,7 +329,9 @@ const HANDSHAKE_BYTES_MAX = 4_096;
 /** Merges two encoded protobuf messages, which is the same as concatenating them. */
 function joined(before: Uint8Array | undefined, next: Uint8Array): Uint8Array {
   if (before === undefined) return next;
-  if (before.length + next.length > HANDSHAKE_BYTES_MAX) throw malformed("a handshake in parts is too long");
+  if (before.length + next.length > HANDSHAKE_BYTES_MAX) {
+    throw malformed("the parts of a handshake message exceed its size limit");
+  }
   return new Uint8Array([...before, ...next]);
 }
 

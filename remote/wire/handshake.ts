@@ -137,7 +137,7 @@ export class ClientHandshake {
 
   /** Sends the hello. */
   start(): readonly Effect[] {
-    if (this.#leave() !== "new") return fail("malformed", "The handshake has begun already");
+    if (this.#leave() !== "new") return fail("malformed", "The handshake has already started");
     this.#state = "hello-sent";
     return [{ kind: "send", message: this.#hello }];
   }
@@ -155,12 +155,12 @@ export class ClientHandshake {
       if (message.step === "welcome") return this.#onWelcome(message, state);
     }
     if (message.step === "challenge" && state === "hello-sent") return this.#onChallenge(message);
-    return fail("malformed", `The server has sent a ${message.step} out of turn`);
+    return fail("malformed", `The server sent an unexpected ${message.step}`);
   }
 
   /** Continues after the server's proof has been checked. */
   verified(isValid: boolean): readonly Effect[] {
-    if (this.#leave() !== "verifying") return fail("malformed", "A verdict has come out of turn");
+    if (this.#leave() !== "verifying") return fail("malformed", "A proof was verified out of order");
     if (!isValid) return fail("key", "The server cannot prove that it has the key");
     this.#state = "signing";
     const { key } = this.#agreement!;
@@ -169,7 +169,7 @@ export class ClientHandshake {
 
   /** Continues after the client's proof has been computed. */
   signed(proof: Uint8Array): readonly Effect[] {
-    if (this.#leave() !== "signing") return fail("malformed", "A proof was made out of turn");
+    if (this.#leave() !== "signing") return fail("malformed", "A proof was created out of order");
     this.#state = "proved";
     return [{ kind: "send", message: { step: "proof", proof } }, this.#agreement!.seal()];
   }
@@ -183,10 +183,12 @@ export class ClientHandshake {
 
   #onChallenge(challenge: Challenge): readonly Effect[] {
     const { keyIds, nonce } = this.#hello;
-    if (!isSupported(challenge.version)) return fail("version", `The server has chosen version ${challenge.version}`);
-    if (keyIds.length === 0) return fail("key", "The server asks for a key, and there is none");
+    if (!isSupported(challenge.version)) {
+      return fail("version", `The server chose the unsupported version ${challenge.version}`);
+    }
+    if (keyIds.length === 0) return fail("key", "The server requires a key: set `key` on the client");
     const key = keyIds.findIndex((id) => isSame(id, challenge.keyId));
-    if (key === -1) return fail("key", "The server has chosen a key that was not offered");
+    if (key === -1) return fail("key", "The server chose a key that the client did not offer");
     this.#state = "verifying";
     this.#agreement = new Agreement(key, nonce, encodeHandshake(this.#hello), challenge);
     return [{ kind: "verify", key, data: this.#agreement.signedBy("server"), proof: challenge.proof }];
@@ -194,9 +196,11 @@ export class ClientHandshake {
 
   #onWelcome(welcome: Welcome, state: "hello-sent" | "proved"): readonly Effect[] {
     if (state === "hello-sent" && this.#hello.keyIds.length > 0) {
-      return fail("key", "The server has not proved that it has the key");
+      return fail("key", "The server did not prove that it has the key");
     }
-    if (!isSupported(welcome.version)) return fail("version", `The server has chosen version ${welcome.version}`);
+    if (!isSupported(welcome.version)) {
+      return fail("version", `The server chose the unsupported version ${welcome.version}`);
+    }
     return [{ kind: "done", peer: welcome }];
   }
 }
@@ -206,7 +210,7 @@ function isSupported(version: number): boolean {
 }
 
 function refused({ code, message }: Refusal): readonly Effect[] {
-  return fail(failureOf(code), message === "" ? "The server has refused" : message);
+  return fail(failureOf(code), message === "" ? "The server refused the connection" : message);
 }
 
 /** The identity that a server presents. */
@@ -242,20 +246,20 @@ export class ServerHandshake {
       const { key } = this.#agreement!;
       return [{ kind: "verify", key, data: this.#agreement!.signedBy("client"), proof: message.proof }];
     }
-    const text = `The client has sent a ${message.step} out of turn`;
+    const text = `The client sent an unexpected ${message.step}`;
     return state === "over" ? fail("malformed", text) : refuse("malformed", text);
   }
 
   /** Continues after the server's proof has been computed. */
   signed(proof: Uint8Array): readonly Effect[] {
-    if (this.#leave() !== "signing") return fail("malformed", "A proof was made out of turn");
+    if (this.#leave() !== "signing") return fail("malformed", "A proof was created out of order");
     this.#state = "challenged";
     return [{ kind: "send", message: { ...this.#challenge!, proof } }];
   }
 
   /** Continues after the client's proof has been checked. */
   verified(isValid: boolean): readonly Effect[] {
-    if (this.#leave() !== "verifying") return fail("malformed", "A verdict has come out of turn");
+    if (this.#leave() !== "verifying") return fail("malformed", "A proof was verified out of order");
     // No answer: a client without the key must not learn anything.
     if (!isValid) return fail("key", "The client cannot prove that it has the key");
     this.#state = "deciding";
@@ -264,7 +268,7 @@ export class ServerHandshake {
 
   /** Welcomes the client, or sends `refusal` if there is one. */
   decided(refusal: Omit<Refusal, "step"> | undefined): readonly Effect[] {
-    if (this.#leave() !== "deciding") return fail("malformed", "A decision was made out of turn");
+    if (this.#leave() !== "deciding") return fail("malformed", "The connection was accepted or refused out of order");
     if (refusal !== undefined) return refuse(refusal.code, refusal.message);
     const hello = this.#hello!;
     const renewal = hello.renewsKeys === true ? { renewsKeys: true } : {};
@@ -283,20 +287,22 @@ export class ServerHandshake {
     const { keyIds: own, nonce } = this.#options;
     const { keyIds: offered } = hello;
     const key = own.findIndex((id) => offered.some((other) => isSame(id, other)));
-    if (own.length === 0 && offered.length > 0) return refuse("no-key", "The server has no key");
+    if (own.length === 0 && offered.length > 0) {
+      return refuse("no-key", "The client offered a key, but the server has none");
+    }
     if (own.length > 0 && key === -1) {
-      const named = offered.length === 0 ? "none was" : "it has none of those that were";
-      return refuse("key", `The server asks for a key, and ${named} offered`);
+      const named = offered.length === 0 ? "the client offered none" : "none of the client's keys matches";
+      return refuse("key", `The server requires a key, but ${named}`);
     }
     if (hello.versionMin > VERSION_MAX || hello.versionMax < VERSION_MIN) {
-      return refuse("version", `The server speaks the versions ${VERSION_MIN} to ${VERSION_MAX} of the protocol`);
+      return refuse("version", `The server supports only protocol versions ${VERSION_MIN} to ${VERSION_MAX}`);
     }
     this.#hello = hello;
     if (key === -1) {
       this.#state = "deciding";
       return [{ kind: "decide", hello }];
     }
-    if (hello.nonce.length === 0) return refuse("malformed", "The client offers a key without a nonce");
+    if (hello.nonce.length === 0) return refuse("malformed", "The client offered a key without a nonce");
     const { node, uid } = this.#identity;
     const version = versionFor(hello);
     this.#challenge = { step: "challenge", version, node, uid, nonce, keyId: own[key]!, proof: NOTHING };

@@ -132,7 +132,7 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeMessage {
   try {
     decoded = cinema.Handshake.decode(bytes);
   } catch (cause) {
-    throw new WireError("malformed", "Cannot decode a step of the handshake", { cause });
+    throw new WireError("malformed", "Cannot decode a handshake message", { cause });
   }
   switch (decoded.step) {
     case "hello":
@@ -146,7 +146,7 @@ export function decodeHandshake(bytes: Uint8Array): HandshakeMessage {
     case "refusal":
       return decodeRefusal(decoded.refusal);
     default:
-      throw malformed("it has none that is known");
+      throw malformed("its type is unknown");
   }
 }
 
@@ -231,5 +231,5 @@ function sized(what: string, bytes: Uint8Array, length: number): Uint8Array {
 }
 
 function malformed(why: string): WireError {
-  return new WireError("malformed", `Cannot take a step of the handshake: ${why}`);
+  return new WireError("malformed", `Invalid handshake message: ${why}`);
 }

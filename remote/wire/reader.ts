@@ -44,7 +44,7 @@ export class Reader {
       return first;
     }
     const tag = this.uint();
-    if (tag > 0xFFFF_FFFF || tag < 8) throw malformed(`${tag} is no tag`);
+    if (tag > 0xFFFF_FFFF || tag < 8) throw malformed(`${tag} is not a valid tag`);
     return Number(tag);
   }
 
@@ -90,7 +90,7 @@ export class Reader {
   delimited(): number {
     const isShort = this.at < this.end && this.bytes[this.at]! < 0x80;
     const length = isShort ? this.bytes[this.at++]! : Number(this.uint());
-    if (length > this.end - this.at) throw malformed("a field is cut off");
+    if (length > this.end - this.at) throw malformed("a field is truncated");
     const start = this.at;
     this.at += length;
     return start;
@@ -104,22 +104,22 @@ export class Reader {
     else if (kind === DELIMITED) this.delimited();
     else if (kind === FIXED32) this.#move(4);
     else if (kind === START_GROUP) this.#skipGroup(tag, depth);
-    else throw malformed(kind === END_GROUP ? "a group ends that has not begun" : `${kind} is no kind of field`);
+    else throw malformed(kind === END_GROUP ? "a group ends without a start" : `${kind} is not a valid wire type`);
   }
 
   #skipGroup(start: number, depth: number): void {
-    if (depth === DEPTH_MAX) throw malformed(`groups lie more than ${DEPTH_MAX} deep`);
+    if (depth === DEPTH_MAX) throw malformed(`groups are nested more than ${DEPTH_MAX} deep`);
     const end = start - START_GROUP + END_GROUP;
     for (let tag = this.tag(); tag !== end; tag = this.tag()) this.skip(tag, depth + 1);
   }
 
   #move(count: number): void {
-    if (count > this.end - this.at) throw malformed("a field is cut off");
+    if (count > this.end - this.at) throw malformed("a field is truncated");
     this.at += count;
   }
 
   #byte(bytes: Uint8Array): number {
-    if (this.at >= this.end) throw malformed("a number is cut off");
+    if (this.at >= this.end) throw malformed("a number is truncated");
     return bytes[this.at++]!;
   }
 }

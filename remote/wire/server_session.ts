@@ -152,7 +152,7 @@ export class ServerSession implements ServerSide {
   receive(envelope: Envelope): void {
     if (envelope.control === "cancel") this.#cancel(envelope.correlationId);
     else if (envelope.messageType !== "" && !envelope.isResponse) this.#message(envelope);
-    else throw new WireError("malformed", "Cannot take a frame from the client: it is neither a message nor control");
+    else throw new WireError("malformed", "Unexpected frame from the client: expected a message or a control frame");
   }
 
   acknowledge({ window, sequence, envelope }: Inbound): void {
@@ -218,12 +218,17 @@ export class ServerSession implements ServerSide {
       if (this.#asks.has(correlationId)) {
         throw new WireError(
           "malformed",
-          `Cannot take a second ask with the number ${correlationId}: the first is open`,
+          `Duplicate ask: the id ${correlationId} is still in use`,
         );
       }
       this.#asks.set(correlationId, message);
       if (this.#asks.size > this.#options.asksMax) {
-        this.fault(message, { code: "busy", message: `${this.#asks.size - 1} asks are in hand`, name: "", detail: "" });
+        this.fault(message, {
+          code: "busy",
+          message: `${this.#asks.size - 1} asks are already in progress`,
+          name: "",
+          detail: "",
+        });
         return this.acknowledge(message);
       }
     }
@@ -233,7 +238,7 @@ export class ServerSession implements ServerSide {
   #cancel(correlation: number | bigint): void {
     const ask = this.#asks.get(correlation);
     this.#asks.delete(correlation);
-    ask?.cancel?.(new CinemaError("The asker has given up"));
+    ask?.cancel?.(new CinemaError("The sender cancelled the ask"));
   }
 
   #grant(window: ReceiveWindow): void {
@@ -246,8 +251,8 @@ export class ServerSession implements ServerSide {
   #refuseUnknownName(envelope: Envelope): void {
     const { correlationId, targetActor } = envelope;
     const text =
-      `no actor is routed as "${targetActor}", nor under ${UNKNOWN_NAMES_MAX} other names that were used on this ` +
-      "connection: that is its limit";
+      `no actor is routed as "${targetActor}", and this connection has reached its limit of ${UNKNOWN_NAMES_MAX} ` +
+      "unknown names";
     const reason = { code: "no-such-actor", message: text, name: "NoRouteError", detail: "" } as const;
     const fault = truncateFault(reason, this.#options.frameBytesMax - FAULT_OVERHEAD);
     if (correlationId === 0) this.#writer.append({ targetActor, fault: { ...fault, sequence: 1 } });
@@ -354,7 +359,7 @@ export class ReceiveWindow {
     if (this.#received >= this.#messagesMax || this.#receivedBytes >= this.#bytesMax) {
       throw new WireError(
         "malformed",
-        `Cannot take message ${this.#received + 1} for ${this.target}: it had no credit`,
+        `Message ${this.#received + 1} for ${this.target} was sent without credit`,
       );
     }
     this.#receivedBytes += bytes;

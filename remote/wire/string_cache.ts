@@ -74,6 +74,6 @@ export function decodeUtf8(bytes: Uint8Array): string {
   try {
     return UTF8.decode(bytes);
   } catch (cause) {
-    throw new WireError("malformed", "Cannot decode a text: it is no UTF-8", { cause });
+    throw new WireError("malformed", "Cannot decode a string: it is not valid UTF-8", { cause });
   }
 }

@@ -65,7 +65,7 @@ export class ActorContext implements Context<AnyMessage> {
   stopChild(addr: AnyAddr): void {
     this.#incarnation.check("stop a child");
     const child = cellOf(addr);
-    if (child?.parent !== this.#cell) throw new TypeError(`Cannot stop ${addr.id}: it is no child of ${this.id}`);
+    if (child?.parent !== this.#cell) throw new TypeError(`Cannot stop ${addr.id}: it is not a child of ${this.id}`);
     child.requestStop("stopped");
   }
 
@@ -106,5 +106,5 @@ export class ActorContext implements Context<AnyMessage> {
 function remoteOf(ref: ActorRef<never>): Watchable {
   const watchable = watchableOf(ref);
   if (watchable !== undefined) return watchable;
-  throw new TypeError(`Cannot watch ${ref?.id}: it is no address of this process or of a cluster`);
+  throw new TypeError(`Cannot watch ${ref?.id}: it is not the address of a local actor or of an actor in a cluster`);
 }

@@ -150,7 +150,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     const { messageType } = this;
     const { id: target } = this.to;
     if (by !== undefined && by.wasToldToEnd(error)) return void this.fail(gaveUpError(target, messageType));
-    const text = `Cannot answer "${messageType}": ${target} has rejected its LateReply: ${firstCauseOf(error)}`;
+    const text = `Cannot answer "${messageType}": ${target} rejected its LateReply: ${firstCauseOf(error)}`;
     this.fail(new ActorFailedError(text, { target, messageType, cause: error }));
   }
 
@@ -282,7 +282,7 @@ export function failOpenAsks(cell: Cell): void {
 
 function failOpen({ id: target }: Cell, ask: Ask): void {
   const { messageType } = ask;
-  const text = `Cannot answer "${messageType}": ${target} has ended or restarted before it settled its LateReply`;
+  const text = `Cannot answer "${messageType}": ${target} ended or restarted before settling its LateReply`;
   ask.fail(new HandlerAbandonedError(text, { target, messageType }));
 }
 
@@ -313,7 +313,7 @@ function isBelow(asker: Cell | undefined, cell: Cell): boolean {
 
 /** The error of a handler, or of a late reply, that ended with the reason of the signal. */
 export function gaveUpError(target: string, messageType: string): HandlerAbandonedError {
-  const text = `Cannot answer "${messageType}": its handler gave up, because ${target} was to end`;
+  const text = `Cannot answer "${messageType}": its handler was aborted, because ${target} is stopping`;
   return new HandlerAbandonedError(text, { target, messageType });
 }
 

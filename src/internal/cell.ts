@@ -38,7 +38,7 @@ export function spawnCell(
   given: SpawnOptions<never> = DEFAULT_OPTIONS,
 ): Cell {
   if (typeof factory !== "function") {
-    throw new TypeError("Cannot spawn: a factory is needed, a function that makes the actor, so that it can restart");
+    throw new TypeError("Cannot spawn: expected a function that creates the actor, such as () => new Counter()");
   }
   // A copy, because the caller may change the object for the next actor, and this one's name and bounds must not
   // change.
@@ -60,7 +60,9 @@ function checkLifeOptions(options: SpawnOptions<never>): void {
     throw new TypeError("Cannot spawn: strategy must be a SupervisorStrategy");
   }
   if (children !== undefined && !["one-for-one", "one-for-all", "rest-for-one"].includes(children)) {
-    throw new TypeError(`Cannot spawn: "${children}" is no policy for children`);
+    throw new TypeError(
+      `Cannot spawn: children must be "one-for-one", "one-for-all" or "rest-for-one", but is "${children}"`,
+    );
   }
   checkStopOrder(stopOrder);
   if (stopTimeout !== undefined) checkNumber("stopTimeout", stopTimeout, { orInfinity: true });
@@ -76,7 +78,7 @@ export function checkStopOrder(order: StopOrder | undefined): void {
 
 /** Replaces the factory of an ended actor. */
 function noFactory(): never {
-  throw new TypeError("Cannot make an actor: it has ended");
+  throw new TypeError("Cannot restart an actor that has ended");
 }
 
 /** Called when an actor has ended. Most actors have at most one, so a single callback is stored without a set. */

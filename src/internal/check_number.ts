@@ -34,7 +34,7 @@ export function checkNumber(option: string, value: unknown, rule: NumberRule = {
   }
   const kind = `${isWhole ? "a whole" : orInfinity ? "a" : "a finite"} number`;
   const range = above === undefined ? `>= ${min}` : `> ${above}`;
-  const hint = typeof value === "string" ? ", not text" : "";
+  const hint = typeof value === "string" ? ", not a string" : "";
   throw new RangeError(
     `Cannot use ${shown(value)} as ${option}: it must be ${kind} ${range}${orInfinity ? " or Infinity" : ""}${hint}`,
   );
@@ -43,7 +43,7 @@ export function checkNumber(option: string, value: unknown, rule: NumberRule = {
 /** Throws a `RangeError` for text, where any number is allowed or the range is checked separately. */
 export function refuseText(name: string, value: unknown): void {
   if (typeof value !== "string") return;
-  throw new RangeError(`Cannot use ${shown(value)} as ${name}: it must be a number, not text`);
+  throw new RangeError(`Cannot use ${shown(value)} as ${name}: it must be a number, not a string`);
 }
 
 function shown(value: unknown): string {

@@ -25,11 +25,11 @@ export class Children {
   /** Makes sure that a label is well formed and free. */
   checkName(name: string): void {
     if (typeof name !== "string" || name === "" || name.includes("/")) {
-      throw new TypeError(`Cannot use "${name}" as a name: it must be a string, not empty and without "/"`);
+      throw new TypeError(`Cannot use "${name}" as a name: it must be a non-empty string without "/"`);
     }
     const sibling = this.#names?.get(name);
     if (sibling === undefined) return;
-    const holder = sibling.isAlive ? "a living sibling" : "a sibling that is stopping still";
+    const holder = sibling.isAlive ? "a running sibling" : "a sibling that is still stopping";
     throw new NameTakenError(`Cannot spawn "${name}": ${holder} has that name`);
   }
 

@@ -113,7 +113,9 @@ export class Incarnation implements TimerHome, StreamHome {
   /** Starts a timer. */
   startTimer(message: AnyMessage, ms: number, everyMs?: number): Timer {
     this.check("start a timer");
-    if (typeof message?.type !== "string") throw new TypeError("Cannot start a timer: it needs a message to send");
+    if (typeof message?.type !== "string") {
+      throw new TypeError("Cannot start a timer: its message must be an object with a string `type`");
+    }
     const timer = new Timer(this, message, ms, everyMs);
     this.#hold(timer);
     return timer;
@@ -187,7 +189,7 @@ export class Incarnation implements TimerHome, StreamHome {
   }
 
   #abortReason(): ContextClosedError {
-    const reason = new ContextClosedError(`Aborted by ctx.signal: ${this.#cell.id} is to end or to restart`);
+    const reason = new ContextClosedError(`Aborted by ctx.signal: ${this.#cell.id} is stopping or restarting`);
     reasons.set(reason, this);
     // A promise may reject with this reason while the handler awaits another one. That must not end the process.
     giveUpQuietly(reason);
@@ -195,7 +197,7 @@ export class Incarnation implements TimerHome, StreamHome {
   }
 
   #closedError(action: string): ContextClosedError {
-    return new ContextClosedError(`Cannot ${action}: this incarnation of ${this.#cell.id} has ended or is stopping`);
+    return new ContextClosedError(`Cannot ${action}: this instance of ${this.#cell.id} has ended or is stopping`);
   }
 }
 

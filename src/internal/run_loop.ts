@@ -742,7 +742,7 @@ function fail(cell: Cell, incarnation: Incarnation, work: Work, error: unknown):
     else ask.fail(error);
   } else {
     handling?.failed(error);
-    const failed = `Cannot answer "${messageType}": ${target} failed while it handled it`;
+    const failed = `Cannot answer "${messageType}": ${target} failed while handling it`;
     const isKnown = ask?.fail(new ActorFailedError(failed, { target, messageType, cause: error })) ?? false;
     if (message !== undefined) cell.deadLetter(message, "failed", error);
     cell.fail(error, isKnown);
@@ -766,7 +766,7 @@ function failUnhandled(cell: Cell, { ask, message, handling }: Work): false {
 /** The error of a handler or hook that did not settle in time. */
 function abandonedError(target: string, messageType: string): HandlerAbandonedError {
   return new HandlerAbandonedError(
-    `Cannot wait for "${messageType}" any longer: ${target} was to end and it did not settle within the stop time-out`,
+    `The handler of "${messageType}" was abandoned: it did not finish within the stop timeout of ${target}`,
     { target, messageType },
   );
 }

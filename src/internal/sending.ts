@@ -287,7 +287,7 @@ function sizeOf(cell: Cell, mailbox: Mailbox, message: AnyMessage): number | Mes
     if (typeof message === "object" && message !== null && typeof message.type === "string") {
       return mailbox.measure(message);
     }
-    throw new TypeError("Cannot send what is no message: it must be an object with a string `type`");
+    throw new TypeError("A message must be an object with a string `type`");
   } catch (cause) {
     return refusedError(cell, message, cause);
   }
@@ -296,14 +296,21 @@ function sizeOf(cell: Cell, mailbox: Mailbox, message: AnyMessage): number | Mes
 /** The error of a message that cannot be taken as it is. */
 export function refusedError({ id }: Pick<Cell, "id">, message: unknown, cause?: unknown): MessageRefusedError {
   const messageType = typeOf(message);
-  return new MessageRefusedError(`Cannot take "${messageType}": ${id} refused it`, { target: id, messageType, cause });
+  return new MessageRefusedError(`Cannot deliver "${messageType}": ${id} refused it`, {
+    target: id,
+    messageType,
+    cause,
+  });
 }
 
 /** The error of a message that cannot even wait for room. */
 export function fullError({ id }: Pick<Cell, "id">, message: AnyMessage): MailboxFullError {
   const messageType = typeOf(message);
-  return new MailboxFullError(`Cannot wait for room to send "${messageType}": too many wait at ${id} already`, {
-    target: id,
-    messageType,
-  });
+  return new MailboxFullError(
+    `Cannot send "${messageType}" to ${id}: its mailbox is full, and no more senders may wait (maxWaiting)`,
+    {
+      target: id,
+      messageType,
+    },
+  );
 }

@@ -100,7 +100,7 @@ class Inbox<T> {
     return new Promise((resolve, reject) => {
       const timer = systemClock.schedule(timeout, () => {
         this.#waiting.delete(take);
-        reject(new Error(`Cannot receive: no ${this.#what} came within ${timeout} ms`));
+        reject(new Error(`Cannot receive: no ${this.#what} arrived within ${timeout} ms`));
       });
       const take = (item: T) => {
         this.#waiting.delete(take);

@@ -229,7 +229,10 @@ export const PAGE_CHECKS: readonly Check[] = [
       assertMatch(await page.locator("#tree-empty").innerText(), /^No actors\. /);
       assertMatch(await page.locator("#failures-body").innerText(), /^No failures\. /);
       assertMatch(await page.locator("#letters-body").innerText(), /^No dead letters\. /);
-      assertMatch(await page.locator("#cluster-body").innerText(), /^This process is in no cluster\. .*cluster: node/);
+      assertMatch(
+        await page.locator("#cluster-body").innerText(),
+        /^This process is not in a cluster\. .*cluster: node/,
+      );
       assert((await page.locator(".side").boundingBox())!.height < 140);
       assertEquals(await page.locator("#directory").isVisible(), false);
     },

@@ -117,7 +117,7 @@ Deno.test("a seed that is a server but no node of a cluster is told of, and trie
   assertEquals(state.ended, "pending");
   const told = cluster.eventsOf("b", "unreachable");
   assert(told.length >= 3, `${told.length} events`);
-  assertStringIncludes((told[0]!.error as Error).message, "no node of a cluster");
+  assertStringIncludes((told[0]!.error as Error).message, "not a cluster node");
   await cluster.run(server.shutdown({ timeout: 0 }));
   await cluster.run(cluster.node("a").join([]));
   await cluster.run(joined);

@@ -61,7 +61,7 @@ Deno.test("with a key nodes talk, one with another key is refused, and nothing i
   await two.join([one.addr]);
   for (const options of [{ key: other! }, {}]) {
     await using stranger = nodeOf("stranger", options);
-    const error = await assertRejects(() => stranger.join([one.addr]), JoinError, `Cannot join by way of ${one.addr}`);
+    const error = await assertRejects(() => stranger.join([one.addr]), JoinError, `Cannot join through ${one.addr}`);
     assertEquals([error.code, membersOf(stranger)], ["key", "stranger up"]);
     assertInstanceOf(error.cause, ConnectError);
     assertInstanceOf(error.cause.cause, HandshakeError);
@@ -71,7 +71,7 @@ Deno.test("with a key nodes talk, one with another key is refused, and nothing i
 
 Deno.test("a key is needed where others can reach the port, unless it is said that it is not", async () => {
   const open = new ClusterNode("one", "0.0.0.0:0", { advertise: "127.0.0.1:1" });
-  await assertRejects(() => open.startServer(), BindError, "without key and tls");
+  await assertRejects(() => open.startServer(), BindError, "without key or tls");
   await open.leave();
   await using insecure = new ClusterNode("one", "0.0.0.0:0", { advertise: "127.0.0.1:1", insecure: true });
   await insecure.startServer();

@@ -150,7 +150,7 @@ Deno.test("A node of another cluster, without the key, or with an id that is tak
     await using stranger = new ClusterNode(id, "stranger:7000", { transport, ...options });
     const error = await assertRejects(() => stranger.join(["one:7000"]), JoinError);
     assertEquals(error.code, code);
-    assert(error.message.startsWith("Cannot join by way of one:7000: "));
+    assert(error.message.startsWith("Cannot join through one:7000: "));
   }
   assertEquals([one, two].map(membersOf), before);
 });

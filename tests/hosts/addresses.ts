@@ -9,7 +9,10 @@ Deno.test("a node that nobody can connect to is turned away, with the reason, an
     await odd.run("ip", "addr", "add", "10.9.0.1/24", "dev", "eth0");
     await using node = await odd.node("odd", { seeds: ["10.0.0.1:7000"], options: { advertise: "10.9.0.1:7000" } });
     const line = await node.line("turned away", ({ kind }) => kind === "turned-away");
-    assert(line.kind === "turned-away" && /nobody can connect to it.*10\.9\.0\.1/.test(line.error.message), node.tail);
+    assert(
+      line.kind === "turned-away" && /does not accept connections.*10\.9\.0\.1/.test(line.error.message),
+      node.tail,
+    );
     assertEquals([await first!.view(), new Set(first!.events())], [["node-1 up"], new Set(["rejected"])]);
   });
 });

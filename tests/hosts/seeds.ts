@@ -36,7 +36,7 @@ Deno.test("the same hosts become one cluster one by one; the first waits for the
   const [one, two, three] = await startPods(3);
   await using first = await one!.node("node-1", SEEDS);
   const alone = await first.event("unreachable", "pods:7000");
-  assert(JSON.stringify(alone).includes("Only this node itself answers at 10.0.0.1:7000"), JSON.stringify(alone));
+  assert(JSON.stringify(alone).includes("No other node answers at 10.0.0.1:7000"), JSON.stringify(alone));
   assertEquals(first.lines.some(({ kind }) => kind === "ready"), false);
   await using second = await two!.node("node-2", SEEDS);
   await Promise.all([first.ready(), second.ready()]);
@@ -56,7 +56,7 @@ Deno.test("a balancer that leads a node to itself first leads it to the cluster 
   await first.ready();
   await using second = await two!.node("node-2", { seeds: ["10.96.0.1:7000"] });
   const told = await second.event("unreachable", "10.96.0.1:7000");
-  assert(JSON.stringify(told).includes("Only this node itself answers"), JSON.stringify(told));
+  assert(JSON.stringify(told).includes("No other node answers"), JSON.stringify(told));
   await second.ready();
   for (const node of [first, second]) await node.sees(["node-1 up", "node-2 up"]);
 });

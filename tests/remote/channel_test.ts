@@ -113,7 +113,7 @@ Deno.test("a server without a channel is found out by what it answers", async ()
   channel.say(bytesOf("hello"));
   const error = await ended;
   assertInstanceOf(error, CinemaError);
-  assertEquals(error.message, "The other side is no node of a cluster");
+  assertEquals(error.message, "The peer is not a cluster node");
 });
 
 Deno.test("a server with a channel serves both on one port: payloads and the messages of clients", async () => {

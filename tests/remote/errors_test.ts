@@ -7,9 +7,9 @@ Deno.test({
   permissions: "none",
   fn() {
     const cause = new Error("reset");
-    const error = new HandshakeError("closed", "The other side went away during the handshake", { cause });
+    const error = new HandshakeError("closed", "The peer closed the connection during the handshake", { cause });
     assertInstanceOf(error, CinemaError);
     assertEquals([error.name, error.code, error.cause], ["HandshakeError", "closed", cause]);
-    assertEquals(error.message, "The other side went away during the handshake");
+    assertEquals(error.message, "The peer closed the connection during the handshake");
   },
 });

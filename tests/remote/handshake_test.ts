@@ -176,7 +176,7 @@ Deno.test({
   permissions: "none",
   async fn() {
     const clock = new ManualClock();
-    const [stop, late] = [new AbortController(), new CinemaError("Cannot shake hands within 5000 ms")];
+    const [stop, late] = [new AbortController(), new CinemaError("The handshake did not finish within 5000 ms")];
     clock.schedule(5_000, () => stop.abort(late));
     const ends = pipe();
     // Made first: a key takes real time, and meanwhile nobody would close the connection.

@@ -39,9 +39,13 @@ Deno.test({
     circle.self = circle;
     for (const value of [1n, circle, () => 1, Symbol("s")]) assertThrows(() => codec.encode(value), TypeError);
     const nested = { items: [{ when: new Date(0) }] };
-    assertThrows(() => codec.encode(nested), TypeError, "Cannot write this as JSON: items[0].when is an object of the");
+    assertThrows(
+      () => codec.encode(nested),
+      TypeError,
+      "Cannot encode the value as JSON: items[0].when is an object of the",
+    );
     const long = { ["x".repeat(1_000)]: NaN };
-    assertEquals(assertThrows(() => codec.encode(long), TypeError).message.length, 27 + 300);
+    assertEquals(assertThrows(() => codec.encode(long), TypeError).message.length, 33 + 300);
     for (const text of ["{", "undefined", "[1,]", " "]) assertThrows(() => codec.decode(utf8(text)), SyntaxError);
     // Half a character, and the mark of another encoding.
     assertThrows(() => codec.decode(new Uint8Array([34, 0xe2, 0x82, 34])), TypeError);

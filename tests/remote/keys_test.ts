@@ -118,15 +118,15 @@ Deno.test({
   permissions: "none",
   async fn() {
     const wrong: [unknown, typeof TypeError, string][] = [
-      [new Uint8Array(31), RangeError, "Cannot use a key of 31 bytes: it must have 32 random ones"],
+      [new Uint8Array(31), RangeError, "Cannot use a key of 31 bytes: it must have at least 32 random bytes"],
       ["short", RangeError, "Cannot use a key of 5 bytes"],
       ["", RangeError, "Cannot use a key of 0 bytes"],
       [[SECRET, "short"], RangeError, "Cannot use a key of 5 bytes"],
       [[], TypeError, "Cannot use an empty list of keys"],
       [new Array(17).fill(SECRET), RangeError, "Cannot use 17 keys: the limit is 16"],
       [Array.from(SECRET), RangeError, "Cannot use 32 keys: the limit is 16"],
-      [[1], TypeError, "Cannot use this as a key: it must be text or a Uint8Array"],
-      [SECRET.buffer, TypeError, "Cannot use this as a key"],
+      [[1], TypeError, "A key must be a string or a Uint8Array"],
+      [SECRET.buffer, TypeError, "A key must be a string"],
     ];
     for (const [secrets, type, message] of wrong) {
       await assertRejects(() => KeyRing.import(secrets as Secret), type, message);

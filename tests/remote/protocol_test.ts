@@ -42,14 +42,14 @@ Deno.test("a message without a reply has none on the wire", () => {
 
 Deno.test("what a codec gives that is no bytes, or no message, is an error", () => {
   const wrong = codecs({ add: { name: "Add", request: { encode: () => "text", decode: () => 7 }, reply: json() } });
-  assertThrows(() => wrong.encode({ type: "add" } as AnyMessage), TypeError, "no bytes");
-  assertThrows(() => wrong.decode(new Uint8Array(0)), TypeError, "must give an object");
+  assertThrows(() => wrong.encode({ type: "add" } as AnyMessage), TypeError, "must return a Uint8Array");
+  assertThrows(() => wrong.decode(new Uint8Array(0)), TypeError, "must return an object");
 });
 
 Deno.test("protocol() refuses a table with a name missing or twice, and codecs that are none", () => {
-  assertThrows(() => codecs({ add: { ...reflected, name: "" } }), TypeError, "without a name");
-  assertThrows(() => codecs({ add: { request: json() } }), TypeError, "without a name");
-  assertThrows(() => codecs({ add: undefined }), TypeError, "without a name");
+  assertThrows(() => codecs({ add: { ...reflected, name: "" } }), TypeError, "needs a non-empty name");
+  assertThrows(() => codecs({ add: { request: json() } }), TypeError, "needs a non-empty name");
+  assertThrows(() => codecs({ add: undefined }), TypeError, "needs a non-empty name");
   assertThrows(() => codecs({ add: { ...reflected, request: {} } }), TypeError, "request codec");
   assertThrows(() => codecs({ add: { ...reflected, reply: { encode: 1 } } }), TypeError, "reply codec");
   assertThrows(() => codecs({ add: reflected, other: reflected }), TypeError, 'two messages "Add"');
@@ -66,8 +66,8 @@ Deno.test("a message that its schema has frozen gets its type all the same, and 
 
 Deno.test("a name with half a character is refused: in UTF-8 it would be another name", () => {
   for (const name of ["\ud83d", "a\udc00b"]) {
-    assertThrows(() => codecs({ add: { ...reflected, name } }), TypeError, "whole characters");
-    assertThrows(() => codecs({ add: { ...reflected, replyName: name } }), TypeError, "whole characters");
+    assertThrows(() => codecs({ add: { ...reflected, name } }), TypeError, "unpaired surrogate");
+    assertThrows(() => codecs({ add: { ...reflected, replyName: name } }), TypeError, "unpaired surrogate");
   }
   assertEquals(codecs({ add: { ...reflected, name: "\ud83d\ude00" } }).name, "\u{1f600}");
 });

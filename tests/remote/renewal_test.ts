@@ -118,7 +118,7 @@ Deno.test("of more names than a session remembers only the ask of one too many i
     const answers = await Promise.all(Array.from({ length: 256 }, (_, i) => ask(`nobody-${n + i}`)));
     assert(answers[0]?.endsWith(`no actor is routed as "nobody-${n}"`), answers[0]);
   }
-  assert((await ask("too-many")).includes("4096 other names"));
+  assert((await ask("too-many")).includes("4096 unknown names"));
   assertEquals(await client.remoteAddr("too-many", DeskProtocol).doSend({ type: "note", n: 1 }), "sent");
   assertEquals(await ask("other"), "hi");
   office.gates.open("open");

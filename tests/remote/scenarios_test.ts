@@ -151,7 +151,7 @@ async function givenUp(sendBytesMax: number): Promise<void> {
     await clock.advance(10);
   }
   const end = events.find((event) => event.kind === "disconnected");
-  assert(end?.kind === "disconnected" && String(end.error).includes("took nothing"), `${end?.kind}`);
+  assert(end?.kind === "disconnected" && String(end.error).includes("stopped reading"), `${end?.kind}`);
   peer.close();
 }
 

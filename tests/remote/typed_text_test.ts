@@ -33,9 +33,9 @@ Deno.test("a host with blanks around it and a port as text are the address that 
 
 Deno.test("a host or port that cannot be meant is refused with its text, by whoever listens or connects", async () => {
   const wrong: [unknown, unknown, string][] = [
-    ["http://127.0.0.1", 1, 'invalid host "http://127.0.0.1": leave out "http://"'],
-    ["127.0.0.1:7002", 1, 'invalid host "127.0.0.1:7002": leave out ":7002"'],
-    ["[::1]:7002", 1, 'leave out ":7002"'],
+    ["http://127.0.0.1", 1, 'invalid host "http://127.0.0.1": omit "http://"'],
+    ["127.0.0.1:7002", 1, 'invalid host "127.0.0.1:7002": omit ":7002"'],
+    ["[::1]:7002", 1, 'omit ":7002"'],
     ["127.0.0.1/path", 1, "invalid host"],
     ["a b", 1, 'invalid host "a b"'],
     ["a\u001b[2Jb", 1, 'invalid host "a\\u001b[2Jb"'],

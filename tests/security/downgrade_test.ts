@@ -118,7 +118,7 @@ Deno.test("a connection that is for one start of a node is given to no other nod
   const { connection, peer } = await new Dialler(options, keys).dial(signal);
   connection.close();
   const dial = (node: string, uid: string) => new Dialler(options, keys, { node, uid }).dial(signal);
-  await assertRejects(() => dial(peer.node, "another"), ConnectError, "a later or earlier start of it");
+  await assertRejects(() => dial(peer.node, "another"), ConnectError, "another run of that node");
   await assertRejects(() => dial("another", "another"), ConnectError, `the node "${peer.node}"`);
   const { uid } = peer as unknown as { uid: string };
   (await dial(peer.node, uid)).connection.close();

@@ -46,7 +46,7 @@ Deno.test("a message of names that are as long as they may be is taken, and one 
 
 Deno.test("a name that no peer would take is refused where its protocol is declared, and one that is long enough is sent", async () => {
   const long = (length: number) => protocol<Note>({ note: { name: name(1, length), request: json() } });
-  assertThrows(() => long(342), TypeError, "it is too long");
+  assertThrows(() => long(342), TypeError, "the limit is 341");
   const transport = new MemoryNetwork();
   await using office = await Office.open({ transport });
   const client = await office.connect();

@@ -42,7 +42,7 @@ Deno.test("a handler that gives up when its signal aborts has not failed, and th
     const told = assertRejects(
       () => addr.send(message),
       HandlerAbandonedError,
-      "its handler gave up, because /a was to",
+      "its handler was aborted, because /a is",
     );
     await stage.clock.settle();
     await stage.system.stop(addr);
@@ -179,7 +179,7 @@ Deno.test("the reason of a signal names the actor and says what has happened", a
   const addr = await stage.spawn("a");
   const reason = await addr.send(act((ctx) => (ctx.stop(), ctx.signal.reason)));
   assert(reason instanceof ContextClosedError);
-  assertEquals(reason.message, "Aborted by ctx.signal: /a is to end or to restart");
+  assertEquals(reason.message, "Aborted by ctx.signal: /a is stopping or restarting");
 });
 
 Deno.test("sleep() waits on the clock of the system, its actor takes no other message, and a drain waits for it", async () => {
@@ -248,7 +248,7 @@ Deno.test("sleep() that a handler awaits only after something else rejects there
   const stopped = stage.system.stop(addr);
   await stage.clock.settle(); // a rejection that nobody handles would fail the test here
   work.resolve();
-  await assertRejects(() => asked, HandlerAbandonedError, "gave up");
+  await assertRejects(() => asked, HandlerAbandonedError, "was aborted");
   await stopped;
   assertEquals((await addr.closed).reason, "stopped");
 });

@@ -94,23 +94,23 @@ Deno.test({
   fn() {
     const busy = new AskTimeoutError({ ...about, timeoutMs: 20, started: true, queued: 3, busyMs: 12.4 });
     assertEquals([busy.timeoutMs, busy.started, busy.queued, busy.busyMs], [20, true, 3, 12.4]);
-    for (const part of ['"put"', "/store-1", "within 20 ms", "it was started", "3 messages", "for 12 ms"]) {
+    for (const part of ['"put"', "/store-1", "within 20 ms", "its handler had started", "3 messages", "for 12 ms"]) {
       assertStringIncludes(busy.message, part);
     }
     const idle = new AskTimeoutError({ ...about, timeoutMs: 5_000, started: false, queued: 0, busyMs: undefined });
     assertEquals([idle.started, idle.busyMs], [false, undefined]);
     for (const part of ["not started", "0 messages", "no handler is running"]) assertStringIncludes(idle.message, part);
     const late = new AskTimeoutError({ ...about, timeoutMs: 20, started: true, queued: 0, busyMs: undefined });
-    assertStringIncludes(late.message, "it was started, 0 messages are queued, its LateReply is still open");
+    assertStringIncludes(late.message, "its handler had started, 0 messages are queued, its LateReply is still open");
     const far = { ...about, timeoutMs: 5, started: undefined, busyMs: undefined };
     const waits = new AskTimeoutError({ ...far, queued: 3, outcome: "not-delivered" });
-    assertStringIncludes(waits.message, "it was not sent, 3 messages wait to be sent");
+    assertStringIncludes(waits.message, "it was not sent, 3 messages are waiting to be sent");
     const unknown = new AskTimeoutError({ ...far, queued: undefined });
-    assertStringIncludes(unknown.message, "it was sent, and took too long over there");
+    assertStringIncludes(unknown.message, "it was sent, but the receiver did not answer in time");
     assertMatch(idle.message, /^Cannot [^.]*: [^.]*[^.]$/);
     for (const started of [true, undefined]) {
       const one = new AskTimeoutError({ ...about, timeoutMs: 20, started, queued: 1, busyMs: undefined });
-      assertStringIncludes(one.message, started ? "1 message is queued" : "1 message waits to be sent");
+      assertStringIncludes(one.message, started ? "1 message is queued" : "1 message is waiting to be sent");
     }
   },
 });

@@ -109,8 +109,8 @@ Deno.test("a factory finds its actor's name taken, and may shut the system down"
 Deno.test("names, time-outs and addresses of a wrong type are a TypeError or a RangeError", async () => {
   await using system = new ActorSystem();
   const wrong = { name: 5 as never };
-  assertThrows(() => system.spawn(() => new Goer(), wrong), TypeError, "it must be a string");
-  await assertRejects(() => system.stop(null as never), TypeError, "it is no actor of this system");
+  assertThrows(() => system.spawn(() => new Goer(), wrong), TypeError, "it must be a non-empty string");
+  await assertRejects(() => system.stop(null as never), TypeError, "it is not an actor of this system");
   const addr = system.spawn(() => new Goer());
   await assertRejects(() => addr.send({ type: "go" }, { timeout: "5" as never }), RangeError);
   assertThrows(() => new ActorSystem({ askTimeout: "5" as never }), RangeError, '"5" as askTimeout');

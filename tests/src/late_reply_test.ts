@@ -82,7 +82,11 @@ Deno.test("LateReply.isWanted is false as soon as the asker has given up, and se
   const addr = await stage.spawn("a");
   const stop = new AbortController();
   const lates = [new LateReply<unknown>(), new LateReply<unknown>()] as const;
-  const late = assertRejects(() => addr.send(answer(lates[0]), { timeout: 100 }), AskTimeoutError, "it was started");
+  const late = assertRejects(
+    () => addr.send(answer(lates[0]), { timeout: 100 }),
+    AskTimeoutError,
+    "its handler had started",
+  );
   const aborted = assertRejects(() => addr.send(answer(lates[1]), { signal: stop.signal }), Error, "enough");
   await stage.clock.settle();
   assertEquals(lates.map(({ isWanted }) => isWanted), [true, true]);
@@ -136,7 +140,7 @@ Deno.test("An asker hears at once when the incarnation ends before its LateReply
     const addr = await stage.spawn("a", {}, { strategy, stopTimeout: 10 });
     const late = new LateReply<unknown>();
     const asked = addr.send(answer(late), { timeout: Infinity });
-    const told = assertRejects(() => asked, HandlerAbandonedError, "before it settled its LateReply", how);
+    const told = assertRejects(() => asked, HandlerAbandonedError, "before settling its LateReply", how);
     addr.doSend(last);
     await stage.clock.advance(20);
     const error = await told;
@@ -155,7 +159,7 @@ Deno.test("LateReply.reject() with the reason of ctx.signal tells the asker that
     return late;
   };
   const asked = addr.send(act((ctx) => slept(ctx, new LateReply())));
-  const told = assertRejects(() => asked, HandlerAbandonedError, "gave up, because /a was to end");
+  const told = assertRejects(() => asked, HandlerAbandonedError, "was aborted, because /a is stopping");
   // That of another actor is an error as any.
   const stranger = new LateReply<unknown>();
   const askedOther = other.send(answer(stranger));

@@ -291,7 +291,7 @@ Deno.test({
       new Mailbox({ mailbox: { highWaterMark: 1, size: () => size as number } }).measure(take(1));
     for (const size of [0, 0.5, 1, 1e300, Number.MAX_VALUE]) assertEquals(measure(size)(), size);
     for (const size of [-1, NaN, Infinity, -Infinity, undefined, null, "1", {}, 1n]) {
-      assertThrows(measure(size), RangeError, "size() must give a finite number >= 0");
+      assertThrows(measure(size), RangeError, "size() must return a finite number >= 0");
     }
     assertThrows(measure(Symbol("1")), TypeError);
     assertEquals(new Mailbox({}).measure(take(1)), 1);
@@ -324,7 +324,7 @@ const wrong: [MailboxOptions<never>, typeof TypeError | typeof RangeError, strin
   ]),
   [{ maxWaiting: -1 }, RangeError, "as maxWaiting: it must be a number >= 0"],
   [{ maxWaiting: NaN }, RangeError, "as maxWaiting: it must be a number >= 0"],
-  [{ mailbox: { highWaterMark: 1, size: 5 as never } }, TypeError, "size of its strategy must be a function"],
+  [{ mailbox: { highWaterMark: 1, size: 5 as never } }, TypeError, "mailbox.size must be a function"],
 ];
 
 Deno.test({

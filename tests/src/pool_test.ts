@@ -75,7 +75,7 @@ Deno.test("a message without a key is refused, and such a tell is a dead letter"
   await o.clock.settle();
   const events = o.system.events.getReader();
   const all = pool<Note>(o.desks, { routing: { key: ({ padding }) => padding! } });
-  await assertRejects(() => all.send(note(1)), MessageRefusedError, "it has no key");
+  await assertRejects(() => all.send(note(1)), MessageRefusedError, "did not return a key");
   assertEquals([all.trySend(null as never), await all.doSend(note(1))], ["refused", "refused"]);
   assertEquals((await events.read()).value?.kind, "dead-letter");
 });
@@ -92,7 +92,7 @@ Deno.test("a pool whose workers have all ended is closed", async () => {
 Deno.test("a pool needs addresses and a routing that it knows", async () => {
   await using o = office();
   for (const workers of [[], [null], "desk"]) {
-    assertThrows(() => pool<DeskMessage>(workers as never), TypeError, "list");
+    assertThrows(() => pool<DeskMessage>(workers as never), TypeError, "at least one address");
   }
   for (const routing of ["random", null, {}]) {
     assertThrows(() => pool(o.desks, { routing } as never), TypeError, "routing");

@@ -37,7 +37,7 @@ Deno.test("lookup() takes the class or a superclass of it, and throws for any ot
   assert(system.lookup("special", Server) !== undefined && system.lookup("special", SpecialServer) !== undefined);
   assert(system.lookup("special", Actor as ActorClass<never>) !== undefined);
   assertThrows(() => system.lookup("plain", SpecialServer), TypeError, 'Cannot look up "plain" as SpecialServer');
-  assertThrows(() => system.lookup("plain", Other), TypeError, "is of another class");
+  assertThrows(() => system.lookup("plain", Other), TypeError, "is an instance of another class");
 });
 
 Deno.test("a name is held by one living actor; registering the same one again does nothing", async () => {
@@ -46,7 +46,7 @@ Deno.test("a name is held by one living actor; registering the same one again do
   system.register("server", first);
   system.register("server", first);
   const error = assertThrows(() => system.register("server", second), NameTakenError);
-  assertEquals(error.message, `Cannot register "server": ${first.id} holds that name`);
+  assertEquals(error.message, `Cannot register "server": ${first.id} already has that name`);
   assertStrictEquals(system.lookup("server", Server), first);
 });
 
@@ -144,7 +144,11 @@ Deno.test("register() refuses actors that have ended or are stopping, and those 
   await stopping;
   assertThrows(() => stage.system.register("name", addr), TypeError);
   const foreign = await other.spawn("f");
-  assertThrows(() => stage.system.register("name", foreign), TypeError, "Cannot register /f: it is no actor of this");
+  assertThrows(
+    () => stage.system.register("name", foreign),
+    TypeError,
+    "Cannot register /f: it is not an actor of this",
+  );
   assertEquals(stage.system.lookup("name", Scripted), undefined);
 });
 

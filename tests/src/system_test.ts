@@ -168,7 +168,7 @@ Deno.test("stop() refuses addresses of another system, and wrong time-outs", asy
   await using stage = new Stage();
   await using other = new Stage();
   const foreign = await other.spawn("a");
-  await assertRejects(() => stage.system.stop(foreign), TypeError, "Cannot stop /a: it is no actor of this system");
+  await assertRejects(() => stage.system.stop(foreign), TypeError, "Cannot stop /a: it is not an actor of this system");
   const own = await stage.spawn("a");
   for (const timeout of [-1, NaN]) await assertRejects(() => stage.system.stop(own, { timeout }), RangeError);
   assert(own.isAlive && foreign.isAlive);

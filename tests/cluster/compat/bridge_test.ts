@@ -234,7 +234,7 @@ Deno.test("who would be open to others must say so, what to advertise, and no ke
     emit: () => {},
   };
   const open = (more: object) => CompatBridge.open({ ...options, ...more });
-  await assertRejects(() => open({}), BindError, "they prove nothing");
+  await assertRejects(() => open({}), BindError, "without authentication");
   await assertRejects(() => open({ hostname: "0.0.0.0", insecure: true }), TypeError, "advertise");
   await assertRejects(() => open({ hostname: "127.0.0.1", key: "x".repeat(32) }), TypeError, "key");
   await assertRejects(() => open({ hostname: "127.0.0.1", tls: {} }), TypeError, "tls");

@@ -182,8 +182,8 @@ Deno.test("an answer to gossip waits for what is being written", async () => {
 const HOSTILE: readonly [what: string, hex: string, why: string][] = [
   ["a header of 4 GiB", "ffffffff", "4294967295 bytes"],
   ["a header of one byte more than the limit", "01000401", "16778241 bytes"],
-  ["bytes that are no envelope", "00000003 ffffff", "cut off"],
-  ["an envelope whose payload is no cluster message", "00000004 12020001", "no tag"],
+  ["bytes that are no envelope", "00000003 ffffff", "truncated"],
+  ["an envelope whose payload is no cluster message", "00000004 12020001", "not a valid tag"],
   ["HTTP", toHex(new TextEncoder().encode("GET / HTTP/1.1\r\n\r\n")), "bytes: the limit is"],
 ];
 
@@ -226,7 +226,7 @@ Deno.test("a connection that says nothing is closed after 5 s, one that has spok
   await clock.advance(86_400_000);
   assertEquals(idleEnd.ended, "pending");
   idle.ours.close();
-  assertEquals(port.failures, ["Cannot wait any longer for the rest of a frame"]);
+  assertEquals(port.failures, ["Timed out waiting for the rest of a frame"]);
 });
 
 Deno.test("a frame that comes byte by byte is given up, however steadily they come", async () => {

@@ -157,7 +157,7 @@ pure("nodes of our own cluster, and addresses that are none, are no candidates",
 pure("who claims to be a node of our own cluster is rejected and told of", () => {
   const view = new View();
   assertEquals(reasons(view.hear("deno-2")), ['it claims to be "deno-2", a node of our own cluster']);
-  assertEquals(reasons(view.hear("deno-1")), ['it claims to be "deno-1", as this node is called']);
+  assertEquals(reasons(view.hear("deno-1")), [`it claims to be "deno-1", which is this node's id`]);
   const asked = { asked: "evil:1", members: [member("rust-2")], actors: [at("deno-2", "bank"), at("rust-2", "bank")] };
   assertEquals(view.hear("deno-2", asked), [{
     kind: "rejected",
@@ -184,7 +184,7 @@ pure("an id that is empty or too long is rejected", () => {
 
 pure("who does not say where it listens is believed only where it was asked", () => {
   const view = new View();
-  assertEquals(reasons(view.hear("rust-1", { addr: "" })), ['"rust-1" does not say where it can be reached']);
+  assertEquals(reasons(view.hear("rust-1", { addr: "" })), ['"rust-1" did not advertise an address']);
   view.hear("rust-1", { addr: "", asked: "rust-1:7000" });
   assertEquals(view.peers.get("rust-1")?.addr, "rust-1:7000");
 });
@@ -221,7 +221,7 @@ pure("an answer that was cut takes no actor away, and that is told", () => {
   view.hear("rust-1", { actors: [at("rust-1", "a")] });
   const gossip = { members: [member("rust-1")], actors: [], isCut: true };
   const { events } = view.peers.hear({ gossip, sender: "rust-1", from: "", asked: "rust-1:7000" }, 0);
-  assertEquals(reasons(events), ["it names more members or actors than are taken: the rest is missing"]);
+  assertEquals(reasons(events), ["it lists more members or actors than the limit: the rest are ignored"]);
   assertEquals(view.peers.lookup("a")?.node, "rust-1");
 });
 
@@ -302,7 +302,7 @@ pure("peers and what they claim are bounded; a new one takes the place of one th
   view.hear("rust-1", actors("rust-1"));
   view.hear("rust-2", actors("rust-2"));
   assertEquals(view.peers.lookup("b-rust-2"), undefined);
-  assertEquals(reasons(view.hear("rust-3")), ["there are 2 peers already"]);
+  assertEquals(reasons(view.hear("rust-3")), ["the limit of 2 peers is reached"]);
   view.pass(1_000);
   view.hear("rust-1");
   view.hear("rust-3");
@@ -312,7 +312,10 @@ pure("peers and what they claim are bounded; a new one takes the place of one th
 pure("a peer that reports thousands of members makes nobody ask all of them", () => {
   const view = new View();
   const members = Array.from({ length: 4_000 }, (_, i) => member(`x-${i}`));
-  assertEquals(reasons(view.hear("rust-1", { members })), ["status", "it reports more addresses than can be asked"]);
+  assertEquals(reasons(view.hear("rust-1", { members })), [
+    "status",
+    "it reports more addresses than this node can contact",
+  ]);
 });
 
 const actor = (name: string, actorType = "Store"): PeerActor => ({ name, actorType });

@@ -96,11 +96,11 @@ Deno.test({
   fn() {
     const own = ownEntries(2);
     for (const name of ["", "x".repeat(256), "half \ud83d"]) {
-      assertThrows(() => own.set(name, "A", false), TypeError, "a name has 1 to 255 whole characters");
+      assertThrows(() => own.set(name, "A", false), TypeError, "a well-formed string of 1 to 255 characters");
     }
     own.set("a", "A", false);
     own.set("b", "B", false);
-    assertThrows(() => own.set("c", "C", false), CinemaError, 'Cannot register "c": there are 2 actors already');
+    assertThrows(() => own.set("c", "C", false), CinemaError, 'Cannot register "c": this node has reached its limit');
     assertEquals([own.size, own.version], [2, 2]);
     // What is there may change, and what has gone makes room.
     own.set("a", "A2", false);

@@ -52,7 +52,11 @@ pure("checkConfig names the knob that is no number, is negative, or would stop t
 });
 
 pure("checkConfig refuses a time-out that is longer than the probe", () => {
-  assertThrows(() => checkConfig({ ...PRESETS.lan, probeTimeoutMs: 1_001 }), CinemaError, "a probe has 1000 ms in all");
+  assertThrows(
+    () => checkConfig({ ...PRESETS.lan, probeTimeoutMs: 1_001 }),
+    CinemaError,
+    "must not exceed probeIntervalMs (1000)",
+  );
 });
 
 pure("configOf makes the two figures of Cinema-rs into knobs that pass checkConfig", () => {

@@ -100,7 +100,7 @@ pure("Swim refuses a packet of another cluster, takes nothing from it, and says 
   const done = lone.hear(stranger, { kind: "digest", digest: 0, isJoin: true }, [
     updateOf("b", { status: "down" }),
   ], clusterTag("other"));
-  assertEquals(done.heard, ["rejected: it is of another cluster"]);
+  assertEquals(done.heard, ["rejected: it belongs to another cluster"]);
   const [refusal] = done.ofKind("refusal");
   assertEquals([refusal?.addr, refusal?.body.code], ["x:1", "cluster"]);
   assertEquals(refusal?.body.message, 'this is the cluster "test", version 1');
@@ -124,7 +124,7 @@ pure("a node whose id lives at another address may not join, and hears why", () 
     assertEquals(done.sends.map(({ addr, packet }) => [addr, packet.body]), [["elsewhere:1", {
       kind: "refusal",
       code: "id-taken",
-      message: `a node "${id}" lives at another address`,
+      message: `the id "${id}" is in use by a node at another address`,
     }]]);
   }
   assertEquals([lone.swim.member("b")?.addr, lone.swim.self.uid], ["b:1", 100]);

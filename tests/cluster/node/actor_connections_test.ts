@@ -97,7 +97,7 @@ Deno.test("with a later start of a node the connection to the earlier one is giv
   const error = await assertRejects(() => asked, ConnectionLostError);
   assertEquals(error.outcome, "unknown");
   assertInstanceOf(error.cause, NodeDownError);
-  assertEquals([error.cause.node, error.cause.message], ["b", "The node b has started anew"]);
+  assertEquals([error.cause.node, error.cause.message], ["b", "The node b has restarted"]);
 });
 
 Deno.test("giveUp fails what waits and what was asked at once, with what became of each", async () => {

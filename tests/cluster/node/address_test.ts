@@ -53,12 +53,12 @@ Deno.test({
     }
     const causes = {
       "": "it is empty",
-      "http://host:1": "leave out the scheme",
-      "tcp://host:1/": "leave out the scheme",
-      "host:1/path": "leave out the path",
+      "http://host:1": "omit the scheme",
+      "tcp://host:1/": "omit the scheme",
+      "host:1/path": "omit the path",
       "a:1,b:2": "it looks like a list",
-      "a b:1": "there is white space in it",
-      "a\nb:1": '"a\\nb:1": there is white space in it',
+      "a b:1": "it contains whitespace",
+      "a\nb:1": '"a\\nb:1": it contains whitespace',
       "host": "it has no port",
       "host:": "it has no port",
       "host:99999": "a port is at most 65535, not 99999",

@@ -68,7 +68,7 @@ Deno.test("a node that reaches only itself by its seed says so and goes on, unti
   await cluster.clock.advance(20_000);
   const [told] = cluster.eventsOf("a", "unreachable");
   assertEquals([state.ended, told?.addr], ["pending", "a-alias:7000"]);
-  assertStringIncludes(String(told?.error), "Only this node itself answers at a-alias:7000");
+  assertStringIncludes(String(told?.error), "No other node answers at a-alias:7000");
   const other = cluster.node("b");
   await cluster.run(other.join(["a:7000"]));
   await cluster.run(joined);
@@ -156,7 +156,7 @@ Deno.test("a second join takes the place of one that is under way", async () => 
   await using cluster = new Cluster();
   await cluster.run(cluster.node("a").join([]));
   const node = cluster.node("b");
-  const first = assertRejects(() => node.join(["nobody:7000"]), JoinError, "another join has begun");
+  const first = assertRejects(() => node.join(["nobody:7000"]), JoinError, "superseded by a later call");
   await cluster.clock.advance(100);
   await cluster.run(node.join(["a:7000"]));
   assertEquals((await first).code, "closed");
@@ -183,7 +183,11 @@ Deno.test("an id that another host has is taken: the second node is refused, and
   await cluster.known(a!, "desk");
   for (const seed of ["a:7000", "b:7000"]) {
     const rival = cluster.node("b", { host: "elsewhere" });
-    const joined = assertRejects(() => rival.join([seed]), JoinError, 'a node "b" lives at another address');
+    const joined = assertRejects(
+      () => rival.join([seed]),
+      JoinError,
+      'the id "b" is in use by a node at another address',
+    );
     assertEquals((await cluster.run(joined)).code, "id-taken");
     await cluster.clock.advance(20_000);
     await cluster.run(rival.leave());
@@ -247,7 +251,7 @@ Deno.test("a server starts once, gossip after it and once, and neither after the
   await started;
   assertThrows(() => node.startPeriodicGossip({ interval: 0, suspectTimeout: 1 }), RangeError, "interval");
   node.startPeriodicGossip();
-  assertThrows(() => node.startPeriodicGossip(), CinemaError, "does so already");
+  assertThrows(() => node.startPeriodicGossip(), CinemaError, "is already gossiping");
   await cluster.run(node.leave());
   await assertRejects(() => node.startServer(), JoinError, "has left");
   assertThrows(() => node.startPeriodicGossip(), JoinError, "has left");
@@ -272,7 +276,7 @@ Deno.test("a constructor refuses what cannot work", () => {
   for (const id of ["", "x".repeat(256), 7]) assertThrows(make(id as string, "a:1"), TypeError);
   for (const addr of ["a", "a:x", "0.0.0.0:7000", "[::]:7000"]) assertThrows(make("a", addr), TypeError);
   for (const advertise of ["a", "a:0", "0.0.0.0:1"]) assertThrows(make("a", "a:1", { advertise }), TypeError);
-  assertThrows(make("a", "a:1", { preset: "fast" }), TypeError, 'Cannot use the preset "fast"');
+  assertThrows(make("a", "a:1", { preset: "fast" }), TypeError, 'Unknown preset "fast"');
   assertThrows(make("a", "a:1", { preset: "toString" }), TypeError);
   assertThrows(make("a", "a:1", { clusterName: "" }), TypeError, "a cluster");
   for (const askTimeout of [-1, NaN, "5"]) assertThrows(make("a", "a:1", { askTimeout }), RangeError, "askTimeout");
@@ -304,7 +308,7 @@ Deno.test("only so many actors can be registered, and an actor has one name of i
   node.register("one", cluster.desk(), DeskProtocol, { actorType: "Desk" });
   assertThrows(() => node.register("one", cluster.desk(), DeskProtocol), TypeError);
   node.registerActor("two", "Store");
-  assertThrows(() => node.register("three", cluster.desk(), DeskProtocol), CinemaError, "2 actors already");
+  assertThrows(() => node.register("three", cluster.desk(), DeskProtocol), CinemaError, "limit of 2 names");
   assertThrows(() => node.registerActor("three", "Store"), CinemaError);
   assertEquals(node.actors.map(({ name, actorType }) => `${name} ${actorType}`), ["one Desk", "two Store"]);
   assertEquals([node.unregisterActor("two"), node.unregisterActor("two")], [true, false]);

@@ -331,7 +331,7 @@ pure("Core refuses names that are none, and more actors than it may have, and ha
   const core = nodes.create("a", 1, 1, 1);
   assertThrows(() => core.register("", "A", false, 0), TypeError);
   core.register("one", "A", false, 0);
-  assertThrows(() => core.register("two", "A", false, 0), Error, "there are 1 actors already");
+  assertThrows(() => core.register("two", "A", false, 0), Error, "(maxEntries)");
   assertEquals([core.ownSize, core.self.version], [1, 1]);
   // Again the same is no change.
   const again = core.register("one", "A", false, 0);

@@ -345,7 +345,7 @@ Deno.test("a reason for people says who spoke for whom", async () => {
     renewed: () => {},
   });
   driver.receive(packetOf(memberOf("b"), GOSSIP), new Guest("mallory"));
-  assertStringIncludes(reasons[0]!, '"mallory" speaks for "b"');
+  assertStringIncludes(reasons[0]!, '"mallory" sent a packet in the name of "b"');
   await driver.close();
 });
 
@@ -392,7 +392,7 @@ Deno.test("a node that nobody can connect to is refused, with the reason; one th
     await clock.advance(answer === "none" ? 1_000 : 0);
     if (answer === "ack") assertEquals([guest.heard.map(kindOf), log], [["state"], ["b up", "c up"]]);
     else {
-      assertStringIncludes(refusalOf(guest.heard[0]!), "nobody can connect to it: Connection refused");
+      assertStringIncludes(refusalOf(guest.heard[0]!), "it does not accept connections: Connection refused");
       assertEquals([guest.heard.length, log], [1, ["b up", "rejected c:1"]]);
     }
   }

@@ -186,7 +186,7 @@ Deno.test("a peer that is no node of a cluster is told of", async () => {
   await stage.clock.settle();
   await stage.far[0]!.say({ fault: { code: "no-such-actor", message: "", name: "", detail: "", sequence: 1 } });
   await stage.clock.settle();
-  assertEquals(stage.log, ["failed b: The other side is no node of a cluster"]);
+  assertEquals(stage.log, ["failed b: The peer is not a cluster node"]);
 });
 
 Deno.test("a connection that nobody uses is closed after a while, one for large packets soon", async () => {

@@ -89,7 +89,7 @@ Deno.test({
     joining.refused("stranger:1", "cluster", "no");
     joining.refused("a:1", "id-taken", "somebody has that id");
     joining.refused("b:1", "cluster", "too late");
-    const error = await assertRejects(() => done, JoinError, "Cannot join by way of a:1: somebody has that id");
+    const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: somebody has that id");
     assertEquals(error.code, "id-taken");
     asked.length = 0;
     await clock.advance(60_000);
@@ -250,7 +250,7 @@ Deno.test({
     const [told] = events.splice(0);
     assert(told?.kind === "unreachable" && told.error instanceof Error);
     assertEquals([told.addr, told.retryInMs], ["pods:7", 200]);
-    for (const part of ["Only this node itself answers at 10.0.0.1:7", "refused again", "no route"]) {
+    for (const part of ["No other node answers at 10.0.0.1:7", "refused again", "no route"]) {
       assertStringIncludes(told.error.message, part);
     }
     // Another pod has come, and is asked without waiting for the next attempt.
@@ -328,7 +328,7 @@ Deno.test({
     await clock.advance(1);
     assertEquals(state.ended, "pending");
     joining.refused("a:1", "unreachable", "nobody listens there");
-    const error = await assertRejects(() => done, JoinError, "Cannot join by way of a:1: nobody listens there");
+    const error = await assertRejects(() => done, JoinError, "Cannot join through a:1: nobody listens there");
     assertEquals(error.code, "unreachable");
   },
 });

@@ -87,7 +87,7 @@ Deno.test("useRouter takes the router of the user, and routes there what was off
   offer("after");
   assertStrictEquals(own.router, router);
   for (const name of ["routed", "before", "after"]) assertFalse(typeof own.find(name, "desk.Echo") === "string", name);
-  assertThrows(() => offer("routed"), TypeError, "routes to an actor of that name already");
+  assertThrows(() => offer("routed"), TypeError, "already has an actor of that name");
 });
 
 Deno.test("useRouter refuses the routes of another node, and those of a name that was offered; nothing changes then", async () => {

@@ -223,7 +223,7 @@ pure("a token with a plus is found in a URL, where it means a space", async () =
 });
 
 pure("Access refuses a token that can be guessed or that no header could carry", () => {
-  const short = "Cannot use a token of 15 characters: it must have 16 to 1000";
+  const short = "Cannot use a token of 15 characters: its length must be 16 to 1000";
   assertThrows(() => new Access("x".repeat(15)), RangeError, short);
   assertThrows(() => new Access(""), RangeError);
   assertThrows(() => new Access("x".repeat(1_001)), RangeError);

@@ -260,7 +260,7 @@ Deno.test("observer is a handler for Deno.serve, with streams that end with thei
   );
   for (const stream of streams) assertEquals(stream.status, 200);
   const more = await fetch(`${base}/events`);
-  assertEquals([more.status, await more.text()], [503, "Too many look at once\n"]);
+  assertEquals([more.status, await more.text()], [503, "Too many viewers: try again later\n"]);
   gone.abort();
   for (const { body } of streams) await assertRejects(() => body!.getReader().closed);
   // Their places are free as soon as the server has seen that they are gone.

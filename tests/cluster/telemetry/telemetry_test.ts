@@ -309,7 +309,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   using otel = new MemoryTelemetry();
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
-  assertThrows(() => startTelemetry(), CinemaError, "on already");
+  assertThrows(() => startTelemetry(), CinemaError, "already running");
   assertEquals(otel.callbacks, 7);
   telemetry.stop();
   telemetry.stop();

@@ -38,7 +38,7 @@ Deno.test({
     const { a, b, c, says } = court();
     c.state = "closed";
     says(a, { ...c.core.self, status: "down" });
-    assertThrows(() => says(a, { ...b.core.self, status: "down" }), Error, "a takes b for down, which is healthy");
+    assertThrows(() => says(a, { ...b.core.self, status: "down" }), Error, "a declared b down, although it is healthy");
   },
 });
 
@@ -122,7 +122,7 @@ Deno.test({
     const dead = c.core.self;
     says(a, { ...dead, status: "down" });
     assertThrows(() => says(b, dead), Error, "b believes that c is back");
-    assertThrows(() => says(a, { ...b.core.self, uid: 1 }), Error, "a start of b that never was");
+    assertThrows(() => says(a, { ...b.core.self, uid: 1 }), Error, "a run of b that never existed");
   },
 });
 
@@ -137,7 +137,7 @@ Deno.test({
       tuning: { suspicionMs: 1, healthMax: 0 },
       network: { delayMs: [600, 700] as const },
     };
-    assertThrows(() => new ClusterSimulator(slow).run(60_000), SimulationError, "which is healthy and connected");
+    assertThrows(() => new ClusterSimulator(slow).run(60_000), SimulationError, "although it is healthy and connected");
     const counting = new ClusterSimulator({ ...slow, countsFalseDowns: true });
     counting.run(60_000);
     assertGreater(counting.falseDowns.length, 0);

@@ -143,7 +143,7 @@ Deno.test("a timer that was due while its process was stopped can be cancelled w
 
 Deno.test("a simulation refuses text as a time", async () => {
   const sim = new Simulation();
-  await assertRejects(() => sim.advance("100" as never), RangeError, "not text");
-  await assertRejects(() => sim.until(() => false, "100" as never), RangeError, "not text");
+  await assertRejects(() => sim.advance("100" as never), RangeError, "not a string");
+  await assertRejects(() => sim.until(() => false, "100" as never), RangeError, "not a string");
   assertEquals(sim.now, 0);
 });

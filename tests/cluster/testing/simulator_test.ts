@@ -131,7 +131,7 @@ Deno.test({
   fn() {
     const sim = new ClusterSimulator({ nodes: 3, seed: 9 });
     const { uid } = sim.node("node-2").self;
-    assertThrows(() => sim.start("node-2"), TypeError, "Cannot start node-2: it runs");
+    assertThrows(() => sim.start("node-2"), TypeError, "Cannot start node-2: it is already running");
     assertThrows(() => sim.crash("node-9"), TypeError, 'Cannot find the host "node-9"');
     sim.crash("node-2");
     sim.start("node-2");
@@ -166,10 +166,10 @@ Deno.test({
 Deno.test("the simulator refuses text as a time", () => {
   const sim = new ClusterSimulator({ nodes: 1, seed: 1 });
   const text = "100" as never;
-  assertThrows(() => sim.run(text), RangeError, "not text");
-  assertThrows(() => sim.runUntil(() => false, 100, text), RangeError, "not text");
-  assertThrows(() => sim.pause("node-1", text), RangeError, "not text");
-  assertThrows(() => sim.jumpClock("node-1", text), RangeError, "not text");
-  assertThrows(() => sim.after(text, () => {}), RangeError, "not text");
+  assertThrows(() => sim.run(text), RangeError, "not a string");
+  assertThrows(() => sim.runUntil(() => false, 100, text), RangeError, "not a string");
+  assertThrows(() => sim.pause("node-1", text), RangeError, "not a string");
+  assertThrows(() => sim.jumpClock("node-1", text), RangeError, "not a string");
+  assertThrows(() => sim.after(text, () => {}), RangeError, "not a string");
   assertEquals([sim.now, sim.running], [0, ["node-1"]]);
 });

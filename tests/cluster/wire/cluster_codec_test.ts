@@ -179,7 +179,7 @@ Deno.test({
       "a member has no name": (writer) => writer.bytes(3, new Uint8Array(0)),
       'the address "" is not': (writer) => writer.message(6, () => writer.uint(1, 1)),
       'the address "host" is not': (writer) => writer.message(6, () => writer.string(4, "host")),
-      "it is no UTF-8": (writer) => writer.bytes(10, fromHex("08011201ff")),
+      "it is not valid UTF-8": (writer) => writer.bytes(10, fromHex("08011201ff")),
     };
     for (const [what, write] of Object.entries(wrong)) {
       const message = refusal(packetBytes(write));

@@ -114,7 +114,7 @@ Deno.test({
       ["the limit is 255 characters", changeBytes((writer) => writer.string(1, long))],
       ["the limit is 255 characters", changeBytes((writer) => writer.string(2, long))],
       ["the limit is 255 characters", changeBytes((writer) => writer.string(5, long))],
-      ["it is no UTF-8", changeBytes((writer) => writer.bytes(1, fromHex("ff")))],
+      ["it is not valid UTF-8", changeBytes((writer) => writer.bytes(1, fromHex("ff")))],
     ];
     for (const [what, bytes] of wrong) assert(refusal(bytes).includes(what), what);
     const tooLarge = fromHex("80808080808080 10");

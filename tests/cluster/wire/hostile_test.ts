@@ -153,7 +153,7 @@ Deno.test({
     for (const length of ["ffffffff0f", "80808080808080808001", "ffffffffffffffffff01"]) {
       for (const path of paths) {
         const bytes = inside(path, fromHex(`0a${length}`));
-        assertThrows(() => codec.decode(bytes), WireError, "a field is cut off", path.join());
+        assertThrows(() => codec.decode(bytes), WireError, "a field is truncated", path.join());
       }
     }
   },
@@ -194,9 +194,14 @@ Deno.test({
   fn() {
     const codec = new ClusterCodec();
     const deep = fromHex("7b".repeat(1_000_000));
-    assertThrows(() => codec.decode(deep), WireError, "groups lie more than 100 deep");
+    assertThrows(() => codec.decode(deep), WireError, "groups are nested more than 100 deep");
     for (const path of [[16], [16, 3], [16, 4], [16, 9], [17], [17, 3], [17, 4, 4]]) {
-      assertThrows(() => codec.decode(inside(path, deep)), WireError, "groups lie more than 100 deep", path.join());
+      assertThrows(
+        () => codec.decode(inside(path, deep)),
+        WireError,
+        "groups are nested more than 100 deep",
+        path.join(),
+      );
     }
   },
 });

@@ -231,7 +231,7 @@ Deno.test("a client that connects anew ends its older session first", async () =
 
 Deno.test("a server refuses to listen where others can reach it without key or TLS", async () => {
   await using office = await Office.open();
-  await assertRejects(() => office.bind({ hostname: "0.0.0.0", port: 0 }), BindError, "without key and tls");
+  await assertRejects(() => office.bind({ hostname: "0.0.0.0", port: 0 }), BindError, "without key or tls");
   await office.bind({ hostname: "0.0.0.0", port: 0, insecure: true });
 });
 
@@ -248,7 +248,7 @@ Deno.test("a server that falls silent is given up", async () => {
   using _silent = await RawPeer.welcome(listener);
   await using client = await connecting;
   const { error } = await next(client, "disconnected");
-  assertStringIncludes(String(error), "took nothing, for 30 ms");
+  assertStringIncludes(String(error), "stopped reading, for 30 ms");
 });
 
 Deno.test("a quiet connection is kept: each side answers when the other asks whether it is there", async () => {

@@ -215,7 +215,7 @@ Deno.test("a client that says nothing is given up after the handshake time-out",
   await peer.closed();
   const { value: event } = await events.read();
   assert(event?.kind === "refused" && event.error instanceof Error);
-  assertEquals(event.error.message, "Cannot shake hands within 30 ms");
+  assertEquals(event.error.message, "The handshake did not finish within 30 ms");
 });
 
 Deno.test("a flood of connections that say nothing keeps no client out", async () => {
@@ -238,7 +238,7 @@ Deno.test("no more connections are taken than allowed, and the next one is told"
   await office.connect();
   let refusal: unknown;
   await office.connect().catch((error) => refusal = error);
-  assert(String(refusal).includes("2 connections"), `${refusal}`);
+  assert(String(refusal).includes("maxConnections is 2"), `${refusal}`);
 });
 
 Deno.test("a client that does not read its replies is not read either, and its server stays small", async () => {

@@ -124,8 +124,8 @@ Deno.test("a remote asker that has given up wants its late reply no more", async
 Deno.test("a remote asker hears that its handler gave up, or left it open, when the actor ends", async () => {
   await using shop = await open();
   const { remote, system, addr, shelf } = shop;
-  const left = assertRejects(() => remote.send({ type: "take" }), HandlerAbandonedError, "settled its LateReply");
-  const gaveUp = assertRejects(() => remote.send({ type: "hang" }), HandlerAbandonedError, "its handler gave up");
+  const left = assertRejects(() => remote.send({ type: "take" }), HandlerAbandonedError, "settling its LateReply");
+  const gaveUp = assertRejects(() => remote.send({ type: "hang" }), HandlerAbandonedError, "its handler was aborted");
   await shelf.hanging.promise;
   await system.stop(addr);
   assertEquals([(await left).outcome, (await gaveUp).outcome], ["unknown", "unknown"]);

@@ -41,7 +41,7 @@ Deno.test("a full pool and a closed pool say so", async () => {
   await using office = await Office.open();
   const pool = new ConnectionPool({ maxConnections: 1 });
   const client = await pool.connect(office.server.address);
-  await assertRejects(() => pool.connect({ hostname: "127.0.0.1", port: 1 }), ConnectError, "1 connection already");
+  await assertRejects(() => pool.connect({ hostname: "127.0.0.1", port: 1 }), ConnectError, "maxConnections is 1");
   await pool.close();
   await client.closed;
   await assertRejects(() => pool.connect(office.server.address), ConnectError, "closed");
@@ -60,7 +60,7 @@ Deno.test("a pool that closes gives up connecting: a server that says nothing do
   using silent = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const clock = new ManualClock(); // its time stands still, so that no time-out can help
   const pool = new ConnectionPool({ clock });
-  const connecting = assertRejects(() => pool.connect(silent.addr), ConnectError, "the pool has closed");
+  const connecting = assertRejects(() => pool.connect(silent.addr), ConnectError, "the pool is closed");
   const peer = await silent.accept();
   await pool.close();
   await connecting;

@@ -43,7 +43,7 @@ Deno.test("each chunk is one tell, and the next waits until it was sent", async 
 Deno.test("the first chunk that cannot be sent errors the stream with the reason", async () => {
   const errors = {
     closed: [MailboxClosedError, 'Cannot send "note" to desk@b: there is no connection'],
-    full: [MailboxFullError, 'Cannot send "note" to desk@b: too many wait already'],
+    full: [MailboxFullError, 'Cannot send "note" to desk@b: too many messages are waiting'],
     refused: [MessageRefusedError, 'Cannot send "note" to desk@b'],
     timeout: [MailboxClosedError, "there is no connection"],
   } as const;

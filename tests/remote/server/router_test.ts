@@ -65,8 +65,8 @@ Deno.test("MessageRouter routes all messages of a protocol or none", async () =>
 
 Deno.test("LocalNode refuses names with half a character: in UTF-8 they would all be one", () => {
   for (const name of ["\ud83d", "a\udc00b"]) {
-    assertThrows(() => new LocalNode(name), TypeError, "whole characters");
-    assertThrows(() => new LocalNode("n").handler(untyped({}), { name }), TypeError, "whole characters");
+    assertThrows(() => new LocalNode(name), TypeError, "well-formed string");
+    assertThrows(() => new LocalNode("n").handler(untyped({}), { name }), TypeError, "well-formed string");
   }
   assertEquals(new LocalNode("\ud83d\ude00").id, "\u{1f600}");
 });

@@ -145,7 +145,7 @@ Deno.test({
       assertEquals(effects, [{ kind: "fail", code: expected as "key", message: "Go away" }]);
     }
     const [silent] = receive(begun(), { step: "refusal", code: "key", message: "" });
-    assertEquals(silent?.kind === "fail" && silent.message, "The server has refused");
+    assertEquals(silent?.kind === "fail" && silent.message, "The server refused the connection");
     // A code that only a later version knows: 99.
     assertEquals(failure(begun().receive(new Uint8Array([0x2A, 0x02, 0x08, 99]))), "malformed");
   },

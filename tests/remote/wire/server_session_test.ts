@@ -193,7 +193,7 @@ Deno.test({
     const [told, asked, ...more] = stage.flush();
     assertEquals([told?.targetActor, told?.fault?.code, told?.fault?.sequence], ["one too many", "no-such-actor", 1]);
     assertEquals([asked?.correlationId, asked?.fault?.code, more], [3, "no-such-actor", []]);
-    assert(told?.fault?.message.includes("4096 other names"), told?.fault?.message);
+    assert(told?.fault?.message.includes("4096 unknown names"), told?.fault?.message);
   },
 });
 

@@ -79,7 +79,7 @@ Deno.test("stopChild() refuses everybody who is no child", async () => {
   await inside(parent, (ctx) => {
     const forged = { id: "/p/child" } as unknown as Addr<Do>;
     for (const addr of [parent, stranger, addrs.get("grandchild")!, forged]) {
-      assertThrows(() => ctx.stopChild(addr), TypeError, `Cannot stop ${addr.id}: it is no child of /p`);
+      assertThrows(() => ctx.stopChild(addr), TypeError, `Cannot stop ${addr.id}: it is not a child of /p`);
     }
   });
   assert(stranger.isAlive && addrs.get("grandchild")!.isAlive);
@@ -94,7 +94,7 @@ Deno.test("spawnChild() throws at the caller for wrong options, and spawns nothi
     assertThrows(() => ctx.spawnChild(make, { name: "taken" }), NameTakenError);
     assertThrows(() => ctx.spawnChild(make, { capacity: 0 }), RangeError);
     assertThrows(() => ctx.spawnChild(make, { stopTimeout: NaN }), RangeError);
-    assertThrows(() => ctx.spawnChild(undefined as never), TypeError, "a factory is needed");
+    assertThrows(() => ctx.spawnChild(undefined as never), TypeError, "expected a function that creates the actor");
     assertEquals(ctx.children.length, 1);
   });
 });
@@ -135,7 +135,7 @@ for (const [name, run] of Object.entries(ACTIONS)) {
     const child = addrs.get("c")!;
     // In stopped, from outside after a restart, and after the end.
     assert(thrown[0] instanceof ContextClosedError);
-    assertThrows(() => run(old!, child), ContextClosedError, "this incarnation of /p has ended or is stopping");
+    assertThrows(() => run(old!, child), ContextClosedError, "this instance of /p has ended or is stopping");
     await stage.clock.advance(10);
     assert(child.isAlive && current!.children.length === 1);
     await stage.system.stop(child);

@@ -297,7 +297,7 @@ Deno.test("a handler that never settles is abandoned after the stop time-out, an
   const events = recordEvents(stage.system);
   const addr = await stage.spawn("a", {}, { stopTimeout: 300 });
   const hanging = act(hang);
-  const asker = assertRejects(() => addr.send(hanging, { timeout: Infinity }), HandlerAbandonedError, "stop time-out");
+  const asker = assertRejects(() => addr.send(hanging, { timeout: Infinity }), HandlerAbandonedError, "stop timeout");
   await stage.clock.settle();
   const stopping = stage.system.stop(addr);
   await stage.clock.advance(299);

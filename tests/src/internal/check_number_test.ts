@@ -19,8 +19,8 @@ pure("checkNumber() gives back what the rule allows", () => {
 
 pure("checkNumber() names the option, the value and what it must be; text is no number, whatever is in it", () => {
   const refused: [unknown, NumberRule | undefined, string][] = [
-    ["100", undefined, 'Cannot use "100" as backoff: it must be a finite number >= 0, not text'],
-    ["", { above: 0 }, 'Cannot use "" as backoff: it must be a finite number > 0, not text'],
+    ["100", undefined, 'Cannot use "100" as backoff: it must be a finite number >= 0, not a string'],
+    ["", { above: 0 }, 'Cannot use "" as backoff: it must be a finite number > 0, not a string'],
     ["1\n", undefined, 'Cannot use "1\\n" as backoff'],
     [-1, undefined, "Cannot use -1 as backoff: it must be a finite number >= 0"],
     [NaN, { orInfinity: true }, "Cannot use NaN as backoff: it must be a number >= 0 or Infinity"],

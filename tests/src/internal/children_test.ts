@@ -41,7 +41,7 @@ pure("Children.checkName() refuses a name that a living child has, and takes it 
   const children = new Children();
   const child = cell();
   children.add(child, "a");
-  assertThrows(() => children.checkName("a"), NameTakenError, 'Cannot spawn "a": a living sibling has that name');
+  assertThrows(() => children.checkName("a"), NameTakenError, 'Cannot spawn "a": a running sibling has that name');
   children.checkName("b");
   children.remove(child, "a");
   children.checkName("a");
@@ -51,9 +51,9 @@ pure("Children.checkName() says when the child that has the name is stopping", (
   const children = new Children();
   children.add(cell("other"), "other");
   children.add(cell("a", false), "a");
-  const text = 'Cannot spawn "a": a sibling that is stopping still has that name';
+  const text = 'Cannot spawn "a": a sibling that is still stopping has that name';
   assertThrows(() => children.checkName("a"), NameTakenError, text);
-  assertThrows(() => children.checkName("other"), NameTakenError, "a living sibling has that name");
+  assertThrows(() => children.checkName("other"), NameTakenError, "a running sibling has that name");
 });
 
 pure("Children.checkName() refuses what could not stand in an id", () => {

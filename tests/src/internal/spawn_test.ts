@@ -7,13 +7,13 @@ Deno.test("spawn() refuses wrong options at the caller, says which, and spawns n
   const wrong: [SpawnOptions<Do>, typeof TypeError | typeof RangeError, string][] = [
     [{ strategy: { kind: "stop" } as unknown as SupervisorStrategy }, TypeError, "must be a SupervisorStrategy"],
     [{ strategy: null as unknown as SupervisorStrategy }, TypeError, "must be a SupervisorStrategy"],
-    [{ children: "all" as ChildrenPolicy }, TypeError, '"all" is no policy for children'],
+    [{ children: "all" as ChildrenPolicy }, TypeError, 'or "rest-for-one", but is "all"'],
     [{ stopTimeout: -1 }, RangeError, "Cannot use -1 as stopTimeout"],
     [{ stopTimeout: NaN }, RangeError, "Cannot use NaN as stopTimeout"],
     [
       { stopTimeout: "5" as never },
       RangeError,
-      'Cannot use "5" as stopTimeout: it must be a number >= 0 or Infinity, not text',
+      'Cannot use "5" as stopTimeout: it must be a number >= 0 or Infinity, not a string',
     ],
     [{ handlerTimeout: 0 }, RangeError, "Cannot use 0 as handlerTimeout: it must be a number > 0 or Infinity"],
     [{ handlerTimeout: "100" as never }, RangeError, 'Cannot use "100" as handlerTimeout'],
@@ -53,7 +53,7 @@ Deno.test("spawn() keeps the options as they were, also when the caller changes 
 Deno.test("spawn() refuses what is no factory", async () => {
   await using stage = new Stage();
   for (const wrong of [undefined, null, new Scripted(), "Scripted", {}]) {
-    assertThrows(() => stage.system.spawn(wrong as never), TypeError, "a factory is needed");
+    assertThrows(() => stage.system.spawn(wrong as never), TypeError, "expected a function that creates the actor");
   }
   assertEquals(stage.system.actors, []);
 });

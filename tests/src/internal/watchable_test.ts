@@ -57,7 +57,7 @@ Deno.test("two addresses of one distant actor are one watch, however often it is
   assertEquals(distant.watches, 1);
   distant.end("stopped");
   assertStrictEquals((await probe.receiveTerminated()).addr, first);
-  await assertRejects(() => probe.receiveTerminated({ timeout: 1 }), Error, "no termination notice came");
+  await assertRejects(() => probe.receiveTerminated({ timeout: 1 }), Error, "no termination notice arrived");
 });
 
 Deno.test("after its notice a distant actor can be watched anew", async () => {

@@ -215,9 +215,9 @@ Deno.test({
   async fn() {
     const text = "100" as never;
     const clock = new ManualClock(5);
-    await assertRejects(() => clock.advance(text), RangeError, "not text");
-    await assertRejects(() => clock.runUntilIdle({ maxMs: text }), RangeError, "not text");
-    assertThrows(() => new ManualClock(text), RangeError, "not text");
+    await assertRejects(() => clock.advance(text), RangeError, "not a string");
+    await assertRejects(() => clock.runUntilIdle({ maxMs: text }), RangeError, "not a string");
+    assertThrows(() => new ManualClock(text), RangeError, "not a string");
     clock.schedule(text, () => {});
     await clock.runUntilIdle();
     assertEquals(clock.now(), 105);

@@ -41,8 +41,12 @@ Deno.test("TestProbe.receive() waits for what comes later, several at once in th
 Deno.test("TestProbe.receive() rejects when nothing comes in time, and what comes then is kept", async () => {
   await using system = new ActorSystem();
   const probe = new TestProbe<Note>(system);
-  await assertRejects(() => probe.receive({ timeout: 1 }), Error, "no message came within 1 ms");
-  await assertRejects(() => probe.receiveTerminated({ timeout: 1 }), Error, "no termination notice came within 1 ms");
+  await assertRejects(() => probe.receive({ timeout: 1 }), Error, "no message arrived within 1 ms");
+  await assertRejects(
+    () => probe.receiveTerminated({ timeout: 1 }),
+    Error,
+    "no termination notice arrived within 1 ms",
+  );
   await probe.addr.doSend(note("late"));
   assertEquals((await probe.receive()).text, "late");
 });

@@ -428,7 +428,7 @@ test("what makes no sense is refused with a reason", async () => {
     [(_, { step }) => step("a", "oops" as never), 'Cannot do "a": the second argument is no function'],
     [(_, { step }) => step("a", () => 1, { tries: 0 }), 'Cannot try "a" 0 times: tries must be >= 1'],
     [(_, { step }) => step("a", () => 1, { timeout: NaN }), 'Cannot wait NaN ms for "a": timeout must be > 0'],
-    [(_, { sleep }) => sleep("5" as never), 'Cannot use "5" as the time to sleep: it must be a number, not text'],
+    [(_, { sleep }) => sleep("5" as never), 'Cannot use "5" as the time to sleep: it must be a number, not a string'],
     [(_, { sleep }) => sleep(Infinity), "Cannot sleep for Infinity ms: it must be finite and >= 0"],
     [(_, { receive }) => receive("note", { timeout: -1 }), 'Cannot wait -1 ms for "note": timeout must be >= 0'],
     [
