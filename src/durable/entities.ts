@@ -17,7 +17,8 @@ import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome, HomeContext } from "./host/home.ts";
 import { type AnyActor, type InMemoryOptions, KeyedKind } from "./host/keyed_actors.ts";
 import { LocalHome } from "./host/local_home.ts";
-import type { Projection, ToldOf } from "./host/projection.ts";
+import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./host/projection.ts";
+import { ProjectionStart } from "./host/projection_start.ts";
 import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { checkKey, type Entity, type Kind } from "./kind.ts";
@@ -26,7 +27,7 @@ import { Reporter } from "./reporter.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
-import { backendOf, type Store } from "./store/store.ts";
+import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { streamOf } from "./store/turn.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
 import { type WorkflowHost, workflowRef } from "./workflow/ref.ts";
@@ -309,9 +310,10 @@ export class Entities implements AsyncDisposable {
   /**
    * Delivers the events of a kind to `into`, at least once and in order for each actor, resuming where the projection
    * of this name left off. `into` receives one batch at a time, and is awaited. If it fails, the events are retried
-   * with backoff, and {@linkcode Entities.events} reports the failure.
+   * with backoff, and the failure is reported.
    *
-   * @param name The name under which progress is stored. A new name starts from the first event.
+   * @param name The name under which progress is stored. A new name starts from the oldest event that the store has.
+   * If earlier ones were compacted, `"projection-incomplete"` is reported.
    * @param state The class of the state, whose methods are the events.
    * @throws {TypeError} When the kind is not hosted, or there is a projection of this name.
    */
@@ -319,24 +321,47 @@ export class Entities implements AsyncDisposable {
     name: string,
     kind: Kind,
     state: abstract new (...args: never) => S,
-    into: (events: ToldOf<S>) => unknown,
+    into: (events: ToldOf<S>, context: ProjectionContext) => unknown,
   ): Projection {
     this.#check("start a projection");
     const hosted = this.#hosted.get(kind.name);
     if (hosted === undefined) throw new TypeError(`Cannot project "${kind.name}": host it first`);
     if (!("initial" in hosted && hosted.initial instanceof state)) {
-      throw new TypeError(`Cannot project "${kind.name}": its state is no ${state.name}`);
+      throw new TypeError(`Cannot project "${kind.name}": its state is not an instance of ${state.name}`);
     }
     checkKey(name);
     if (this.#projections.has(name)) throw new TypeError(`Cannot start the projection "${name}" twice`);
     const projection = this.#home.project({
       name,
       kind: kind.name,
-      into: into as (events: readonly unknown[]) => unknown,
+      into: into as ProjectionPlan["into"],
+      start: new ProjectionStart(this.#home.projectionStore!, name, kind.name, this.#emit),
       closed: () => this.#projections.delete(name),
     });
     this.#projections.set(name, projection);
     return projection;
+  }
+
+  /** Lists the projections whose progress is stored, by name, whether they are running or not. */
+  async projections(): Promise<readonly StoredProjection[]> {
+    this.#check("list the projections");
+    return await this.#home.projectionStore?.projections() ?? [];
+  }
+
+  /**
+   * Stops a projection in this process and deletes its progress, so that the store no longer keeps events for it.
+   * Started again, it is a new projection. In a cluster, stop it on the other nodes first.
+   *
+   * @returns Whether there was such a projection.
+   */
+  async retireProjection(name: string): Promise<boolean> {
+    this.#check("retire a projection");
+    const running = this.#projections.get(checkKey(name));
+    await running?.[Symbol.asyncDispose]();
+    const store = this.#home.projectionStore;
+    const isStored = (await store?.projections())?.some((stored) => stored.name === name) ?? false;
+    await store?.forgetCursor(name);
+    return isStored || running !== undefined;
   }
 
   /**

@@ -15,7 +15,7 @@
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped; otherwise the actor is
  *   held until compatible code is deployed;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
- *   the store failed instead, `id` is the last processed event;
+ *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
  *   `entity`, because they were compacted. It goes on with the events that are left;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention;

@@ -91,6 +91,9 @@ export const TIMERS_MAX = 500;
 /** The back-off of a failed delivery, step or projection. */
 export const RETRY: Backoff = { minMs: 1_000, maxMs: 60_000 };
 
+/** Ms after which a batch that a projection has not finished is reported: longer than any usual time-out. */
+export const PROJECTION_STUCK_MS = 300_000;
+
 /** Ms after which a message between actors of two nodes is tried again. */
 export const DELIVERY_TIMEOUT_MS = 30_000;
 

@@ -63,7 +63,7 @@ export { MemoryStore, type MemoryStoreOptions } from "./store/memory/store.ts";
 export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
 export type { PostgresTablesOptions } from "./store/postgres/setup.ts";
 export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store.ts";
-export type { Projection, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
+export type { Projection, ProjectionContext, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
 export type { EntityNode } from "./sharding/peers.ts";
 export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";

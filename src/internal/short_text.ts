@@ -24,7 +24,7 @@ export function keepDistinct(text: string, charsMax: number): string {
 }
 
 /** A 64-bit checksum: two hashes in the style of FNV-1a, with different seeds. */
-function checksum(text: string): string {
+export function checksum(text: string): string {
   let [one, two] = [0x811c9dc5, 0x9e3779b9];
   for (let i = 0; i < text.length; i++) {
     one = Math.imul(one ^ text.charCodeAt(i), 0x01000193);

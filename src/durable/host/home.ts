@@ -9,7 +9,7 @@ import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { DurableEvent } from "../events.ts";
-import type { KeyRange } from "../store/store.ts";
+import type { KeyRange, ProjectionStore } from "../store/store.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
@@ -33,6 +33,8 @@ export interface EntitiesHome extends Routes {
   readonly name: string;
   /** Whether durable actors can be hosted. */
   readonly isStored: boolean;
+  /** Where the progress of projections is kept; undefined without a store. */
+  readonly projectionStore: ProjectionStore | undefined;
   /** The shards that this process has now. */
   readonly shards: readonly Shard[];
   /** The time of the store, in ms since 1970. */

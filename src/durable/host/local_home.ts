@@ -4,9 +4,9 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
-import { unixMs } from "../../clock.ts";
 import { virtualTimes } from "../../internal/virtual_time.ts";
-import type { Claim, ExclusiveStore, KeyRange } from "../store/store.ts";
+import type { Claim, ExclusiveStore, KeyRange, ProjectionStore } from "../store/store.ts";
+import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { EntitiesHome, HomeContext } from "./home.ts";
@@ -29,9 +29,7 @@ export class LocalHome implements EntitiesHome {
   private constructor(context: HomeContext, store?: { readonly engine: ExclusiveStore; readonly claim: Claim }) {
     const { system, clock, emit, probe, recoveries } = context;
     this.#context = context;
-    // A virtual clock is used as is. Otherwise the wall clock is read only once, because it may be set back.
-    const ahead = clock.tickMs === 0 ? 0 : unixMs() - clock.now();
-    this.now = () => ahead + clock.now();
+    this.now = storeTime(clock);
     if (store === undefined) return;
     const { engine, claim } = store;
     const closed = (error: unknown) => emit({ kind: "closed", error });
@@ -53,6 +51,10 @@ export class LocalHome implements EntitiesHome {
 
   get isStored(): boolean {
     return this.#store !== undefined;
+  }
+
+  get projectionStore(): ProjectionStore | undefined {
+    return this.#store;
   }
 
   get shards(): readonly Shard[] {

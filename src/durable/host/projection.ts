@@ -5,12 +5,16 @@
 
 import type { Clock } from "../../clock.ts";
 import { backoffMs } from "../../internal/backoff.ts";
+import { Delay } from "../../internal/delay.ts";
+import { checksum } from "../../internal/short_text.ts";
+import { STOP_TIMEOUT_MS } from "../../limits.ts";
 import type { EventOf } from "../actor/durable_actor.ts";
 import type { HostedKind, MigratedEvent } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
-import { RETRY } from "../limits.ts";
+import { PROJECTION_STUCK_MS, RETRY } from "../limits.ts";
 import type { RecordedEvent, ShardStore } from "../store/store.ts";
 import { DELETED, keyOf } from "../store/turn.ts";
+import type { ProjectionStart } from "./projection_start.ts";
 
 /**
  * An event as a projection receives it.
@@ -18,14 +22,26 @@ import { DELETED, keyOf } from "../store/turn.ts";
  * @typeParam E The events of the state.
  */
 export interface Told<out E> {
-  /** An increasing id. Use it to detect redelivered events. */
+  /**
+   * Its place in the order of delivery. Ids increase within a shard, and so for each actor; a SQLite store is one
+   * shard. The parts of an event that a migration has split differ by fractions. A restore or an import can give an id
+   * to another event, so detect redelivery by `uid`.
+   */
   readonly id: number;
+  /** Identifies the event for ever: it is the same in each delivery and each copy of the store, and no other has it. */
+  readonly uid: string;
   /** The key of the actor. */
   readonly key: string;
   /** When it happened, in ms since 1970. */
   readonly at: number;
   /** The event. Its type is `"~deleted"` if the actor was deleted. */
   readonly event: E | { readonly type: "~deleted" };
+}
+
+/** The second argument of a projection's function. */
+export interface ProjectionContext {
+  /** Aborts when the projection is stopped or its shard moves. The batch is abandoned if it takes 5 s longer. */
+  readonly signal: AbortSignal;
 }
 
 /** The progress of a projection. */
@@ -58,20 +74,18 @@ export type HistoryStore = Pick<ShardStore, "history" | "cursor" | "moveCursor">
 export interface ProjectionPlan {
   readonly name: string;
   readonly kind: string;
-  readonly into: (events: readonly Told<MigratedEvent>[]) => unknown;
+  readonly into: (events: readonly Told<MigratedEvent>[], context: ProjectionContext) => unknown;
+  readonly start: ProjectionStart;
   /** Called when the projection has stopped. */
   readonly closed: () => void;
 }
 
 /** What a projection needs. */
-export interface ProjectionOptions {
-  readonly name: string;
+export interface ProjectionOptions extends Omit<ProjectionPlan, "kind"> {
   readonly kind: HostedKind;
   readonly store: HistoryStore;
   readonly clock: Clock;
-  readonly into: (events: readonly Told<MigratedEvent>[]) => unknown;
   readonly emit: (event: DurableEvent) => void;
-  readonly closed: () => void;
 }
 
 /** Delivers each event at least once, and in order for each actor. */
@@ -86,7 +100,10 @@ export class RunningProjection implements Projection {
   /** Whether something has happened since the store was asked. */
   #isWoken = false;
   #wake: (() => void) | undefined;
+  readonly #stop: AbortController = new AbortController();
   #isClosed = false;
+  /** Whether closing has stopped waiting for a batch. A successor may be running, so nothing more is stored. */
+  #isAbandoned = false;
   #closing: Promise<void> | undefined;
   readonly #running: Promise<void>;
 
@@ -142,23 +159,28 @@ export class RunningProjection implements Projection {
   async #close(): Promise<void> {
     this.#isClosed = true;
     this.#wake?.();
-    await this.#running;
+    this.#stop.abort(new Error(`The projection "${this.name}" was stopped`));
+    const grace = new Delay(this.#options.clock, STOP_TIMEOUT_MS);
+    await Promise.race([this.#running, grace.over]);
+    grace.end();
+    this.#isAbandoned = true;
     for (const resolve of this.#waiting.splice(0)) resolve();
     this.#options.closed();
   }
 
   async #run(): Promise<void> {
-    const { store, name, kind, emit } = this.#options;
+    const { store, name, kind, start, emit } = this.#options;
     let isOpen = false;
     let failures = 0;
     while (!this.#isClosed) {
       this.#isWoken = false;
-      const waiting = this.#waiting.splice(0);
+      // Later callers need another read.
+      const waiting = this.#waiting.length;
       const failing = this.#failing;
       let isAtEnd = false;
       try {
         // The cursor is written at once, because the store keeps events only for projections that have one.
-        if (!isOpen) await this.#move(await store.cursor(name));
+        if (!isOpen) await start.begin(async () => this.#move(await store.cursor(name)));
         isOpen = true;
         const { events, lastId, isLast } = await store.history(kind.name, this.#toldId);
         this.#behindSince = events[0]?.at;
@@ -170,20 +192,19 @@ export class RunningProjection implements Projection {
       } catch (error) {
         // `#failed` reports errors of the consumer. Any other error comes from the store.
         const isReported = this.#failing !== undefined && this.#failing !== failing;
-        if (!isReported) emit({ kind: "projection-failed", name, id: this.#toldId, error });
+        if (!isReported && !this.#isClosed) emit({ kind: "projection-failed", name, id: this.#toldId, error });
         await this.#sleep(backoffMs(++failures, RETRY));
       }
-      if (!isAtEnd) this.#waiting.unshift(...waiting);
-      else {
-        for (const resolve of waiting) resolve();
-        if (!this.#isWoken) await this.#sleep(undefined);
-      }
+      if (!isAtEnd) continue;
+      for (const resolve of this.#waiting.splice(0, waiting)) resolve();
+      if (!this.#isWoken) await this.#sleep(undefined);
     }
   }
 
   /** Returns false if the projection was closed before all events were delivered. */
   async #tellPage(page: readonly RecordedEvent[]): Promise<boolean> {
     if (page.length === 0) return true;
+    if (this.#isClosed) return false;
     if (this.#failing === undefined) {
       try {
         await this.#tell(page);
@@ -206,17 +227,27 @@ export class RunningProjection implements Projection {
   }
 
   async #tell(rows: readonly RecordedEvent[]): Promise<void> {
-    const { kind, into } = this.#options;
-    const told = rows.flatMap((row): Told<MigratedEvent>[] => {
-      const { id, at, name, stream } = row;
-      const events: MigratedEvent[] = name === DELETED ? [{ type: DELETED }] : kind.readEvent(row);
-      return events.map((event) => ({ id, key: keyOf(stream), at, event }));
+    const { name, kind, into, clock, emit } = this.#options;
+    const told = rows.flatMap((row) => toldOf(row, kind));
+    if (told.length === 0) return;
+    const { signal } = this.#stop;
+    const stuck = clock.schedule(PROJECTION_STUCK_MS, () => {
+      const error = new Error(`The projection has not finished a batch in ${PROJECTION_STUCK_MS} ms, and still waits`);
+      emit({ kind: "projection-failed", name, id: rows[0]!.id, error });
     });
-    if (told.length > 0) await into(told);
+    const unwatch = () => stuck.cancel();
+    signal.addEventListener("abort", unwatch);
+    try {
+      await into(told, { signal });
+    } finally {
+      signal.removeEventListener("abort", unwatch);
+      unwatch();
+    }
   }
 
   async #move(id: number): Promise<void> {
     const { store, name } = this.#options;
+    if (this.#isAbandoned) return;
     await store.moveCursor(name, id);
     this.#toldId = id;
     if (this.#failing !== undefined && id >= this.#failing.id) this.#failing = this.#skippedId = undefined;
@@ -226,7 +257,8 @@ export class RunningProjection implements Projection {
     const { name, emit } = this.#options;
     this.#behindSince = at;
     this.#failing = { id, tries: this.#failing?.id === id ? this.#failing.tries + 1 : 1, error };
-    emit({ kind: "projection-failed", name, id, error });
+    // A batch that gives up because of its signal has not failed.
+    if (!this.#isClosed) emit({ kind: "projection-failed", name, id, error });
     return error;
   }
 
@@ -240,6 +272,24 @@ export class RunningProjection implements Projection {
     timer?.cancel();
     this.#wake = undefined;
   }
+}
+
+/** The events that a row stands for, after migrations. */
+function toldOf(row: RecordedEvent, kind: HostedKind): Told<MigratedEvent>[] {
+  const { id, stream, seq, at, name, text } = row;
+  const events: MigratedEvent[] = name === DELETED ? [{ type: DELETED }] : kind.readEvent(row);
+  // Made only of what a copy of the store keeps. An event that replaces a lost one has a later time.
+  const uid = `${at}-${seq}-${checksum(`${stream}\0${name}\0${text}`)}`;
+  // Halves, quarters and so on are exact, whatever a consumer stores them in.
+  const step = 2 ** -Math.ceil(Math.log2(events.length));
+  const key = keyOf(stream);
+  return events.map((event, part) => ({
+    id: id + part * step,
+    uid: part === 0 ? uid : `${uid}-${part}`,
+    key,
+    at,
+    event,
+  }));
 }
 
 /** The events of a state, as a projection gets them. */

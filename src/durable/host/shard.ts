@@ -174,14 +174,14 @@ export class Shard implements EntityHost {
   }
 
   /** Starts a projection of a hosted kind. */
-  project({ name, kind, into, closed: stopped }: ProjectionPlan): RunningProjection {
+  project({ name, kind, into, start, closed: stopped }: ProjectionPlan): RunningProjection {
     const { store, shared, clock, emit } = this.#options;
     const closed = () => {
       this.projections.delete(name);
       stopped();
     };
     const source = { kind: this.kinds.get(kind)!, store: shared?.history ?? store };
-    const projection = new RunningProjection({ ...source, name, clock, into, emit, closed });
+    const projection = new RunningProjection({ ...source, name, clock, into, start, emit, closed });
     this.projections.set(name, projection);
     return projection;
   }

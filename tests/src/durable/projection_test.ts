@@ -1,9 +1,10 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
+import { ActorSystem } from "../../../mod.ts";
+import { Entities, MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { needs } from "../../support/permissions.ts";
-import { add, Balance, Kept, live, Plain } from "./accounts.ts";
-import { engineOf } from "./engines.ts";
+import { add, Balance, Kept, KeptAccount, live, Plain } from "./accounts.ts";
+import { engineOf, inFolder } from "./engines.ts";
 
 needs("read", "write");
 
@@ -73,7 +74,7 @@ test("an event on which a projection fails is told, holds up those after it, and
 test("a projection needs a kind that is hosted, its state, and a name of its own", async () => {
   await live(new MemoryStore(), async (entities) => {
     assertThrows(() => entities.project("a", { name: "nobody" }, Balance, () => {}), TypeError, "host it first");
-    assertThrows(() => entities.project("a", Plain, Balance, () => {}), TypeError, "its state is no Balance");
+    assertThrows(() => entities.project("a", Plain, Balance, () => {}), TypeError, "is not an instance of Balance");
     const first = entities.project("a", Kept, Balance, () => {});
     assertThrows(() => entities.project("a", Kept, Balance, () => {}), TypeError, "twice");
     await first[Symbol.asyncDispose]();
@@ -159,4 +160,101 @@ Deno.test("compaction keeps the events of a projection that has not processed an
   } finally {
     await Deno.remove(folder, { recursive: true });
   }
+});
+
+test("a projection that hangs is reported, gets a signal, and delays close() by 5 s without losing its events", async () => {
+  const store = new MemoryStore();
+  await live(store, async (entities, clock) => {
+    const events = Array.fromAsync(entities.events);
+    const batch = Promise.withResolvers<void>();
+    let signal: AbortSignal | undefined;
+    entities.project("mail", Kept, Balance, (_, context) => (signal = context.signal, batch.promise));
+    await entities.at(Kept, "ada").send(add(1));
+    await clock.advance(3_600_000);
+    let isClosed = false;
+    entities.close().then(() => isClosed = true);
+    await clock.advance(4_999);
+    assertEquals([signal?.aborted, isClosed], [true, false]);
+    await clock.advance(1);
+    assertEquals([isClosed, (await events).map(({ kind }) => kind)], [true, ["committed", "projection-failed"]]);
+    batch.resolve();
+    await clock.settle();
+  });
+  let count = 0;
+  await live(store, (entities) => entities.project("mail", Kept, Balance, (all) => count += all.length).caughtUp());
+  assertEquals(count, 1);
+});
+
+test("the parts of a split event have ids and uids of their own, in order", async () => {
+  const store = new MemoryStore();
+  await live(store, async (entities) => {
+    for (const n of [1, 2]) await entities.at(Kept, "ada").send(add(n));
+  });
+  await using system = new ActorSystem({ clock: new ManualClock() });
+  await using entities = await Entities.open(system, { store });
+  const events = { added: () => Array(3).fill({ type: "added", n: 1 }) };
+  entities.host(Kept, () => new KeptAccount(), { migrations: [{ events }] });
+  const told: { id: number; uid: string }[] = [];
+  await entities.project("parts", Kept, Balance, (events) => told.push(...events)).caughtUp();
+  assertEquals(told.map(({ id }) => id), [1024, 1024.25, 1024.5, 2048, 2048.25, 2048.5]);
+  assertEquals(new Set(told.map(({ uid }) => uid)).size, 6);
+});
+
+Deno.test("a uid stays with its event through a restore and an import, and no later event gets it", () =>
+  inFolder(async (folder) => {
+    const uidsAfterAdd = (store: SqliteStore, now: number) =>
+      live(store, async (entities) => {
+        await entities.at(Kept, "ada").send(add(1));
+        const uids: string[] = [];
+        await entities.project(`${now}`, Kept, Balance, (all) => uids.push(...all.map(({ uid }) => uid))).caughtUp();
+        return uids;
+      }, new ManualClock(now));
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    const [first] = await uidsAfterAdd(store, 1_000);
+    await store.backup(`${folder}/backup.db`);
+    await using imported = await SqliteStore.open(`${folder}/imported.db`, { durability: "crash" });
+    await imported.import(store.export());
+    await using restored = await SqliteStore.open(`${folder}/backup.db`, { durability: "crash" });
+    const all = await Promise.all([store, restored, imported].map((one, n) => uidsAfterAdd(one, 2_000 + n)));
+    assertEquals([all.map((uids) => uids[0]), new Set(all.flat()).size], [[first, first, first], 4]);
+  }));
+
+Deno.test("compact() names who holds it back; after it, a new projection is told once what it misses", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await live(store, (entities) => entities.project("old", Kept, Balance, () => {}).caughtUp());
+    const events = await live(store, async (entities) => {
+      const events = Array.fromAsync(entities.events);
+      await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "ada").send(add(1))));
+      assertEquals(await store.compact(), { heldBackBy: ["old"] });
+      await entities.project("early", Kept, Balance, () => {}).caughtUp();
+      assertEquals(await entities.projections(), [
+        { name: "early", isHoldingBack: false },
+        { name: "old", isHoldingBack: true },
+      ]);
+      assertEquals([await entities.retireProjection("old"), await entities.retireProjection("old")], [true, false]);
+      assertEquals(await store.compact(), { heldBackBy: [] });
+      for (const _ of ["new", "resumed"]) {
+        await using late = entities.project("late", Kept, Balance, () => {});
+        await late.caughtUp();
+      }
+      await entities.close();
+      return (await events).filter(({ kind }) => kind !== "committed");
+    });
+    assertEquals(events, [{ kind: "projection-incomplete", name: "late", entity: "kept", actors: 1 }]);
+  }));
+
+test("a running projection that is retired stops, and its name begins anew", async () => {
+  await live(new MemoryStore(), async (entities) => {
+    let count = 0;
+    await entities.at(Kept, "ada").send(add(1));
+    for (const expected of [1, 2]) {
+      await entities.project("totals", Kept, Balance, (all) => count += all.length).caughtUp();
+      assertEquals([await entities.retireProjection("totals"), await entities.projections(), count], [
+        true,
+        [],
+        expected,
+      ]);
+    }
+  });
 });

@@ -3,12 +3,13 @@
  * @module
  */
 
-import { type Clock, unixMs } from "../../../clock.ts";
+import type { Clock } from "../../../clock.ts";
 import { LEASE_MS } from "../../limits.ts";
 import type { Batch } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
 import { type Claim, type Commit, type KeyRange, newClaimId, type StoredProjection } from "../store.ts";
+import { storeTime } from "../store_time.ts";
 import { type MemoryCommons, MemoryShard } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -26,8 +27,7 @@ export class SharedMemory implements SharedStore {
   constructor(commons: MemoryCommons, shards: number, clock: Clock) {
     this.#commons = commons;
     this.shards = shards;
-    const ahead = clock.tickMs === 0 ? 0 : unixMs() - clock.now();
-    this.#now = () => ahead + clock.now();
+    this.#now = storeTime(clock);
   }
 
   shard(kind: string, index: number): SharedShard {
