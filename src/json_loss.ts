@@ -50,6 +50,8 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
   const kind: unknown = Object.getPrototypeOf(value);
   if (kind === Array.prototype && Array.isArray(value)) return itemLoss(value, look, isRevived, level);
   if (kind === Object.prototype || kind === null) return fieldLoss(value, look, isRevived, level);
+  if (Array.isArray(value) && isForeign(kind, Array)) return itemLoss(value, look, isRevived, level);
+  if (isForeign(kind, Object)) return fieldLoss(value, look, isRevived, level);
   look.instance = value;
   return ` is an object of ${classOf(value)}`;
 }
@@ -80,11 +82,21 @@ function fieldLoss(value: object, look: JsonLook, isRevived: boolean, level: num
 /** A message may be an object of a class, as long as all of it is in its fields. */
 function classLoss(message: object): string | undefined {
   let kind: object | null = Object.getPrototypeOf(message);
-  for (; kind !== null && kind !== Object.prototype; kind = Object.getPrototypeOf(kind)) {
+  for (; kind !== null && kind !== Object.prototype && !isForeign(kind, Object); kind = Object.getPrototypeOf(kind)) {
     const member = Reflect.ownKeys(kind).find((key) => key !== "constructor");
     if (member !== undefined) return `.${String(member)} is in ${classOf(message)}, and not in its fields`;
   }
   return undefined;
+}
+
+/**
+ * Whether `prototype` is that of a built-in class in another realm. Under Jest, `response.json()` and
+ * `structuredClone()` return such objects.
+ */
+function isForeign(prototype: unknown, builtIn: typeof Object | typeof Array): boolean {
+  const own: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
+  const { toString } = Function.prototype;
+  return typeof own === "function" && own.prototype === prototype && toString.call(own) === toString.call(builtIn);
 }
 
 /** Whether the value is a message. The codec gets the message object itself, not only its fields. */

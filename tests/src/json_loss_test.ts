@@ -1,3 +1,4 @@
+import { runInNewContext } from "node:vm";
 import { Message } from "@cinema/cinema";
 import { assertEquals } from "@std/assert";
 import { jsonLoss } from "../../src/json_loss.ts";
@@ -128,5 +129,20 @@ Deno.test({
       return look.hasNegativeZero;
     });
     assertEquals(seen, [false, true, true]);
+  },
+});
+
+Deno.test({
+  name: "jsonLoss() takes plain objects and arrays of another realm, and still refuses its classes",
+  permissions: "none",
+  fn() {
+    const foreignLoss = (code: string) => lossOf(runInNewContext(`(${code})`));
+    for (const code of ["{ a: [{ b: 1 }] }", "[[]]", '{ type: "add", items: [1] }']) {
+      assertEquals(foreignLoss(code), undefined, code);
+    }
+    assertEquals(foreignLoss("{ a: [NaN] }"), "a[0] is NaN");
+    assertEquals(foreignLoss("new Map()"), "it is an object of the class Map");
+    assertEquals(foreignLoss("new (class List extends Array {})()"), "it is an object of the class List");
+    assertEquals(foreignLoss("new (class Object {})()"), "it is an object of the class Object");
   },
 });
