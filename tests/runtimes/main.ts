@@ -12,6 +12,7 @@ import { blocks, commands, COUNTER, GREETING, HELLO, programs, read } from "./pa
 import { HOME, Project, type Runtime } from "./project.ts";
 import { Registry } from "./registries.ts";
 import { addStd, addTests, filesOf, SUITES } from "./suites.ts";
+import { testThreads, testTools, toolFiles } from "./tools.ts";
 
 const DENO: Runtime = { name: "Deno", run: "deno run --allow-net --allow-read --allow-write" };
 const NODE: Runtime = { name: "Node.js", package: "node@24.21.0", run: "node", test: "node --test --test-force-exit" };
@@ -146,6 +147,12 @@ for (const runtime of isShort ? [NODE] : ALL) {
     assertEquals(await here.run("threads.ts"), "[ false, true ]");
   });
 
+  long(`${label}: a thread's last output arrives, and a heap limit that does not apply is reported`, async () => {
+    const here = await project();
+    await here.write(await toolFiles());
+    await testThreads(here);
+  });
+
   long(`${label}: the package comes from a registry`, async () => {
     await using registry = new Registry();
     const fresh = await Project.create(runtime, { ...FIRST_FILES, ".npmrc": registry.npmrc });
@@ -216,6 +223,12 @@ long("the types of the archive take all entries, and refuse a wrong message, in 
     await project.write({ "hello.ts": COUNTER.replace("n: 1", 'n: "one"') });
     await assertRejects(() => project.sh(check), Error, "Type 'string' is not assignable to type 'number'");
   }
+});
+
+long("the package runs under loaders, test runners, bundlers and inherited flags", async (t) => {
+  await archive();
+  const project = await Project.create(NODE, { ...FIRST_FILES, ...await toolFiles() });
+  await testTools(t, await follow(project, "Node.js, from the archive"));
 });
 
 long("a bundle runs the quick start, and a counter that survives, on all runtimes", async () => {

@@ -1,0 +1,87 @@
+// The package under the tools that people use on Node.js: loaders, test runners, bundlers, and flags that threads
+// inherit. Each runs the program in `tools/`.
+
+import { assertEquals, assertMatch } from "@std/assert";
+import { read } from "./pages.ts";
+import type { Project } from "./project.ts";
+
+const RESULT = "1 2 hello";
+
+const PACKAGES = [
+  "tsx@4.23.16",
+  "jest@30.5.2",
+  "vitest@5.1.2",
+  "esbuild@0.28.2",
+  "vite@8.4.6",
+  "webpack@5.114.2",
+  "webpack-cli@7.3.3",
+];
+
+const THREADED = 'import { runThreaded } from "./threaded.js";';
+const TEST = `test("it runs", async () => expect(await runThreaded()).toBe("${RESULT}"), 60_000);`;
+
+const FILES = {
+  "main.js": `${THREADED} runThreaded(JSON.parse(process.argv[2] ?? "{}")).then(console.log);`,
+  "entry.js": 'import { run } from "./program.js"; run().then(console.log);',
+  "jest.test.js": `${THREADED} ${TEST}`,
+  "vitest.test.js": `${THREADED} import { expect, test } from "vitest"; ${TEST}`,
+  "bundle.config.js": "export default { ssr: { noExternal: true } };",
+  "preload.cjs": 'process.env.MODE = "dev";',
+  "commonjs/package.json": "{}",
+  "commonjs/main.ts": `${THREADED} runThreaded().then(console.log);`,
+};
+
+/** Commands whose last line is the result. */
+const COMMANDS = {
+  "tsx in a CommonJS project": "npx tsx commonjs/main.ts",
+  "tsx in an ES module project": "npx tsx main.js",
+  "preloads": "NODE_OPTIONS='--require ./preload.cjs' node --import tsx main.js",
+  "flags of V8 and of the process": "node --expose-gc --stack-size=2000 --title=shop --enable-source-maps main.js",
+  "--input-type": "node --input-type=module < main.js",
+  "--permission": "node --permission --allow-worker --allow-fs-read=. --allow-fs-write=. --no-warnings main.js",
+  "esbuild, with names kept": "npx esbuild entry.js --bundle --platform=node --format=esm --minify --keep-names " +
+    "--target=es2020 --outfile=out/esbuild.mjs && node out/esbuild.mjs",
+  "esbuild, to CommonJS": "npx esbuild entry.js --bundle --platform=node --outfile=out/app.cjs && node out/app.cjs",
+  "Vite": "npx vite build --ssr entry.js -c bundle.config.js --outDir out/vite && node out/vite/entry.js",
+  "webpack": "npx webpack ./entry.js --mode production --target node --output-path out --output-filename w.cjs && " +
+    "node out/w.cjs",
+};
+
+/** The files of the program, by their names in a project. */
+export async function toolFiles(): Promise<Record<string, string>> {
+  const files: Record<string, string> = { ...FILES };
+  for (const name of ["program.js", "echoes.js", "threaded.js"]) {
+    files[name] = files[`commonjs/${name}`] = await read(`tests/runtimes/tools/${name}`);
+  }
+  return files;
+}
+
+/** Runs the program under each tool, in a project on Node.js that has the package and {@linkcode toolFiles}. */
+export async function testTools(t: Deno.TestContext, project: Project): Promise<void> {
+  await project.sh(`npm install --save-dev ${PACKAGES.join(" ")}`);
+  for (const [name, command] of Object.entries(COMMANDS)) {
+    await t.step(name, async () => assertEquals((await project.sh(command)).split("\n").at(-1), RESULT));
+  }
+  await t.step("Jest", async () => {
+    await project.sh("NODE_OPTIONS=--experimental-vm-modules npx jest --transform={} jest.test.js");
+  });
+  for (const pool of ["forks", "threads", "vmThreads"]) {
+    await t.step(`vitest, ${pool}`, async () => void await project.sh(`npx vitest run --pool=${pool} vitest.test.js`));
+  }
+  await t.step("--watch with a preload", async () => {
+    await using running = await project.start("--watch --require ./preload.cjs main.js");
+    assertEquals(running.line, RESULT);
+  });
+}
+
+/** Checks what differs between the threads of the runtimes, in a project that has {@linkcode toolFiles}. */
+export async function testThreads(project: Project): Promise<void> {
+  const lines = Array.from({ length: 200 }, (_, n) => `line ${n}`);
+  assertEquals((await project.run(`main.js '{"data":200}'`)).split("\n"), [...lines, RESULT]);
+  const { name } = project.runtime;
+  const limited = `main.js '{"heapMbMax":64,"count":2}'`;
+  if (name !== "Bun") assertEquals(await project.run(limited), RESULT);
+  const flag =
+    { "Deno": "--v8-flags=--max-old-space-size=256", "Node.js": "--max-old-space-size=256", "Bun": "" }[name];
+  assertMatch(await project.run(`${flag} ${limited}`), /^Cannot limit threads to a heapMbMax of 64: .*\n1 2 hello$/);
+}
