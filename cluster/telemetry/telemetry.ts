@@ -41,7 +41,7 @@ export interface TelemetryOptions {
    */
   readonly metrics?: boolean;
   /**
-   * Whether the direction attribute of frames and bytes is named `network.io.direction`, as dashboards for 0.1.0
+   * Whether the direction attribute of frames and bytes is named `network.io.direction`, as existing dashboards
    * expect. OpenTelemetry defines that name for network interfaces, so new programs should pass `false` to get
    * `cinema.io.direction`.
    *

@@ -1,4 +1,4 @@
-// Nodes of the first release in one cluster with those of today: what is new on the wire must not matter to the rest.
+// Nodes of commit 002d5f1 in one cluster with those of today: what is new on the wire must not matter to the rest.
 // `deno task test:rolling` does the same with real processes of both.
 
 import { assertEquals, assertRejects } from "@std/assert";

@@ -15,7 +15,7 @@ import { Entities, MemoryStore } from "../../src/durable/mod.ts";
 import { hostWorkload, INITIAL, send } from "../support/consistency/workload.ts";
 import { type NodeLine, NodeProcess } from "../support/node_process.ts";
 
-/** The first release. */
+/** The oldest commit whose nodes must work with those of today. */
 const FIRST = "002d5f1";
 
 const PROGRAM = "tests/support/node_program.ts";

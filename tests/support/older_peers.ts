@@ -1,4 +1,4 @@
-// What a node of the first release (commit 002d5f1) does not know of the wire: it passes over these fields, and writes
+// What a node of commit 002d5f1 does not know of the wire: it passes over these fields, and writes
 // none of them.
 
 import type { Connection, Transport } from "../../remote/mod.ts";
@@ -21,7 +21,7 @@ const ENVELOPE: Known = { ...fields(1, 6), ...fields(16, 21), 20: HANDSHAKE };
 const PACKET: Known = { ...fields(1, 8), 2: MEMBER, 3: MEMBER, 9: { 1: MEMBER, 2: true }, 10: true };
 const CLUSTER_MESSAGE: Known = { 16: PACKET, 17: { 1: true, 2: MEMBER, 3: fields(1, 3), 4: fields(1, 5) } };
 
-/** A transport over which nodes hear of each other only what a node of the first release would understand. */
+/** A transport over which nodes hear of each other only what a node of that commit would understand. */
 export function amongOlder(transport: Transport): Transport {
   return {
     connect: async (address, options) => withoutNews(await transport.connect(address, options)),

@@ -368,7 +368,7 @@ Deno.test("a tell to another process is a producer's span, which says why it was
   assertEquals(otel.unbalanced, []);
 });
 
-Deno.test("frames keep the attribute of 0.1.0 for their direction, unless that is turned off", async () => {
+Deno.test("frames keep the legacy attribute for their direction, unless that is turned off", async () => {
   for (const options of [{}, { legacyAttributes: false }]) {
     using otel = new MemoryTelemetry();
     using _telemetry = startTelemetry(options);
