@@ -34,7 +34,7 @@ const [READY_MS, REST_MS] = [60_000, 120_000];
 /** One node of another number is asked first, so that not all depend on the same. */
 const SEEDS = 2;
 
-/** See the module. */
+/** Starts, kills, suspends and restarts the processes, and passes their reports to the ledger. */
 export class Fleet implements AsyncDisposable {
   /** What each start of a node held over the time, as `"node.start"`. */
   readonly samples: Map<string, Sample[]> = new Map();

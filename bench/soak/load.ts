@@ -76,7 +76,7 @@ const LATE_MAX_MS = 500;
 const HEAL_MS = 90_000;
 const FENCE_TIMEOUT_MS = 20_000;
 
-/** See the module. */
+/** Sends asks and tells to the other nodes at a steady rate, and reports the outcome of each. */
 export class Load {
   readonly #options: LoadOptions;
   readonly #quick: Peer[] = [];

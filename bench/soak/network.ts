@@ -12,7 +12,7 @@ const [PORT_MIN, PORT_MAX] = [20_000, 32_000];
 const LISTEN_TRIES = 50;
 const LISTEN_PAUSE_MS = 100;
 
-/** See the module. */
+/** Assigns the nodes' addresses, and owns the proxies that break or stall their connections. */
 export class Network implements AsyncDisposable {
   readonly #ports: Map<number, number> = new Map();
   readonly #proxies: Map<number, TcpProxy> = new Map();

@@ -11,7 +11,7 @@ import type { SoakCommand, SoakSetup, SoakWord } from "./soak_node.ts";
 const PROGRAM = new URL("./soak_node.ts", import.meta.url).href;
 const LEAVE_MS = 60_000;
 
-/** See the module. */
+/** The handle with which the soak controls one child process. */
 export class SoakProcess {
   /** What was asked of it when, and how many handles it had. */
   sampling: Pick<Sample, "atMs" | "handles"> | undefined;

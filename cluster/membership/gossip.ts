@@ -27,7 +27,7 @@ export interface GossipOptions {
 /** Urgent updates wait this long, so that several share one packet. */
 const HURRY_MS = 10;
 
-/** See the module. There are rounds only as long as there are updates. */
+/** Queues updates about members, and picks those that each packet carries. Rounds run only while any are queued. */
 export class Gossip {
   /** Whether there are rounds at all. */
   isOn = false;

@@ -45,7 +45,7 @@ const UID_MAX = Number.MAX_SAFE_INTEGER;
 /** With nobody to confirm it, a port must be closed for this many ms before its process counts as dead. */
 const PORT_CLOSED_MS = 200;
 
-/** See the module. */
+/** Accepts or rejects updates about members, and declares a suspect down unless it refutes in time. */
 export class View {
   /** All members except this node. */
   readonly list: MemberList;

@@ -22,7 +22,7 @@ interface Open {
   readonly client: RemoteClient;
 }
 
-/** See the module. */
+/** Keeps one client for each remote node: opened on first use, and closed when the node is gone. */
 export class ActorConnections {
   readonly #open: (destination: Destination) => RemoteClient;
   readonly #lost: ((event: Loss) => void) | undefined;

@@ -35,7 +35,7 @@ interface PingRound {
   readonly answer: PromiseWithResolvers<boolean>;
 }
 
-/** See the module. */
+/** Connects back to a joining node, and gives the reason to refuse it if that fails. */
 export class DialBack implements JoinCheck {
   readonly #options: DialBackOptions;
   readonly #rounds: Map<number, PingRound> = new Map();

@@ -49,7 +49,7 @@ interface Incoming {
   readonly addr: string | undefined;
 }
 
-/** See the module. */
+/** Feeds the core with packets and timer ticks, and performs the effects that it returns. */
 export class Driver {
   readonly #core: Core;
   readonly #clock: Clock;

@@ -104,7 +104,7 @@ interface GossipConnection {
   usedAt: number;
 }
 
-/** See the module. */
+/** Sends gossip, opening and closing connections as needed. A packet that cannot be sent is dropped. */
 export class GossipConnections {
   readonly #options: GossipConnectionsOptions;
   // Least recently used first.

@@ -10,7 +10,7 @@ import type { GossipChannel, GossipEvents, GossipNetwork } from "./gossip_connec
 /** Connects to an address and performs the handshake. */
 export type Dial = (addr: string, signal: AbortSignal) => Promise<Dialled>;
 
-/** See the module. */
+/** Opens real gossip connections. The simulator has its own {@linkcode GossipNetwork}. */
 export class MachineNetwork implements GossipNetwork {
   readonly #clock: Clock;
   readonly #dial: Dial;

@@ -40,7 +40,7 @@ import { type Lookup, Seeds } from "./seeds.ts";
 import { isOffer, Services } from "./services.ts";
 import { systemLookup } from "./system_lookup.ts";
 
-/** See the module. */
+/** Implements `ClusterNode`: owns the node's core, port, connections and watches until it leaves. */
 export class NodeEngine implements ClusterHome {
   /** The public events of the node. */
   readonly events: Events<ClusterEvent> = new Events<ClusterEvent>();

@@ -32,7 +32,7 @@ interface Members {
   readonly free: number[];
 }
 
-/** See the module. */
+/** Gives each offered actor its routes and directory entry, and removes them when it ends. */
 export class OwnActors {
   readonly #node: LocalNode;
   readonly #registrar: Registrar;

@@ -22,7 +22,7 @@ export interface SeedsOptions {
   readonly clock: Clock;
 }
 
-/** See the module. */
+/** Resolves the seeds to addresses, and again on each `refresh`. */
 export class Seeds {
   readonly #lookup: Lookup | undefined;
   readonly #clock: Clock;

@@ -12,7 +12,7 @@ import type { SimulatedHost } from "./host.ts";
 /** Carries a packet over a connection, from one of its hosts. */
 export type Carry = (connection: Connection, sender: SimulatedHost, payload: Uint8Array) => void;
 
-/** See the module. */
+/** A simulated gossip connection, whose packets may each be lost, delayed or reordered. */
 export class Connection implements GossipChannel {
   /** The dialling host. */
   readonly from: SimulatedHost;

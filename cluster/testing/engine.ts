@@ -48,7 +48,7 @@ const ADMIT_ALL: JoinCheck = {
   close: () => Promise.resolve(),
 };
 
-/** See the module. */
+/** Runs the events of all hosts in the order of virtual time. */
 export class Engine {
   /** The time, in ms. */
   now = 0;

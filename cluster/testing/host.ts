@@ -27,7 +27,7 @@ const FRAME_BYTES = 17;
 /** Maximum events kept per host, not counting status changes. Later events are dropped. */
 const EVENTS_MAX = 10_000;
 
-/** See the module. */
+/** A simulated machine: it keeps its name and address while its process dies and restarts. */
 export class SimulatedHost {
   /** The name of the host; its address begins with it. */
   readonly name: string;

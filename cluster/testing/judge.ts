@@ -36,7 +36,7 @@ export interface FalseDown {
   readonly isObserverHealthy: boolean;
 }
 
-/** See the module. */
+/** Fails the simulation when a node's view contradicts what really happened. */
 export class Judge {
   /** Healthy members that were taken for down. */
   readonly falseDowns: FalseDown[] = [];

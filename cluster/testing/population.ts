@@ -26,7 +26,7 @@ export interface PopulationOptions {
   readonly now: () => number;
 }
 
-/** See the module. */
+/** Finds the hosts by name, and starts at most one process on each. */
 export class Population {
   /** All hosts, by their names. */
   readonly hosts: Map<string, SimulatedHost> = new Map();

@@ -60,7 +60,7 @@ export class Timeline {
 /** The state of a {@linkcode Process}. */
 export type ProcessState = "running" | "paused" | "closed" | "dark";
 
-/** See the module. */
+/** One run of a simulated process. It queues its input while paused, and drops it once ended. */
 export class Process {
   /** The host that it runs on. */
   readonly host: string;

@@ -54,7 +54,7 @@ interface Exported {
   }[];
 }
 
-/** See the module. */
+/** Receives OTLP as JSON over HTTP, and keeps it in memory. */
 export class Collector implements AsyncDisposable {
   readonly spans: Span[] = [];
   readonly #points: Map<string, Point> = new Map();

@@ -5,7 +5,7 @@
 
 import { Queue } from "./queue.ts";
 
-/** See the module. */
+/** Runs a limited number of async functions at once. The others wait in order of arrival. */
 export class Semaphore {
   readonly #permits: number;
   readonly #waiting: Queue<() => void> = new Queue();

@@ -59,7 +59,7 @@ async function openShop({ system }: World): Promise<Entities> {
   return entities;
 }
 
-/** See the module. */
+/** Checks of the panels for durable actors and workflows. */
 export const DURABLE_CHECKS: readonly Check[] = [
   {
     name: "durable actors are there by themselves, by kind and key, and what is in a key stays text",

@@ -84,7 +84,7 @@ function withStatus(status: MemberState["status"], count: number): ObserverState
   return { ...SAMPLE, cluster: { ...SAMPLE.cluster!, members } };
 }
 
-/** See the module. */
+/** Checks of the page under load, with a clock that jumps, and without a server. */
 export const LOAD_CHECKS: readonly Check[] = [
   {
     name: "of a thousand rows those in sight follow each state, and the others take turns",

@@ -25,7 +25,7 @@ class Counter extends DurableActor<Visit, { visits: number }> {
   }
 }
 
-/** See the module. */
+/** Checks that the page shows a failure's history, cause and node. */
 export const OPERATOR_CHECKS: readonly Check[] = [
   {
     name: "the curves have their two minutes when the page opens",

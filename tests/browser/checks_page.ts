@@ -26,7 +26,7 @@ async function fill(world: World): Promise<void> {
 const LIGHT = "rgb(243, 244, 247)";
 const DARK = "rgb(14, 16, 21)";
 
-/** See the module. */
+/** Checks of freshness, theme, access and layout. */
 export const PAGE_CHECKS: readonly Check[] = [
   {
     name: "P, the space bar and the button pause the page and let it go on; other keys and fields do not",

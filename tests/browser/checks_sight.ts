@@ -29,7 +29,7 @@ function manyMembers(count: number, now: number): readonly MemberState[] {
   }));
 }
 
-/** See the module. */
+/** Checks that the essentials are visible in every window size and theme. */
 export const SIGHT_CHECKS: readonly Check[] = [
   {
     name: "among hundreds of members those that are not well come first, and have names in the picture",

@@ -19,7 +19,7 @@ function rows({ page }: World): Promise<(string | undefined)[]> {
 
 const MARKUP = "<img src=x onerror=window.hurt=1><b>bold";
 
-/** See the module. */
+/** Checks of the content and navigation of the tree of actors. */
 export const TREE_CHECKS: readonly Check[] = [
   {
     name: "the tree has a row for each actor, with its class, mailbox, restarts and last failure",

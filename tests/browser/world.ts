@@ -21,7 +21,7 @@ export interface WorldOptions {
 /** How long a check waits for something to show up, in ms. */
 export const PATIENCE_MS = 15_000;
 
-/** See the module. `await using` ends everything. */
+/** A served observer, and a browser page that shows it. `await using` ends everything. */
 export class World implements AsyncDisposable {
   readonly system: ActorSystem;
   readonly cluster: ThreeNodes | undefined;

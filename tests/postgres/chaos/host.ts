@@ -25,7 +25,7 @@ export interface HostOptions extends Pick<Setup, "id" | "hosts" | "client" | "sk
   readonly onProblem: (text: string) => void;
 }
 
-/** See the module. `await using` kills it. */
+/** A node in its own process, behind proxies that can cut it off. `await using` kills it. */
 export class Host implements AsyncDisposable {
   readonly id: string;
   /** Other nodes reach it through this. */

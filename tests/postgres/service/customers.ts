@@ -17,7 +17,7 @@ const SETTLE_MS = 20_000;
 /** How long a request is repeated, or a late transfer is waited for, before that is a failure. */
 const PATIENCE_MS = 90_000;
 
-/** See the module. */
+/** Sends requests to the service, and records each that it acknowledges. */
 export class Customers {
   /** How long each acknowledged request took, with its repeats. */
   readonly waitsMs: number[] = [];

@@ -179,7 +179,7 @@ Deno.test("frames whose end does not come may hold so much memory and no more, o
     await next.write(begin);
     await roundTrip(client);
   }
-  assertEquals(events.filter((event) => event.kind === "disconnected" && /too much/.test(String(event.error))), []);
+  assertEquals(events.filter((event) => event.kind === "disconnected" && /buffers/.test(String(event.error))), []);
 });
 
 Deno.test("random bytes instead of a handshake end the connection, and never the server", async () => {
