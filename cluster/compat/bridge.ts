@@ -27,7 +27,7 @@ import {
   StringCache,
   tcpTransport,
 } from "../../remote/spi.ts";
-import { checkTimeout, CinemaError, type Clock, type ClockTimer, type Random, toHex } from "../../src/spi.ts";
+import { checkTimeout, CinemaError, type Clock, type ClockTimer, ignore, type Random, toHex } from "../../src/spi.ts";
 import { formatAddress, isEveryHost, parseAddress } from "../node/address.ts";
 import { ActorConnections } from "../node/actor_connections.ts";
 import { ClusterFrameWriter, decodeClusterFrame, type Gossip } from "./cluster_frame.ts";
@@ -196,7 +196,8 @@ export class CompatBridge implements AsyncDisposable {
     };
     const limits = { frameBytesMax, maxConnections: 2 * CONNECTIONS_MAX };
     const options = { hostname, port, transport, compat: "cinema-rs-0.1", clock, random, ...limits } as const;
-    this.#server = await bindNode(options, router, { node, uid: toHex(random.bytes(8)), channel: ignoreChannel });
+    const channel = ignore("A Cinema-rs port carries none of our channel payloads");
+    this.#server = await bindNode(options, router, { node, uid: toHex(random.bytes(8)), channel });
   }
 
   /** Updates the status of silent peers, and starts the gossip exchanges that are due. */
@@ -278,9 +279,6 @@ export class CompatBridge implements AsyncDisposable {
     }
   }
 }
-
-/** A Cinema-rs port carries none of our channel payloads. */
-function ignoreChannel(): void {}
 
 function check(options: CompatBridgeOptions): void {
   const { hostname, port, nodeId, advertise, insecure, transport, intervalMs, suspectTimeoutMs } = options;

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Random } from "../../src/spi.ts";
+import { backoffMs, type Random } from "../../src/spi.ts";
 import {
   CANDIDATE_MS,
   CANDIDATES_MAX,
@@ -133,8 +133,8 @@ export class Contacts {
     contact.isBusy = false;
     contact.failures++;
     const { intervalMs } = this.#options;
-    const backoffMs = Math.min(intervalMs * 2 ** contact.failures, Math.max(intervalMs, RETRY_MAX_MS));
-    this.#plan(contact, contact.isPinned && contact.isProven ? intervalMs : backoffMs);
+    const retryMs = backoffMs(contact.failures, { minMs: 2 * intervalMs, maxMs: Math.max(intervalMs, RETRY_MAX_MS) });
+    this.#plan(contact, contact.isPinned && contact.isProven ? intervalMs : retryMs);
   }
 
   /** Forgets addresses that nobody names any more. */

@@ -6,7 +6,7 @@
 import { CinemaError } from "../../mod.ts";
 import { HandshakeError } from "../../remote/mod.ts";
 import { textOf } from "../../remote/spi.ts";
-import type { Clock, ClockTimer } from "../../src/spi.ts";
+import { backoffMs, type Clock, type ClockTimer } from "../../src/spi.ts";
 import { JoinError, type JoinErrorCode } from "./errors.ts";
 import type { ClusterEvent } from "./events.ts";
 import { JOIN_RETRY_MAX_MS, JOIN_RETRY_MIN_MS, OTHER_SEEDS_MS, UNREACHABLE_MS } from "./limits.ts";
@@ -34,7 +34,7 @@ export class Joining {
   readonly #done: PromiseWithResolvers<void> = Promise.withResolvers<void>();
   #timer: ClockTimer | undefined;
   #firstTimer: ClockTimer | undefined;
-  #retryMs = JOIN_RETRY_MIN_MS;
+  #attempts = 0;
   #retryAt = 0;
   #synced: string | undefined;
   // Addresses that were asked, and have neither answered nor failed. The join waits for them a moment after the first
@@ -196,9 +196,9 @@ export class Joining {
 
   #attempt(): void {
     const { clock, seeds } = this.#options;
-    this.#timer = clock.schedule(this.#retryMs, () => this.#attempt());
-    this.#retryAt = clock.now() + this.#retryMs;
-    this.#retryMs = Math.min(2 * this.#retryMs, JOIN_RETRY_MAX_MS);
+    const retryMs = backoffMs(++this.#attempts, { minMs: JOIN_RETRY_MIN_MS, maxMs: JOIN_RETRY_MAX_MS });
+    this.#timer = clock.schedule(retryMs, () => this.#attempt());
+    this.#retryAt = clock.now() + retryMs;
     seeds.refresh(() => this.#ask());
     this.#ask();
   }

@@ -4,7 +4,7 @@
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import { backgroundClock, type Clock, durableStoresOf, Inspection, systemClock } from "../../src/spi.ts";
+import { backgroundClock, type Clock, durableStoresOf, ignore, Inspection, systemClock } from "../../src/spi.ts";
 import type { ClusterEvent, ClusterNode } from "../mod.ts";
 import { Access, type ObserverRequestInfo } from "./access.ts";
 import { Broadcast, eventOf } from "./broadcast.ts";
@@ -200,7 +200,7 @@ class ObserverServer {
     this.#durable[Symbol.dispose]();
     this.#shards?.[Symbol.dispose]();
     this.#otherNodes?.[Symbol.dispose]();
-    this.#clusterEvents?.cancel().catch(ignoreBrokenStream);
+    this.#clusterEvents?.cancel().catch(ignore("The stream is being discarded"));
   }
 
   #show({ segment, url }: Route, method: string): Response | Promise<Response> {
@@ -265,6 +265,3 @@ function events(body: string | ReadableStream<Uint8Array> | null): Response {
   // Turn off proxy buffering, which would delay the events.
   return answer(200, body, { "content-type": "text/event-stream; charset=utf-8", "x-accel-buffering": "no" });
 }
-
-/** The stream is being discarded, so its errors do not matter. */
-function ignoreBrokenStream(): void {}

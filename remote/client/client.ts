@@ -4,7 +4,16 @@
  */
 
 import type { AnyMessage } from "../../mod.ts";
-import { checkTimeout, type Clock, Delay, type Events, type Random, systemClock, systemRandom } from "../../src/spi.ts";
+import {
+  backoffMs,
+  checkTimeout,
+  type Clock,
+  Delay,
+  type Events,
+  type Random,
+  systemClock,
+  systemRandom,
+} from "../../src/spi.ts";
 import { ConnectError } from "../errors.ts";
 import type { ClientEvent } from "../events.ts";
 import { textOf } from "../faults.ts";
@@ -307,7 +316,7 @@ export class RemoteClient implements AsyncDisposable {
     try {
       for (let attempt = loss === undefined ? -1 : 0;; attempt++) {
         if (attempt >= 0) {
-          const retryInMs = backoffMs(attempt, random);
+          const retryInMs = reconnectDelayMs(attempt, random);
           this.#outbox.events.emit({ kind: "disconnected", error, retryInMs });
           await this.#pause(retryInMs);
         }
@@ -350,7 +359,7 @@ function addressOf(options: ConnectOptions): Address {
  * The delay before reconnect attempt `attempt`, counted from 0: capped exponential backoff. Jitter of 50 to 100 % keeps
  * the clients of a restarted server from all reconnecting at once.
  */
-export function backoffMs(attempt: number, random: Random): number {
-  const ceiling = Math.min(RECONNECT_MAX_MS, RECONNECT_MIN_MS * 2 ** Math.min(attempt, 30));
+export function reconnectDelayMs(attempt: number, random: Random): number {
+  const ceiling = backoffMs(attempt + 1, { minMs: RECONNECT_MIN_MS, maxMs: RECONNECT_MAX_MS });
   return ceiling * (0.5 + random.next() / 2);
 }

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
 import { Actor, ActorSystem, AskTimeoutError, MailboxFullError, type Message, type SendResult } from "../../../mod.ts";
-import { backoffMs } from "../../../remote/client/client.ts";
+import { reconnectDelayMs } from "../../../remote/client/client.ts";
 import {
   BindError,
   type ClientEvent,
@@ -314,13 +314,20 @@ Deno.test("asks that fail while their handler awaits another one end no process,
   assertEquals(failures, ["/careless: Rejection: The desk is shut"]);
 });
 
-Deno.test("backoffMs() doubles up to a bound, and is a random part of that, from half up", () => {
+Deno.test("reconnectDelayMs() doubles up to a bound, and is a random part of that, from half up", () => {
   const most = { next: () => 1, bytes: () => new Uint8Array(0) };
   const least = { next: () => 0, bytes: () => new Uint8Array(0) };
-  assertEquals([0, 1, 2, 6, 7, 1_000].map((attempt) => backoffMs(attempt, most)), [50, 100, 200, 3_200, 5_000, 5_000]);
-  assertEquals([0, 1, 7].map((attempt) => backoffMs(attempt, least)), [25, 50, 2_500]);
+  assertEquals([0, 1, 2, 6, 7, 1_000].map((attempt) => reconnectDelayMs(attempt, most)), [
+    50,
+    100,
+    200,
+    3_200,
+    5_000,
+    5_000,
+  ]);
+  assertEquals([0, 1, 7].map((attempt) => reconnectDelayMs(attempt, least)), [25, 50, 2_500]);
   const random = new SeededRandom(1);
-  assert(new Set(Array.from({ length: 20 }, () => backoffMs(3, random))).size > 15);
+  assert(new Set(Array.from({ length: 20 }, () => reconnectDelayMs(3, random))).size > 15);
 });
 
 Deno.test("the error of a tell that is lost with its connection agrees with its outcome", async () => {
