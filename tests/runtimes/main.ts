@@ -198,7 +198,7 @@ for (const runtime of isShort ? [NODE] : ALL) {
       assertEquals(running.line, "1");
       for (const other of others) {
         await other.write({ "shared.ts": shared });
-        await assertRejects(() => other.run("shared.ts"), Error, "counters.db: it is open already");
+        await assertRejects(() => other.run("shared.ts"), Error, "counters.db: it is already open");
       }
     }
     for (const [index, other] of others.entries()) assertEquals(await other.run("shared.ts"), `${index + 2}`);

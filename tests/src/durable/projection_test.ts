@@ -226,14 +226,14 @@ Deno.test("compact() names who holds it back; after it, a new projection is told
     const events = await live(store, async (entities) => {
       const events = Array.fromAsync(entities.events);
       await Promise.all(Array.from({ length: 120 }, () => entities.at(Kept, "ada").send(add(1))));
-      assertEquals(await store.compact(), { heldBackBy: ["old"] });
+      assertEquals(await store.compact(), { heldBackBy: ["old"], isErased: true });
       await entities.project("early", Kept, Balance, () => {}).caughtUp();
       assertEquals(await entities.projections(), [
         { name: "early", isHoldingBack: false },
         { name: "old", isHoldingBack: true },
       ]);
       assertEquals([await entities.retireProjection("old"), await entities.retireProjection("old")], [true, false]);
-      assertEquals(await store.compact(), { heldBackBy: [] });
+      assertEquals(await store.compact(), { heldBackBy: [], isErased: true });
       for (const _ of ["new", "resumed"]) {
         await using late = entities.project("late", Kept, Balance, () => {});
         await late.caughtUp();

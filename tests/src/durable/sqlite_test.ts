@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { NotStoredError, SqliteStore, StoreError, StoreLostError } from "../../../src/durable/mod.ts";
+import { pathOf } from "../../../src/durable/store/sqlite/path.ts";
 import { hasOwnDisks, runText } from "../../support/own_disk.ts";
 import { needs } from "../../support/permissions.ts";
 import { add, live, Plain } from "./accounts.ts";
@@ -61,9 +62,45 @@ Deno.test("SqliteStore takes the name of a file as a path or a file: URL, and ma
     await (await SqliteStore.open(`file://${folder}/a%20b/c/store.db`)).close();
     const files = await Array.fromAsync(Deno.readDir(`${folder}/a b/c`), ({ name }) => name);
     assertEquals(files.sort(), ["store.db", "store.db-lock"]);
-    for (const path of ["", ":memory:", `${folder}/`, new URL("https://example.com/store.db")]) {
-      await assertRejects(() => SqliteStore.open(path), TypeError, "as a file");
+  }));
+
+Deno.test("SqliteStore refuses a name that would not mean what its author meant", async () => {
+  const causes = {
+    "it is empty": [""],
+    "MemoryStore": [":memory:", "file::memory:?cache=shared"],
+    "names a folder": ["data/", ".", "data/..", "file:///data/"],
+    'expands "~"': ["~/a.db", "~ada/a.db"],
+    "expands variables": ["$HOME/a.db", "${DATA}/a.db", "%APPDATA%\\a.db"],
+    "in quotes": ['"a.db"', "'a.db'"],
+    "white space": ["a.db\r", " a.db"],
+    "is absolute": ["file:./a.db", "file:a.db"],
+    "comes a host": ["file://server/a.db", "file://./a.db", new URL("file://data/a.db")],
+    "a query": ["file:///a.db?mode=ro", "file:///a#1.db"],
+    "an escape": ["file:///100%.db"],
+    "pass a path": ["sqlite:a.db", "sqlite:///a.db", new URL("https://example.com/a.db"), undefined],
+    "Cannot use a postgres: URL as a file: use PostgresStore": ["postgres://ada:secret@db/shop"],
+  };
+  for (const [cause, names] of Object.entries(causes)) {
+    for (const name of names) await assertRejects(() => SqliteStore.open(name as string), TypeError, cause);
+  }
+  for (const path of ["./~/a.db", "a~/b's.db", "C:\\a.db", "C://a.db", "12:00 100%?.db"]) {
+    assertEquals(pathOf(path), path);
+  }
+});
+
+Deno.test("SqliteStore follows a link to a new file, but not into a missing folder, and refuses a hard link", () =>
+  inFolder(async (folder) => {
+    await Deno.mkdir(`${folder}/shared`);
+    await Deno.symlink("shared/store.db", `${folder}/link.db`);
+    {
+      await using store = await SqliteStore.open(`${folder}/link.db`);
+      assertEquals(await (await Writer.of(engineOf(store))).write(turn("k/a", { state: state("1") })), "stored");
+      assertEquals(await refusal(`${folder}/shared/store.db`), "locked");
     }
+    await Deno.symlink("volume/store.db", `${folder}/unmounted.db`);
+    await assertRejects(() => SqliteStore.open(`${folder}/unmounted.db`), StoreError, "whose folder does not exist");
+    await Deno.link(`${folder}/shared/store.db`, `${folder}/hard.db`);
+    await assertRejects(() => SqliteStore.open(`${folder}/hard.db`), StoreError, "2 hard links");
   }));
 
 Deno.test("SqliteStore needs the permission for the folder of its file, and no other", () =>

@@ -219,9 +219,10 @@ Deno.test("An export and a backup have the store of one moment, whatever is writ
     assertEquals(seqsOf(exported), new Set(["0"]));
     await using copy = await SqliteStore.open(`${folder}/copy.db`);
     assertEquals(seqsOf((await linesOf(copy)).join()).size, 1);
-    const error = await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "There is a file already");
+    const error = await assertRejects(() => store.backup(`${folder}/copy.db`), StoreError, "already exists");
     assertEquals(error.reason, "exists");
-    await assertRejects(() => store.backup(`${folder}/none/copy.db`), StoreError, "Cannot write the backup");
+    await assertRejects(() => store.backup(`${folder}/copy.db/copy.db`), StoreError, "Cannot write the backup");
+    await store.backup(`${folder}/new/folder/copy.db`);
     // What a killed process has left of a copy is no obstacle.
     await Deno.writeTextFile(`${folder}/next.db-part`, "a part of something");
     await store.backup(`${folder}/next.db`);

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { ignore } from "../../../internal/ignore.ts";
 import { PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent, Writes } from "../batch.ts";
 import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
@@ -54,7 +55,7 @@ export class SqliteEngine implements ExclusiveStore {
   readonly #thread: SqliteThread;
   readonly #reads: Reads;
   #onIo: ((io: Promise<unknown>) => void) | undefined;
-  #imported: (claim: Claim) => void = isNotAsked;
+  #imported: (claim: Claim) => void = ignore("No entities use the store, so no claim ends");
 
   /** Uses a thread that has a store open, with its statements prepared. */
   constructor(name: string, thread: SqliteThread) {
@@ -282,7 +283,7 @@ export class SqliteEngine implements ExclusiveStore {
 
   async #write({ text }: Steps): Promise<{ readonly stoppedAt: number } | undefined> {
     try {
-      return await this.#watched(this.#thread.ask("write", text));
+      return await this.#watched(this.#thread.ask("write", `${text}\0${new Steps().add("addLink").text}`));
     } catch (error) {
       throw storeError(`Cannot write ${this.name}`, error);
     }
@@ -304,8 +305,6 @@ export class SqliteEngine implements ExclusiveStore {
 
 /** A {@linkcode Query} with the name of its statement. */
 type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (string | number)[]];
-
-function isNotAsked(): void {}
 
 /** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
 class Steps {

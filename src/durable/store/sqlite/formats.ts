@@ -4,6 +4,8 @@
  * @module
  */
 
+import { NO_ID } from "./chain.ts";
+
 /** Marks a file as a store of Cinema: "CINE". */
 export const APPLICATION_ID = 0x43494e45;
 
@@ -35,6 +37,8 @@ const FORMAT_1: readonly string[] = [
 ];
 
 const FORMAT_2: readonly string[] = [
+  `alter table shard add column chain text not null default '${NO_ID}'`,
+
   "alter table timer add column version integer not null default 0",
   "alter table timer add column tries integer not null default 0",
   "alter table tell add column version integer not null default 0",

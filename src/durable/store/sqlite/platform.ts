@@ -49,7 +49,7 @@ export function startThread<T>(main: string, onMessage: (message: T) => void, fa
   // `node --watch` posts messages of its own on this port.
   worker.on("message", (message) => Array.isArray(message) && onMessage(message as T));
   worker.on("error", (error: Error) => failed(error.message));
-  worker.on("exit", () => failed("it has ended"));
+  worker.on("exit", () => failed("it exited unexpectedly"));
   return {
     postMessage: (message, transfer) => worker.postMessage(message, transfer as ArrayBuffer[]),
     close: () => worker.terminate(),
@@ -88,18 +88,33 @@ export function tryLock(path: string, Database: typeof DatabaseSync): (() => voi
 /** File operations outside of SQLite. System errors have a `code`, such as `"ENOENT"`. */
 export interface Files {
   realPath(path: string): string;
-  lstat(path: string): { readonly mtime: Date | null };
+  lstat(path: string): FileInfo;
+  readLink(path: string): string;
   makeFolders(path: string): void;
   /** Creates an empty file unless one exists. */
   touch(path: string): void;
   rename(from: string, to: string): void;
   remove(path: string): void;
-  watch(path: string): WatchedFile;
+  open(path: string, mode: "read" | "write"): OpenFile;
 }
 
-/** A file that is kept open to see whether it is deleted. */
-export interface WatchedFile {
+/** What a path names. */
+export interface FileInfo {
+  /** In ms since 1970; `NaN` if it is unknown. */
+  readonly changedAt: number;
+  readonly isFolder: boolean;
+  /** The number of hard links. */
+  readonly names: number;
+}
+
+/** A handle of a file. Closing it releases the locks that SQLite has on that file in this process. */
+export interface OpenFile {
   isDeleted(): boolean;
+  /** Returns the bytes in a buffer of their own; undefined if the file ends before them. */
+  read(position: number, length: number): DataView | undefined;
+  write(position: number, bytes: Uint8Array): void;
+  /** Waits until the disk has what was written. */
+  sync(): void;
   close(): void;
 }
 
@@ -108,28 +123,73 @@ export function platformFiles(): Files {
   if (typeof Deno !== "undefined") {
     return {
       realPath: Deno.realPathSync,
-      lstat: Deno.lstatSync,
+      lstat(path) {
+        const { mtime, isDirectory, nlink } = Deno.lstatSync(path);
+        return { changedAt: mtime?.getTime() ?? NaN, isFolder: isDirectory, names: nlink ?? 1 };
+      },
+      readLink: Deno.readLinkSync,
       makeFolders: (path) => Deno.mkdirSync(path, { recursive: true }),
       touch: (path) => Deno.writeTextFileSync(path, "", { append: true }),
       rename: Deno.renameSync,
       remove: Deno.removeSync,
-      watch(path) {
-        const file = Deno.openSync(path);
-        return { isDeleted: () => file.statSync().nlink === 0, close: () => file.close() };
+      open(path, mode) {
+        const file = Deno.openSync(path, { read: true, write: mode === "write" });
+        function seek(position: number): Deno.FsFile {
+          file.seekSync(position, Deno.SeekMode.Start);
+          return file;
+        }
+        return {
+          isDeleted: () => file.statSync().nlink === 0,
+          ...wholeTransfers((bytes, at) => seek(at).readSync(bytes) ?? 0, (bytes, at) => seek(at).writeSync(bytes)),
+          sync: () => file.syncDataSync(),
+          close: () => file.close(),
+        };
       },
     };
   }
   const fs = process.getBuiltinModule("node:fs");
   return {
     realPath: fs.realpathSync,
-    lstat: fs.lstatSync,
+    lstat(path) {
+      const info = fs.lstatSync(path);
+      return { changedAt: info.mtimeMs, isFolder: info.isDirectory(), names: info.nlink };
+    },
+    readLink: fs.readlinkSync,
     makeFolders: (path) => fs.mkdirSync(path, { recursive: true }),
     touch: (path) => fs.appendFileSync(path, ""),
     rename: fs.renameSync,
     remove: fs.unlinkSync,
-    watch(path) {
-      const file = fs.openSync(path, "r");
-      return { isDeleted: () => fs.fstatSync(file).nlink === 0, close: () => fs.closeSync(file) };
+    open(path, mode) {
+      const file = fs.openSync(path, mode === "write" ? "r+" : "r");
+      return {
+        isDeleted: () => fs.fstatSync(file).nlink === 0,
+        ...wholeTransfers(
+          (bytes, at) => fs.readSync(file, bytes, 0, bytes.length, at),
+          (bytes, at) => fs.writeSync(file, bytes, 0, bytes.length, at),
+        ),
+        sync: () => fs.fdatasyncSync(file),
+        close: () => fs.closeSync(file),
+      };
+    },
+  };
+}
+
+/** A system call that may transfer only some of the bytes, and returns how many. */
+type Transfer = (bytes: Uint8Array, position: number) => number;
+
+function wholeTransfers(read: Transfer, write: Transfer): Pick<OpenFile, "read" | "write"> {
+  return {
+    read(position, length) {
+      const bytes = new Uint8Array(length);
+      for (let done = 0; done < length;) {
+        const count = read(bytes.subarray(done), position + done);
+        if (count === 0) return undefined;
+        done += count;
+      }
+      return new DataView(bytes.buffer);
+    },
+    write(position, bytes) {
+      for (let done = 0; done < bytes.length;) done += write(bytes.subarray(done), position + done);
     },
   };
 }

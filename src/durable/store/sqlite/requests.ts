@@ -33,7 +33,7 @@ export interface Setup {
 
 /**
  * A statement number and its parameters. For a paged query, `keys` is the number of cursor columns. They come first in
- * each row, and their parameters come just before the last one, which is the limit.
+ * each row, and their parameters come just before the last one, which is the limit. See `PagedQuery`.
  */
 export type Query = readonly [statement: number, keys: number, ...parameters: (string | number)[]];
 
@@ -50,6 +50,8 @@ export type Query = readonly [statement: number, keys: number, ...parameters: (s
  * - `read`: runs groups of prepared queries, formatted as for `query`. A page ends early once its last column totals
  *   `PAGE_LENGTH` characters. The reply has the same limit, so it may have fewer results than groups. An error always
  *   belongs to the first group;
+ * - `emptyLog`: moves the log into the file, and returns false if a reader prevents that;
+ * - `erase`: erases the unused bytes of some pages from this one on, and returns the next page;
  * - `copy`: copies the file as it is now;
  * - `export`: the next lines of an export, or nothing after the last one;
  * - `import`: stages the next bytes of an import, and returns the number of lines so far;
@@ -66,6 +68,8 @@ export interface Requests {
   write(steps: string): { readonly stoppedAt: number } | undefined;
   /** Takes `Query[][]` as JSON, because one string is cheaper to send than many small arrays. */
   read(groupsAsJson: string): string[][];
+  emptyLog(): boolean;
+  erase(page: number): number | "done" | "blocked";
   copy(request: CopyRequest): Promise<void>;
   export(): Uint8Array<ArrayBuffer> | undefined;
   import(chunks: readonly Uint8Array[]): number;

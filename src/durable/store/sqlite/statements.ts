@@ -3,6 +3,8 @@
  * @module
  */
 
+import { ADD_LINK, NEXT_LINK } from "./chain.ts";
+
 /**
  * Connection settings: checkpoint the write-ahead log at 16 MB, and truncate it if it has grown beyond 64 MB. On macOS
  * only `fullfsync` flushes to the disk itself.
@@ -23,7 +25,9 @@ const DUE_AT = `min(due_at, ${Number.MAX_SAFE_INTEGER})`;
 const SQL = {
   // ------------------------------------------------------------------------------------------------- writing
   // Changes no row if another owner has the shard.
-  fence: "update shard set position = position + ? where shard = 0 and epoch = ? and claim = ? and position = ?",
+  fence: `update shard set position = position + ?, ${NEXT_LINK}
+    where shard = 0 and epoch = ? and claim = ? and position = ?` as string,
+  addLink: ADD_LINK as string,
   endEpoch: "insert into epoch select epoch, position from shard where shard = 0",
   nextEpoch: "update shard set epoch = epoch + 1, claim = ? where shard = 0",
   putState: `insert into state values(?, ?, ?, ?, ?) on conflict(stream) do update

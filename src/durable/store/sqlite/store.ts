@@ -7,8 +7,10 @@ import { ignore } from "../../../internal/ignore.ts";
 import { StoreError } from "../../errors.ts";
 import { IMPORT_STEP_BYTES, readImport } from "../import_source.ts";
 import { type Backend, type Compaction, compactionOf, type ProgressOptions, type Store } from "../store.ts";
+import { ADD_LINK } from "./chain.ts";
 import { SqliteEngine } from "./engine.ts";
 import { APPLICATION_ID, FORMAT_VERSION, migrationFrom } from "./formats.ts";
+import { pathOf } from "./path.ts";
 import { SETTINGS, STATEMENTS } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { SqliteThread } from "./thread.ts";
@@ -71,14 +73,15 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Opens a store, creating the file and its folder if necessary.
+   * Opens a store, creating the file and its folder if necessary. A file of an earlier release is migrated.
    *
    * @throws {StoreError} If the file cannot be used; `reason` says why. The file is left unchanged.
+   * @throws {TypeError} If `path` has something that only a shell or another library interprets, such as `~` or quotes.
    */
   static async open(path: string | URL, options?: SqliteStoreOptions): Promise<SqliteStore> {
     const { durability = "power-cut" } = options ?? {};
     if (durability !== "power-cut" && durability !== "crash") {
-      throw new TypeError(`Cannot open a store with the durability "${durability}": it is "power-cut" or "crash"`);
+      throw new TypeError(`Cannot open a store: durability must be "power-cut" or "crash", but is "${durability}"`);
     }
     const file = pathOf(path);
     const thread = SqliteThread.start();
@@ -99,8 +102,8 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Writes a consistent copy of the store to a new file while the store is in use. The file appears only once the copy
-   * is complete.
+   * Writes a consistent copy of the store to a new file while the store is in use. Its folder is created if necessary.
+   * The file appears only once the copy is complete.
    *
    * @throws {StoreError} If the target exists or cannot be written.
    */
@@ -183,7 +186,8 @@ export class SqliteStore implements Store {
 
   /**
    * Imports the output of {@linkcode SqliteStore.export} while the store is in use. The import is atomic, and never
-   * overwrites an actor that has data in the store. Commits wait during its final transaction.
+   * overwrites an actor that has data in the store. Commits wait during its final transaction. The stream may be
+   * compressed with gzip.
    *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line.
    *
@@ -206,23 +210,24 @@ export class SqliteStore implements Store {
   /**
    * Deletes events that a snapshot covers and that every projection has processed, and shrinks the file, while the
    * store is in use. States are preserved, but their history is lost. Aborting keeps the work done so far.
+   *
+   * It also erases from the file what was deleted or replaced before the call. `isErased` is false if a backup, an
+   * export or another program was still reading that data: compact again when it has ended.
    */
-  async compact(options?: ProgressOptions): Promise<Compaction> {
+  async compact(options?: ProgressOptions): Promise<Compaction & { readonly isErased: boolean }> {
     const { signal, onProgress } = options ?? {};
     const ended = this.#endedBy(signal);
     await this.#engine.compact(ended, onProgress);
     await this.#engine.tidy(Number.MIN_SAFE_INTEGER);
-    for (let pages = Infinity; pages > 0;) {
+    let isErased: boolean;
+    try {
+      await this.#shrink(ended);
+      isErased = await this.#erase(ended);
+    } catch (error) {
       ended.throwIfAborted();
-      const left = Number((await this.#thread.ask("query", "pragma freelist_count")).slice(0, -1));
-      // Vacuums in small steps, so that commits can run in between, until the free list stops shrinking.
-      if (left >= pages) break;
-      pages = left;
-      await this.#thread.ask("run", ["pragma incremental_vacuum(1000)"]);
+      throw storeError(`Cannot compact ${this.#path}`, error);
     }
-    // The file only shrinks at a checkpoint.
-    await this.#thread.ask("run", ["pragma wal_checkpoint(passive)"]);
-    return await compactionOf(this.#engine);
+    return { ...await compactionOf(this.#engine), isErased };
   }
 
   /**
@@ -290,6 +295,27 @@ export class SqliteStore implements Store {
     }
   }
 
+  /** Gives free pages back in small steps, so that commits can run in between, until their number stops falling. */
+  async #shrink(signal: AbortSignal): Promise<void> {
+    for (let before = Infinity;;) {
+      signal.throwIfAborted();
+      const pages = parseInt(await this.#thread.ask("query", "pragma freelist_count"));
+      if (pages === 0 || pages >= before) return;
+      before = pages;
+      await this.#thread.ask("run", ["begin immediate", "pragma incremental_vacuum(1000)", ADD_LINK, "commit"]);
+    }
+  }
+
+  /** Erases the remains of old rows, also in small steps. Returns whether it got through the whole file. */
+  async #erase(signal: AbortSignal): Promise<boolean> {
+    for (let page = 1;;) {
+      signal.throwIfAborted();
+      const next = await this.#thread.ask("erase", page);
+      if (typeof next !== "number") return next === "done";
+      page = next;
+    }
+  }
+
   #endedBy(signal: AbortSignal | undefined): AbortSignal {
     return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
   }
@@ -321,22 +347,12 @@ async function prepare(file: string, thread: SqliteThread, durability: "power-cu
   } else if (version < FORMAT_VERSION) await thread.ask("run", migrationFrom(version));
   // An interrupted import may have left its staging table.
   await thread.ask("run", ["drop table if exists incoming"]);
-  // A no-op write, to fail early if the file is read-only.
-  await thread.ask("run", ["update shard set position = position"]);
   const synchronous = durability === "crash" ? "normal" : "full";
   await thread.ask("prepare", {
     settings: [`pragma synchronous = ${synchronous}`, ...SETTINGS],
     statements: STATEMENTS,
   });
-}
-
-function pathOf(path: string | URL): string {
-  if (path instanceof URL || /^file:/i.test(path)) {
-    const { protocol, pathname } = new URL(path);
-    if (protocol !== "file:") throw new TypeError(`Cannot use ${path} as a file`);
-    const name = decodeURIComponent(pathname);
-    return /^\/[A-Za-z]:/.test(name) ? name.slice(1) : name;
-  }
-  if (typeof path === "string" && /[^/\\]$/.test(path) && path !== ":memory:") return path;
-  throw new TypeError(`Cannot use "${path}" as a file: for a store in memory there is MemoryStore`);
+  // Fails early if the file is read-only. From here on, the log does not continue a copy that was made before.
+  await thread.ask("run", [ADD_LINK]);
+  await thread.ask("emptyLog");
 }

@@ -9,18 +9,18 @@ import { SqliteError } from "./thread.ts";
 
 /** By the code of SQLite: https://www.sqlite.org/rescode.html. */
 const BY_CODE: Readonly<Record<number, readonly [reason: StoreErrorReason, text: string]>> = {
-  5: ["locked", "it is open already, in this process or in another one"],
-  6: ["locked", "it is open already, in this process or in another one"],
-  8: ["read-only", "it cannot be written"],
-  11: ["damaged", "the file is damaged or cut off"],
+  5: ["locked", "it is already open, in this process or in another one"],
+  6: ["locked", "it is already open, in this process or in another one"],
+  8: ["read-only", "the file or its folder is read-only"],
+  11: ["damaged", "the file is damaged or was cut off; restore a backup"],
   13: ["full", "the disk is full"],
-  26: ["foreign", "it is no store, or the file is damaged"],
+  26: ["foreign", "it is not a SQLite file, or it is damaged"],
 };
 
 /** For errors from outside SQLite: by error name or system error code. */
 const BY_NAME: Readonly<Record<string, StoreErrorReason>> = {
   AlreadyExists: "exists",
-  Deleted: "damaged",
+  Damaged: "damaged",
   EACCES: "read-only",
   ENOSPC: "full",
   EPERM: "read-only",

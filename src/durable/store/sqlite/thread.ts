@@ -47,7 +47,7 @@ export class SqliteThread {
     if (!isSupported()) {
       throw new Error(`Cannot use SqliteStore: this runtime is too old; it needs ${RUNTIMES}, or later`);
     }
-    const failed = (why: string): void => thread.end(new Error(`The thread of the store has failed: ${why}`));
+    const failed = (why: string): void => thread.end(new Error(`The SQLite thread failed: ${why}`));
     const thread: SqliteThread = new SqliteThread((onMessage) => startThread(PROGRAM, onMessage, failed));
     return thread;
   }
@@ -64,7 +64,7 @@ export class SqliteThread {
       () => {
         // The thread ends after `close`, its last request. That reply uses another port, and may not be here yet.
         other.#asked.get(other.#lastId)?.resolve(undefined);
-        other.end(new Error("The thread has ended"));
+        other.end(new Error("The SQLite thread has exited"));
       },
       (error) => other.end(error),
     );

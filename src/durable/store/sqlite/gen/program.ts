@@ -110,7 +110,7 @@ eval: true,
 });
 worker.on("message", (message)=>Array.isArray(message) && onMessage(message));
 worker.on("error", (error)=>failed(error.message));
-worker.on("exit", ()=>failed("it has ended"));
+worker.on("exit", ()=>failed("it exited unexpectedly"));
 return {
 postMessage: (message, transfer)=>worker.postMessage(message, transfer),
 close: ()=>worker.terminate()
@@ -147,7 +147,15 @@ function platformFiles() {
 if (typeof Deno !== "undefined") {
 return {
 realPath: Deno.realPathSync,
-lstat: Deno.lstatSync,
+lstat (path) {
+const { mtime, isDirectory, nlink } = Deno.lstatSync(path);
+return {
+changedAt: mtime?.getTime() ?? NaN,
+isFolder: isDirectory,
+names: nlink ?? 1
+};
+},
+readLink: Deno.readLinkSync,
 makeFolders: (path)=>Deno.mkdirSync(path, {
 recursive: true
 }),
@@ -156,10 +164,19 @@ append: true
 }),
 rename: Deno.renameSync,
 remove: Deno.removeSync,
-watch (path) {
-const file = Deno.openSync(path);
+open (path, mode) {
+const file = Deno.openSync(path, {
+read: true,
+write: mode === "write"
+});
+function seek(position) {
+file.seekSync(position, Deno.SeekMode.Start);
+return file;
+}
 return {
 isDeleted: ()=>file.statSync().nlink === 0,
+...wholeTransfers((bytes, at)=>seek(at).readSync(bytes) ?? 0, (bytes, at)=>seek(at).writeSync(bytes)),
+sync: ()=>file.syncDataSync(),
 close: ()=>file.close()
 };
 }
@@ -168,23 +185,415 @@ close: ()=>file.close()
 const fs = process.getBuiltinModule("node:fs");
 return {
 realPath: fs.realpathSync,
-lstat: fs.lstatSync,
+lstat (path) {
+const info = fs.lstatSync(path);
+return {
+changedAt: info.mtimeMs,
+isFolder: info.isDirectory(),
+names: info.nlink
+};
+},
+readLink: fs.readlinkSync,
 makeFolders: (path)=>fs.mkdirSync(path, {
 recursive: true
 }),
 touch: (path)=>fs.appendFileSync(path, ""),
 rename: fs.renameSync,
 remove: fs.unlinkSync,
-watch (path) {
-const file = fs.openSync(path, "r");
+open (path, mode) {
+const file = fs.openSync(path, mode === "write" ? "r+" : "r");
 return {
 isDeleted: ()=>fs.fstatSync(file).nlink === 0,
+...wholeTransfers((bytes, at)=>fs.readSync(file, bytes, 0, bytes.length, at), (bytes, at)=>fs.writeSync(file, bytes, 0, bytes.length, at)),
+sync: ()=>fs.fdatasyncSync(file),
 close: ()=>fs.closeSync(file)
 };
 }
 };
 }
+function wholeTransfers(read, write) {
+return {
+read (position, length) {
+const bytes = new Uint8Array(length);
+for(let done = 0; done < length;){
+const count = read(bytes.subarray(done), position + done);
+if (count === 0) return undefined;
+done += count;
+}
+return new DataView(bytes.buffer);
+},
+write (position, bytes) {
+for(let done = 0; done < bytes.length;)done += write(bytes.subarray(done), position + done);
+}
+};
+}
 return { isSupported, startThread, tryLock, platformFiles };
+})();
+modules["src/durable/store/sqlite/chain.ts"] = (() => {
+const NEXT_LINK = "chain = 'chain:' || substr(chain, -16) || hex(randomblob(8))";
+const ADD_LINK = \`update shard set \${NEXT_LINK}\`;
+const NEW_CHAIN = "update shard set chain = 'chain:' || hex(randomblob(16))";
+const NO_ID = "0000000000000000";
+const SHARD_PAGE = 3;
+const LOG_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
+function isForeignLog(log, file) {
+let latest;
+for (const page of shardPagesOf(log)){
+latest ??= linkOf(file.read((SHARD_PAGE - 1) * page.byteLength, page.byteLength))[1];
+if (linkOf(page).includes(latest)) return false;
+}
+return latest !== undefined;
+}
+function linkOf(page) {
+const row = page === undefined ? [] : new Uint8Array(page.buffer, page.byteOffset).subarray(page.getUint16(8));
+const [, previous = NO_ID, own = NO_ID] = /chain:(\\w{16})(\\w{16})/.exec(String.fromCharCode(...row)) ?? [];
+return [
+previous,
+own
+];
+}
+function* shardPagesOf(log) {
+const header = log.read(0, LOG_HEADER_BYTES);
+if (header === undefined) return;
+const isLittleEndian = header.getUint32(0) % 2 === 0;
+let [first, second] = [
+0,
+0
+];
+function addToChecksum(bytes, from, to) {
+for(let at = from; at < to; at += 8){
+first = first + bytes.getUint32(at, isLittleEndian) + second >>> 0;
+second = second + bytes.getUint32(at + 4, isLittleEndian) + first >>> 0;
+}
+}
+function isChecksumAt(bytes, at) {
+return bytes.getUint32(at) === first && bytes.getUint32(at + 4) === second;
+}
+addToChecksum(header, 0, 24);
+if (!isChecksumAt(header, 24)) return;
+const frameBytes = FRAME_HEADER_BYTES + header.getUint32(8);
+for(let at = LOG_HEADER_BYTES;; at += frameBytes){
+const frame = log.read(at, frameBytes);
+if (frame === undefined) return;
+addToChecksum(frame, 0, 8);
+addToChecksum(frame, FRAME_HEADER_BYTES, frameBytes);
+if (!isChecksumAt(frame, 16)) return;
+if (frame.getUint32(0) === SHARD_PAGE) yield new DataView(frame.buffer, FRAME_HEADER_BYTES);
+}
+}
+return { NEXT_LINK, ADD_LINK, NEW_CHAIN, NO_ID, isForeignLog };
+})();
+modules["src/durable/store/sqlite/worker/files.ts"] = (() => {
+const { DatabaseSync } = sqlite;
+const { isForeignLog } = modules["src/durable/store/sqlite/chain.ts"];
+const { platformFiles, tryLock } = modules["src/durable/store/sqlite/platform.ts"];
+const files = platformFiles();
+function fileError(name, message) {
+return Object.assign(new Error(message), {
+name
+});
+}
+function infoOf(path) {
+try {
+return files.lstat(path);
+} catch (error) {
+if (error.code === "ENOENT") return undefined;
+throw error;
+}
+}
+function remove(path) {
+if (infoOf(path) !== undefined) files.remove(path);
+}
+function lockFile(path) {
+if (infoOf(path) === undefined) files.touch(path);
+return tryLock(path, DatabaseSync);
+}
+function fullNameOf(path) {
+try {
+return files.realPath(path);
+} catch (error) {
+if (error.code !== "ENOENT") throw error;
+}
+const [folder, name] = split(path);
+if (infoOf(path) === undefined) {
+files.makeFolders(folder);
+return \`\${files.realPath(folder).replace(/[/\\\\]$/, "")}/\${name}\`;
+}
+const link = files.readLink(path);
+const target = /^([/\\\\]|[a-z]:)/i.test(link) ? link : \`\${files.realPath(folder)}/\${link}\`;
+if (infoOf(split(target)[0]) !== undefined) return fullNameOf(target);
+throw fileError("Unusable", \`it is a link to \${link}, whose folder does not exist\`);
+}
+function split(path) {
+const [, folder = ".", name] = /^(?:(.*)[/\\\\])?([^/\\\\]*)$/s.exec(path);
+return [
+folder || "/",
+name
+];
+}
+function checkFile(path) {
+const info = infoOf(path);
+if (info?.isFolder) throw fileError("Unusable", "it is a folder; add the name of a file");
+if (info === undefined || info.names <= 1) return;
+const why = \`the file has \${info.names} hard links, which share neither its lock nor its log\`;
+throw fileError("Unusable", \`\${why}; use a symbolic link or a copy\`);
+}
+function checkLogBelongs(path) {
+if (infoOf(path) === undefined || infoOf(\`\${path}-wal\`) === undefined) return;
+const [file, log] = [
+files.open(path, "read"),
+files.open(\`\${path}-wal\`, "read")
+];
+try {
+if (!isForeignLog(log, file)) return;
+} finally{
+file.close();
+log.close();
+}
+const cause = \`\${path}-wal belongs to another copy of this file, as when a backup is copied over a store that crashed\`;
+throw fileError("Damaged", \`\${cause}; delete that log to use the file as it is\`);
+}
+return { files, fileError, infoOf, remove, lockFile, fullNameOf, checkFile, checkLogBelongs };
+})();
+modules["src/durable/store/sqlite/worker/backup.ts"] = (() => {
+const { backup, DatabaseSync } = sqlite;
+const { NEW_CHAIN } = modules["src/durable/store/sqlite/chain.ts"];
+const { fileError, files, fullNameOf, infoOf, lockFile, remove } = modules["src/durable/store/sqlite/worker/files.ts"];
+async function copyDatabase(database, { path, stop }, onProgress) {
+for (const sql of [
+"begin",
+"select * from shard"
+])database.prepare(sql).all();
+const target = fullNameOf(path);
+checkFree(target);
+const part = \`\${target}-part\`;
+const unlock = lockFile(\`\${part}-lock\`);
+if (unlock === undefined) throw fileError("AlreadyExists", "another backup is being written to it");
+try {
+checkFree(target);
+removeDatabase(part);
+await backup(database, part, {
+rate: 100,
+progress ({ totalPages, remainingPages }) {
+if (Atomics.load(stop, 0) !== 0) throw new Error("The backup was aborted");
+onProgress(totalPages - remainingPages);
+}
+});
+startChain(part);
+files.rename(part, target);
+} finally{
+removeDatabase(part);
+unlock();
+remove(\`\${part}-lock\`);
+}
+}
+function checkFree(path) {
+const info = infoOf(path);
+if (info === undefined) return;
+const why = info.isFolder ? "it is a folder; add the name of a file" : "the file already exists; choose a new name";
+throw fileError("AlreadyExists", why);
+}
+function startChain(path) {
+const copy = new DatabaseSync(path);
+try {
+for (const sql of [
+NEW_CHAIN,
+"pragma wal_checkpoint(truncate)"
+])copy.prepare(sql).all();
+} finally{
+copy.close();
+}
+}
+function removeDatabase(path) {
+for (const suffix of [
+"",
+"-journal",
+"-wal",
+"-shm"
+])remove(path + suffix);
+}
+return { copyDatabase };
+})();
+modules["src/durable/store/sqlite/worker/erase.ts"] = (() => {
+const [ROOT, FREE, FIRST_OVERFLOW, LATER_OVERFLOW, BRANCH] = [
+1,
+2,
+3,
+4,
+5
+];
+const [INDEX_INTERIOR, TABLE_INTERIOR, INDEX_LEAF, TABLE_LEAF] = [
+2,
+5,
+10,
+13
+];
+const LOCK_OFFSET = 0x4000_0000;
+const SQLITE_CORRUPT = 11;
+class Eraser {
+lastPage;
+hasMap;
+#file;
+#pageBytes;
+#usableBytes;
+#lockPage;
+#free = new Map();
+#maps = new Map();
+constructor(file){
+const header = file.read(0, 100);
+this.#file = file;
+this.#pageBytes = header.getUint16(16) === 1 ? 65_536 : header.getUint16(16);
+this.#usableBytes = this.#pageBytes - header.getUint8(20);
+this.#lockPage = LOCK_OFFSET / this.#pageBytes + 1;
+this.lastPage = header.getUint32(28);
+this.hasMap = header.getUint32(52) !== 0;
+for(let number = header.getUint32(32); number !== 0;){
+const trunk = this.#read(number);
+const end = 8 + 4 * trunk.getUint32(4);
+if (this.#free.has(number) || end > this.#usableBytes) throw damaged(number);
+this.#free.set(number, end);
+for(let at = 8; at < end; at += 4)this.#free.set(trunk.getUint32(at), 0);
+number = trunk.getUint32(0);
+}
+}
+erase(number) {
+if (number === 1 || number === this.#lockPage || number === this.#mapPageOf(number)) return false;
+const page = this.#read(number);
+let hasWritten = false;
+for (const [from, to] of this.#unused(number, page)){
+if (from > to || to > this.#usableBytes) throw damaged(number);
+const bytes = new Uint8Array(page.buffer, from, to - from);
+if (isZero(bytes)) continue;
+this.#file.write((number - 1) * this.#pageBytes + from, bytes.fill(0));
+hasWritten = true;
+}
+return hasWritten;
+}
+#unused(number, page) {
+const [type] = this.#entryOf(number);
+if (type === FREE !== this.#free.has(number)) throw damaged(number);
+if (type === FREE) return [
+[
+this.#free.get(number),
+this.#usableBytes
+]
+];
+if (type === ROOT || type === BRANCH) return unusedInTree(number, page);
+const isLast = page.getUint32(0) === 0;
+return isLast ? [
+[
+this.#endOfOverflow(number),
+this.#usableBytes
+]
+] : [];
+}
+#endOfOverflow(last) {
+let [first, pages] = [
+last,
+1
+];
+while(this.#entryOf(first)[0] === LATER_OVERFLOW && pages <= this.lastPage){
+first = this.#entryOf(first)[1];
+pages++;
+}
+const [type, owner] = this.#entryOf(first);
+if (type !== FIRST_OVERFLOW) throw damaged(last);
+const page = this.#read(owner);
+for (const cell of cellsOf(owner, page)){
+const overflow = overflowOf(page, cell, this.#usableBytes);
+if (overflow?.first !== first) continue;
+const rest = overflow.bytes - (pages - 1) * (this.#usableBytes - 4);
+if (rest > 0) return 4 + rest;
+}
+throw damaged(last);
+}
+#mapPageOf(number) {
+const span = Math.floor(this.#usableBytes / 5) + 1;
+const map = number - (number - 2) % span;
+return map === this.#lockPage ? map + 1 : map;
+}
+#entryOf(number) {
+const map = this.#mapPageOf(number);
+if (number <= map) throw damaged(number);
+if (!this.#maps.has(map)) this.#maps.set(map, this.#read(map));
+const [entries, at] = [
+this.#maps.get(map),
+5 * (number - map - 1)
+];
+return [
+entries.getUint8(at),
+entries.getUint32(at + 1)
+];
+}
+#read(number) {
+const page = number < 1 ? undefined : this.#file.read((number - 1) * this.#pageBytes, this.#pageBytes);
+if (page === undefined) throw damaged(number);
+return page;
+}
+}
+function unusedInTree(number, page) {
+const cells = cellsOf(number, page);
+const unused = [
+[
+headerBytesOf(number, page) + 2 * cells.length,
+page.getUint16(5) || 65_536
+]
+];
+for(let block = page.getUint16(1); block !== 0; block = page.getUint16(block)){
+if (block < unused.at(-1)[1] || block + 4 > page.byteLength) throw damaged(number);
+unused.push([
+block + 4,
+block + Math.max(page.getUint16(block + 2), 1)
+]);
+}
+if (unused.some(([from, to])=>cells.some((cell)=>cell >= from && cell < to))) throw damaged(number);
+return unused;
+}
+function headerBytesOf(number, page) {
+const type = page.getUint8(0);
+if (type === INDEX_LEAF || type === TABLE_LEAF) return 8;
+if (type === INDEX_INTERIOR || type === TABLE_INTERIOR) return 12;
+throw damaged(number);
+}
+function cellsOf(number, page) {
+const cells = [];
+const from = headerBytesOf(number, page);
+for(let n = page.getUint16(3) - 1; n >= 0; n--)cells.push(page.getUint16(from + 2 * n));
+return cells;
+}
+function overflowOf(page, cell, usable) {
+const type = page.getUint8(0);
+let at = type === INDEX_INTERIOR ? cell + 4 : cell;
+function readVarint() {
+for(let value = 0;;){
+const byte = page.getUint8(at++);
+value = value * 128 + (byte & 0x7f);
+if (byte < 0x80) return value;
+}
+}
+const payload = readVarint();
+if (type === TABLE_LEAF) readVarint();
+const localMax = type === TABLE_LEAF ? usable - 35 : Math.floor((usable - 12) * 64 / 255) - 23;
+if (payload <= localMax) return undefined;
+const localMin = Math.floor((usable - 12) * 32 / 255) - 23;
+const filling = localMin + (payload - localMin) % (usable - 4);
+const local = filling <= localMax ? filling : localMin;
+return {
+first: page.getUint32(at + local),
+bytes: payload - local
+};
+}
+function isZero(bytes) {
+for(let at = 0; at < bytes.length; at++)if (bytes[at] !== 0) return false;
+return true;
+}
+function damaged(page) {
+return Object.assign(new Error(\`Page \${page} is damaged\`), {
+errcode: SQLITE_CORRUPT
+});
+}
+return { Eraser };
 })();
 modules["src/durable/store/turn.ts"] = (() => {
 const UNKNOWN_VERSION = -1;
@@ -323,7 +732,7 @@ const bounded = sql.replace(/\\/\\* large \\*\\/ (\\w+)/, \`iif(octet_length($1)
 this.#batch = prepareRows(database, bounded);
 this.#whole = prepareRows(database, sql);
 }
-*rows(parameters, cursor, limit = Infinity) {
+*rows(parameters, cursor, limit) {
 for(let left = limit; left > 0; left -= BATCH_ROWS){
 const batch = this.#batch.all(...parameters, ...cursor, Math.min(left, BATCH_ROWS));
 for(let n = 0; n < batch.length; n++){
@@ -361,7 +770,7 @@ function* linesOf(database) {
 function rows(columns, table, ...first) {
 const key = columns.split(", ").slice(0, first.length).join(", ");
 const sql = \`select \${columns} from \${table} where (\${key}) > (\${first.map(()=>"?")}) order by \${key} limit ? + 0\`;
-return new PagedQuery(database, sql).rows([], first);
+return new PagedQuery(database, sql).rows([], first, Infinity);
 }
 const writer = new ExportWriter();
 yield writer.start();
@@ -753,6 +1162,7 @@ return { LINE_FEED, lineError, newLineReader };
 modules["src/durable/store/sqlite/worker/import.ts"] = (() => {
 const { EVENT_ID_STEP } = {"EVENT_ID_STEP":1024};
 const { lineError, newLineReader } = modules["src/durable/store/exported_lines.ts"];
+const { ADD_LINK } = modules["src/durable/store/sqlite/chain.ts"];
 const SQLITE_CONSTRAINT = 19;
 function newImport(database) {
 run("drop table if exists incoming", \`create table incoming(line integer primary key, part text not null, stream text not null, name text not null,
@@ -774,7 +1184,7 @@ function inTransaction(act) {
 run("begin immediate");
 try {
 const result = act();
-run("commit");
+run(ADD_LINK, "commit");
 return result;
 } catch (error) {
 if (database.isTransaction) run("rollback");
@@ -840,11 +1250,14 @@ run("drop table if exists incoming");
 return { newImport };
 })();
 modules["src/durable/store/sqlite/worker/main.ts"] = (() => {
-const { backup, DatabaseSync } = sqlite;
+const { DatabaseSync } = sqlite;
 const { PAGE_LENGTH } = {"PAGE_LENGTH":1048576};
 const { serveSlot } = modules["src/durable/store/sqlite/commit_slot.ts"];
-const { platformFiles, startThread, tryLock } = modules["src/durable/store/sqlite/platform.ts"];
+const { startThread } = modules["src/durable/store/sqlite/platform.ts"];
+const { copyDatabase } = modules["src/durable/store/sqlite/worker/backup.ts"];
+const { Eraser } = modules["src/durable/store/sqlite/worker/erase.ts"];
 const { exportChunks } = modules["src/durable/store/sqlite/worker/export.ts"];
+const { checkFile, checkLogBelongs, fileError, files, fullNameOf, lockFile } = modules["src/durable/store/sqlite/worker/files.ts"];
 const { newImport } = modules["src/durable/store/sqlite/worker/import.ts"];
 const { PagedQuery, prepareRows } = modules["src/durable/store/sqlite/worker/pages.ts"];
 const [SQLITE_BUSY, SQLITE_IOERR] = [
@@ -852,10 +1265,10 @@ const [SQLITE_BUSY, SQLITE_IOERR] = [
 10
 ];
 const BUSY_MS = 5_000;
+const ERASE_PAGES = 1_000;
 const CHECK_INTERVAL_MS = 50;
 const TIMESTAMP_STEP_MS = 2_000;
 const nowMs = ()=>performance.now();
-const files = platformFiles();
 let thread;
 let file;
 let database;
@@ -879,17 +1292,6 @@ let slot;
 let exported;
 let imported;
 let gone;
-function fullNameOf(path) {
-try {
-return files.realPath(path);
-} catch (error) {
-if (error.code !== "ENOENT") throw error;
-}
-const [, folder, name] = /^(?:(.*)[/\\\\])?([^/\\\\]+)$/.exec(path);
-const parent = folder === undefined ? "." : folder === "" ? "/" : folder;
-files.makeFolders(parent);
-return \`\${files.realPath(parent).replace(/[/\\\\]$/, "")}/\${name}\`;
-}
 function connect(isReader) {
 database = new DatabaseSync(file, {
 readOnly: isReader,
@@ -897,7 +1299,45 @@ timeout: BUSY_MS
 });
 }
 function run(texts) {
+try {
 for (const sql of texts)database.prepare(sql).all();
+} catch (error) {
+if (database.isTransaction) database.prepare("rollback").all();
+throw error;
+}
+}
+function emptyLog() {
+run([
+"pragma busy_timeout = 0"
+]);
+try {
+return database.prepare("pragma wal_checkpoint(truncate)").get()["busy"] === 0;
+} finally{
+run([
+\`pragma busy_timeout = \${BUSY_MS}\`
+]);
+}
+}
+function erase(from) {
+if (gone !== undefined) throw gone;
+checkFiles(SQLITE_BUSY);
+if (!emptyLog()) return "blocked";
+const [main, log] = watched;
+begin.run();
+try {
+const eraser = new Eraser(main);
+if (!eraser.hasMap || log.read(0, 1) !== undefined) return "blocked";
+const end = Math.min(from + ERASE_PAGES, eraser.lastPage + 1);
+let hasWritten = false;
+for(let page = from; page < end; page++)hasWritten = eraser.erase(page) || hasWritten;
+if (hasWritten) main.sync();
+return end > eraser.lastPage ? "done" : end;
+} finally{
+rollback.run();
+run([
+"pragma shrink_memory"
+]);
+}
 }
 function prepare(given) {
 setup = given;
@@ -922,22 +1362,22 @@ checkFiles(SQLITE_BUSY);
 function checkFiles(code) {
 if (watched === undefined) {
 watched = [
-files.watch(file),
-files.watch(\`\${file}-wal\`)
+files.open(file, "write"),
+files.open(\`\${file}-wal\`, "read")
 ];
 return;
 }
 const [main, log] = watched;
 if (main.isDeleted()) {
-throw gone = Object.assign(new Error("the file was deleted or replaced while it was open"), {
-name: "Deleted"
-});
+throw gone = fileError("Damaged", "the file was deleted or replaced while it was open");
 }
 if (!log.isDeleted()) return;
 const { busy } = database.prepare("pragma wal_checkpoint(full)").get();
-if (busy !== 0) throw Object.assign(new Error("The log was deleted while the file is read"), {
+if (busy !== 0) {
+throw Object.assign(new Error("The log was deleted while the file was being read"), {
 errcode: code
 });
+}
 log.close();
 watched = undefined;
 database.close();
@@ -966,7 +1406,7 @@ folder.isSettled = now - folder.seenAt > TIMESTAMP_STEP_MS;
 }
 function folderChangedAt() {
 try {
-return files.lstat(folderPath).mtime?.getTime() ?? NaN;
+return files.lstat(folderPath).changedAt;
 } catch  {
 return NaN;
 }
@@ -998,11 +1438,13 @@ slot = memory;
 if (isReader) file = path;
 else {
 file = fullNameOf(path);
+checkFile(file);
 folderPath = file.replace(/[^/\\\\]+$/, "");
 unlock = lockFile(\`\${file}-lock\`);
 if (unlock === undefined) throw Object.assign(new Error("The file is locked"), {
 errcode: SQLITE_BUSY
 });
+checkLogBelongs(file);
 }
 connect(isReader);
 return file;
@@ -1054,43 +1496,12 @@ if (database.isTransaction) commit.run();
 }
 return results;
 },
-async copy ({ path, stop }) {
-run([
-"begin",
-"select * from shard"
-]);
-const taken = Object.assign(new Error("There is a file already"), {
-name: "AlreadyExists"
-});
-if (exists(path)) throw taken;
-const name = \`\${path}-part\`;
-const unlockPart = lockFile(\`\${name}-lock\`);
-if (unlockPart === undefined) throw taken;
-try {
-if (exists(path)) throw taken;
-for (const left of [
-name,
-\`\${name}-journal\`
-])remove(left);
-await backup(database, name, {
-rate: 100,
-progress ({ totalPages, remainingPages }) {
-if (Atomics.load(stop, 0) !== 0) throw new Error("The copy was ended");
-replyPort.postMessage([
+emptyLog,
+erase,
+copy: (request)=>copyDatabase(database, request, (pages)=>replyPort.postMessage([
 0,
-totalPages - remainingPages
-]);
-}
-});
-files.rename(name, path);
-} catch (error) {
-remove(name);
-throw error;
-} finally{
-unlockPart();
-remove(\`\${name}-lock\`);
-}
-},
+pages
+])),
 export: ()=>(exported ??= exportChunks(database)).next().value,
 import: (chunks)=>(imported ??= newImport(database)).take(chunks),
 endImport (id) {
@@ -1120,22 +1531,6 @@ unlock?.();
 }
 }
 };
-function exists(path) {
-try {
-files.lstat(path);
-return true;
-} catch (error) {
-if (error.code === "ENOENT") return false;
-throw error;
-}
-}
-function remove(path) {
-if (exists(path)) files.remove(path);
-}
-function lockFile(path) {
-if (!exists(path)) files.touch(path);
-return tryLock(path, DatabaseSync);
-}
 let replyPort;
 async function handleMessage({ data }) {
 if (data instanceof MessagePort) {

@@ -32,7 +32,7 @@ function* linesOf(database: DatabaseSync): Generator<string> {
     const sql = `select ${columns} from ${table} where (${key}) > (${
       first.map(() => "?")
     }) order by ${key} limit ? + 0`;
-    return new PagedQuery(database, sql).rows([], first) as Iterable<T>;
+    return new PagedQuery(database, sql).rows([], first, Infinity) as Iterable<T>;
   }
 
   const writer = new ExportWriter();

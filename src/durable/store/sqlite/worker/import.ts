@@ -6,6 +6,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { EVENT_ID_STEP } from "../../../limits.ts";
 import { lineError, newLineReader } from "../../exported_lines.ts";
+import { ADD_LINK } from "../chain.ts";
 import type { Row } from "./pages.ts";
 
 const SQLITE_CONSTRAINT = 19;
@@ -53,7 +54,7 @@ export function newImport(database: DatabaseSync): Import {
     run("begin immediate");
     try {
       const result = act();
-      run("commit");
+      run(ADD_LINK, "commit");
       return result;
     } catch (error) {
       if (database.isTransaction) run("rollback");

@@ -4,12 +4,15 @@
  * @module
  */
 
-import { backup, DatabaseSync, type StatementSync } from "node:sqlite";
+import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { PAGE_LENGTH } from "../../../limits.ts";
 import { serveSlot, type SlotMemory } from "../commit_slot.ts";
-import { type Channel, platformFiles, startThread, tryLock, type WatchedFile } from "../platform.ts";
+import { type Channel, type OpenFile, startThread } from "../platform.ts";
 import type { Query, Reply, Requests, Setup } from "../requests.ts";
+import { copyDatabase } from "./backup.ts";
+import { Eraser } from "./erase.ts";
 import { exportChunks } from "./export.ts";
+import { checkFile, checkLogBelongs, fileError, files, fullNameOf, lockFile } from "./files.ts";
 import { type Import, newImport } from "./import.ts";
 import { PagedQuery, type Prepared, prepareRows, type Row } from "./pages.ts";
 
@@ -17,6 +20,8 @@ import { PagedQuery, type Prepared, prepareRows, type Row } from "./pages.ts";
 const [SQLITE_BUSY, SQLITE_IOERR] = [5, 10] as const;
 /** How long a transaction of another program is waited for. */
 const BUSY_MS = 5_000;
+/** Pages that are erased at a time, which takes some ms. */
+const ERASE_PAGES = 1_000;
 /** The minimum time between two calls of `checkFiles` before writes. */
 const CHECK_INTERVAL_MS = 50;
 /** The coarsest resolution of timestamps in file systems. */
@@ -24,7 +29,6 @@ const TIMESTAMP_STEP_MS = 2_000;
 // deno-lint-ignore cinema/pure-core -- No clock can be passed to this thread.
 const nowMs = (): number => performance.now();
 
-const files = platformFiles();
 /** The port to the thread that started this one. */
 let thread: MessagePort;
 let file: string;
@@ -36,7 +40,7 @@ let prepared: Prepared[] = [];
 let paged: (PagedQuery | undefined)[] = [];
 let [begin, beginReading, commit, rollback]: (StatementSync | undefined)[] = [];
 /** Handles for detecting deletion. Closing the file's handle releases SQLite's locks, so it is closed last. */
-let watched: readonly [file: WatchedFile, log: WatchedFile] | undefined;
+let watched: readonly [file: OpenFile, log: OpenFile] | undefined;
 let checkedAt = -Infinity;
 let folderPath: string;
 let folder = { changedAt: NaN, seenAt: 0, isSettled: false };
@@ -46,26 +50,50 @@ let imported: Import | undefined;
 /** Why nothing can be read or written any more. */
 let gone: unknown;
 
-/** Resolves links, so that all names of a file share one lock. Creates the folder if the file does not exist. */
-function fullNameOf(path: string): string {
-  try {
-    return files.realPath(path);
-  } catch (error) {
-    if ((error as { code?: string }).code !== "ENOENT") throw error;
-  }
-  const [, folder, name] = /^(?:(.*)[/\\])?([^/\\]+)$/.exec(path)!;
-  const parent = folder === undefined ? "." : folder === "" ? "/" : folder;
-  files.makeFolders(parent);
-  return `${files.realPath(parent).replace(/[/\\]$/, "")}/${name}`;
-}
-
 function connect(isReader: boolean): void {
   database = new DatabaseSync(file, { readOnly: isReader, timeout: BUSY_MS });
 }
 
-/** Not with `exec`: its errors have no code. */
+/** Not with `exec`: its errors have no code. A transaction that fails is rolled back. */
 function run(texts: readonly string[]): void {
-  for (const sql of texts) database.prepare(sql).all();
+  try {
+    for (const sql of texts) database.prepare(sql).all();
+  } catch (error) {
+    if (database.isTransaction) database.prepare("rollback").all();
+    throw error;
+  }
+}
+
+/** Moves the log into the file and truncates it. Returns false, without waiting, if a reader still needs it. */
+function emptyLog(): boolean {
+  run(["pragma busy_timeout = 0"]);
+  try {
+    return database.prepare("pragma wal_checkpoint(truncate)").get()!["busy"] === 0;
+  } finally {
+    run([`pragma busy_timeout = ${BUSY_MS}`]);
+  }
+}
+
+function erase(from: number): number | "done" | "blocked" {
+  if (gone !== undefined) throw gone;
+  checkFiles(SQLITE_BUSY);
+  if (!emptyLog()) return "blocked";
+  const [main, log] = watched!;
+  begin!.run();
+  try {
+    const eraser = new Eraser(main);
+    // Another program may have written since the log was emptied.
+    if (!eraser.hasMap || log.read(0, 1) !== undefined) return "blocked";
+    const end = Math.min(from + ERASE_PAGES, eraser.lastPage + 1);
+    let hasWritten = false;
+    for (let page = from; page < end; page++) hasWritten = eraser.erase(page) || hasWritten;
+    if (hasWritten) main.sync();
+    return end > eraser.lastPage ? "done" : end;
+  } finally {
+    rollback!.run();
+    // SQLite would write the erased bytes back from its cache.
+    run(["pragma shrink_memory"]);
+  }
 }
 
 function prepare(given: Setup): void {
@@ -93,16 +121,18 @@ function checkFilesIfDue(): void {
  */
 function checkFiles(code: number): void {
   if (watched === undefined) {
-    watched = [files.watch(file), files.watch(`${file}-wal`)];
+    watched = [files.open(file, "write"), files.open(`${file}-wal`, "read")];
     return;
   }
   const [main, log] = watched;
   if (main.isDeleted()) {
-    throw gone = Object.assign(new Error("the file was deleted or replaced while it was open"), { name: "Deleted" });
+    throw gone = fileError("Damaged", "the file was deleted or replaced while it was open");
   }
   if (!log.isDeleted()) return;
   const { busy } = database.prepare("pragma wal_checkpoint(full)").get() as { busy: number };
-  if (busy !== 0) throw Object.assign(new Error("The log was deleted while the file is read"), { errcode: code });
+  if (busy !== 0) {
+    throw Object.assign(new Error("The log was deleted while the file was being read"), { errcode: code });
+  }
   log.close();
   watched = undefined;
   database.close();
@@ -130,7 +160,7 @@ function checkLog(): void {
 /** `NaN`, which equals nothing, when the folder is gone or may not be read. */
 function folderChangedAt(): number {
   try {
-    return files.lstat(folderPath).mtime?.getTime() ?? NaN;
+    return files.lstat(folderPath).changedAt;
   } catch {
     return NaN;
   }
@@ -162,9 +192,11 @@ const requests: Requests = {
     if (isReader) file = path;
     else {
       file = fullNameOf(path);
+      checkFile(file);
       folderPath = file.replace(/[^/\\]+$/, "");
       unlock = lockFile(`${file}-lock`);
       if (unlock === undefined) throw Object.assign(new Error("The file is locked"), { errcode: SQLITE_BUSY });
+      checkLogBelongs(file);
     }
     connect(isReader);
     return file;
@@ -217,35 +249,9 @@ const requests: Requests = {
     }
     return results;
   },
-  async copy({ path, stop }) {
-    // Without a transaction the copy would begin anew with each commit.
-    run(["begin", "select * from shard"]);
-    const taken = Object.assign(new Error("There is a file already"), { name: "AlreadyExists" });
-    if (exists(path)) throw taken;
-    const name = `${path}-part`;
-    // The lock distinguishes a backup in progress from the remains of one whose process was killed.
-    const unlockPart = lockFile(`${name}-lock`);
-    if (unlockPart === undefined) throw taken;
-    try {
-      if (exists(path)) throw taken;
-      for (const left of [name, `${name}-journal`]) remove(left);
-      await backup(database, name, {
-        rate: 100,
-        progress({ totalPages, remainingPages }) {
-          if (Atomics.load(stop, 0) !== 0) throw new Error("The copy was ended");
-          replyPort.postMessage([0, totalPages - remainingPages]);
-        },
-      });
-      // Renamed last, so that a partial copy never has the final name.
-      files.rename(name, path);
-    } catch (error) {
-      remove(name);
-      throw error;
-    } finally {
-      unlockPart();
-      remove(`${name}-lock`);
-    }
-  },
+  emptyLog,
+  erase,
+  copy: (request) => copyDatabase(database, request, (pages) => replyPort.postMessage([0, pages])),
   export: () => (exported ??= exportChunks(database)).next().value,
   import: (chunks) => (imported ??= newImport(database)).take(chunks),
   endImport(id) {
@@ -278,26 +284,6 @@ const requests: Requests = {
     }
   },
 };
-
-function exists(path: string): boolean {
-  try {
-    files.lstat(path);
-    return true;
-  } catch (error) {
-    if ((error as { code?: string }).code === "ENOENT") return false;
-    throw error;
-  }
-}
-
-function remove(path: string): void {
-  if (exists(path)) files.remove(path);
-}
-
-function lockFile(path: string): (() => void) | undefined {
-  // SQLite would not say why it cannot create the file. Touching an existing file would release its lock.
-  if (!exists(path)) files.touch(path);
-  return tryLock(path, DatabaseSync);
-}
 
 /** Where replies go: to the parent thread, or to the port that the parent has handed over. */
 let replyPort: MessagePort;

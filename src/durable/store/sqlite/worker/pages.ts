@@ -48,7 +48,7 @@ export class PagedQuery {
   }
 
   /** Up to `limit` rows after `cursor`. `parameters` come before those of the cursor. Call it in a transaction. */
-  *rows(parameters: Row, cursor: Row, limit = Infinity): Generator<Row> {
+  *rows(parameters: Row, cursor: Row, limit: number): Generator<Row> {
     for (let left = limit; left > 0; left -= BATCH_ROWS) {
       const batch = this.#batch.all(...parameters, ...cursor, Math.min(left, BATCH_ROWS));
       for (let n = 0; n < batch.length; n++) {

@@ -1,0 +1,60 @@
+/**
+ * The names that people give for a store's file.
+ * @module
+ */
+
+const MEMORY = "use MemoryStore for a store in memory";
+
+/** What a shell or another library would have interpreted. As a path it would silently give a new, empty store. */
+const MISTAKES: readonly (readonly [pattern: RegExp, why: string])[] = [
+  [/^$/, "it is empty"],
+  [/^:memory:$/, MEMORY],
+  [/\0/, "it contains \\0"],
+  [/^\s|\s$/, "it begins or ends with white space; trim it"],
+  [/^(["'`“‘]).*["'`”’]$|^"|"$/s, "it is in quotes; remove them"],
+  [
+    /^~[\w.-]*([/\\]|$)/,
+    'only a shell expands "~"; write out the home folder, or begin with "./" for a folder of that name',
+  ],
+  [/^(\$\w+[/\\]|\$\{\w+\}|%\w+%)/, 'only a shell expands variables; write out the value, or begin with "./"'],
+  [/(^|[/\\])\.{0,2}$/, "it names a folder; add the name of a file"],
+];
+
+/**
+ * The path that a path or a `file:` URL stands for.
+ *
+ * @throws {TypeError} If it is neither, or probably does not mean what it says.
+ */
+export function pathOf(given: string | URL): string {
+  const text = given instanceof URL ? given.href : given;
+  if (typeof text !== "string") throw new TypeError(`Cannot use ${String(text)} as a file: pass a path or a file: URL`);
+  // Only the scheme is shown, because the rest may have a password.
+  const scheme = /^[\s"']*((?!file:)[a-z][a-z\d+.-]+:(?=\/\/)|sqlite3?:|jdbc:)/i.exec(text)?.[1];
+  if (scheme !== undefined || (given instanceof URL && given.protocol !== "file:")) {
+    const remedy = /^postgres/i.test(scheme ?? "") ? "use PostgresStore" : "pass a path or a file: URL";
+    throw new TypeError(`Cannot use a ${scheme ?? (given as URL).protocol} URL as a file: ${remedy}`);
+  }
+  const path = /^file:/i.test(text) ? pathOfUrl(text) : text;
+  const mistake = MISTAKES.find(([pattern]) => pattern.test(path));
+  if (mistake !== undefined) throw refusal(text, mistake[1]);
+  return path;
+}
+
+function pathOfUrl(url: string): string {
+  if (url.slice("file:".length).startsWith(":memory:")) throw refusal(url, MEMORY);
+  if (!/^file:([/\\]|[a-z]:)/i.test(url)) {
+    throw refusal(url, 'a file: URL is absolute; remove "file:" for a relative path');
+  }
+  const parsed = URL.parse(url);
+  if (parsed?.host !== "") throw refusal(url, 'after "file://" comes a host; write "file:///" or pass a plain path');
+  if (/[?#]/.test(url)) throw refusal(url, "it has a query or a fragment; remove that, or pass a plain path");
+  try {
+    return decodeURIComponent(parsed.pathname).replace(/^\/(?=[a-z]:)/i, "");
+  } catch {
+    throw refusal(url, 'it has a "%" that is not part of an escape; write "%25", or pass a plain path');
+  }
+}
+
+function refusal(given: string, why: string): TypeError {
+  return new TypeError(`Cannot use ${JSON.stringify(given)} as a file: ${why}`);
+}

@@ -1,0 +1,64 @@
+/**
+ * Copies a store into a new file.
+ * @module
+ */
+
+import { backup, DatabaseSync } from "node:sqlite";
+import { NEW_CHAIN } from "../chain.ts";
+import type { CopyRequest } from "../requests.ts";
+import { fileError, files, fullNameOf, infoOf, lockFile, remove } from "./files.ts";
+
+/** Copies the database as it is now. `onProgress` receives the number of pages so far. */
+export async function copyDatabase(
+  database: DatabaseSync,
+  { path, stop }: CopyRequest,
+  onProgress: (pages: number) => void,
+): Promise<void> {
+  // Without a transaction the copy would start over with each commit.
+  for (const sql of ["begin", "select * from shard"]) database.prepare(sql).all();
+  const target = fullNameOf(path);
+  checkFree(target);
+  const part = `${target}-part`;
+  // The lock distinguishes a backup in progress from the remains of one whose process was killed.
+  const unlock = lockFile(`${part}-lock`);
+  if (unlock === undefined) throw fileError("AlreadyExists", "another backup is being written to it");
+  try {
+    checkFree(target);
+    removeDatabase(part);
+    await backup(database, part, {
+      rate: 100,
+      progress({ totalPages, remainingPages }) {
+        if (Atomics.load(stop, 0) !== 0) throw new Error("The backup was aborted");
+        onProgress(totalPages - remainingPages);
+      },
+    });
+    startChain(part);
+    // Renamed last, so that a partial copy never has the final name.
+    files.rename(part, target);
+  } finally {
+    removeDatabase(part);
+    unlock();
+    remove(`${part}-lock`);
+  }
+}
+
+function checkFree(path: string): void {
+  const info = infoOf(path);
+  if (info === undefined) return;
+  const why = info.isFolder ? "it is a folder; add the name of a file" : "the file already exists; choose a new name";
+  throw fileError("AlreadyExists", why);
+}
+
+function startChain(path: string): void {
+  const copy = new DatabaseSync(path);
+  try {
+    // Closing would checkpoint too, but would not report a failure.
+    for (const sql of [NEW_CHAIN, "pragma wal_checkpoint(truncate)"]) copy.prepare(sql).all();
+  } finally {
+    copy.close();
+  }
+}
+
+function removeDatabase(path: string): void {
+  for (const suffix of ["", "-journal", "-wal", "-shm"]) remove(path + suffix);
+}

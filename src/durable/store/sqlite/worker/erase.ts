@@ -1,0 +1,183 @@
+/**
+ * Overwrites the unused bytes of a file's pages with zeros. They still have rows that were deleted or replaced.
+ *
+ * SQLite's own means do not serve: `secure_delete` slows down commits and misses the copies that moved rows leave
+ * behind, and `vacuum` stops all commits until it is done and needs every permission on Deno.
+ *
+ * Only bytes that mean nothing to SQLite change, so neither a reader nor a crash can tell the difference. The layout is
+ * described in https://www.sqlite.org/fileformat2.html.
+ * @module
+ */
+
+import type { OpenFile } from "../platform.ts";
+
+/** The types of pages in the pointer map. */
+const [ROOT, FREE, FIRST_OVERFLOW, LATER_OVERFLOW, BRANCH] = [1, 2, 3, 4, 5] as const;
+
+/** The types of B-tree pages. */
+const [INDEX_INTERIOR, TABLE_INTERIOR, INDEX_LEAF, TABLE_LEAF] = [2, 5, 10, 13] as const;
+
+/** The page at this offset is reserved for locks. */
+const LOCK_OFFSET = 0x4000_0000;
+
+const SQLITE_CORRUPT = 11;
+
+type Range = readonly [from: number, to: number];
+
+/** The pages of a file. Use it only while the file's log is empty and a write transaction keeps it so. */
+export class Eraser {
+  /** The number of the last page. The first is 1. */
+  readonly lastPage: number;
+  /** Whether the file has the pointer map that says what each page is. Another program can remove it. */
+  readonly hasMap: boolean;
+  readonly #file: OpenFile;
+  readonly #pageBytes: number;
+  readonly #usableBytes: number;
+  readonly #lockPage: number;
+  /** The bytes in use at the beginning of each free page. */
+  readonly #free: Map<number, number> = new Map();
+  readonly #maps: Map<number, DataView> = new Map();
+
+  /** Reads the header and the list of free pages. */
+  constructor(file: OpenFile) {
+    const header = file.read(0, 100)!;
+    this.#file = file;
+    this.#pageBytes = header.getUint16(16) === 1 ? 65_536 : header.getUint16(16);
+    this.#usableBytes = this.#pageBytes - header.getUint8(20);
+    this.#lockPage = LOCK_OFFSET / this.#pageBytes + 1;
+    this.lastPage = header.getUint32(28);
+    this.hasMap = header.getUint32(52) !== 0;
+    for (let number = header.getUint32(32); number !== 0;) {
+      const trunk = this.#read(number);
+      const end = 8 + 4 * trunk.getUint32(4);
+      if (this.#free.has(number) || end > this.#usableBytes) throw damaged(number);
+      this.#free.set(number, end);
+      for (let at = 8; at < end; at += 4) this.#free.set(trunk.getUint32(at), 0);
+      number = trunk.getUint32(0);
+    }
+  }
+
+  /** Erases what is unused in a page, and returns whether there was anything. */
+  erase(number: number): boolean {
+    if (number === 1 || number === this.#lockPage || number === this.#mapPageOf(number)) return false;
+    const page = this.#read(number);
+    let hasWritten = false;
+    for (const [from, to] of this.#unused(number, page)) {
+      if (from > to || to > this.#usableBytes) throw damaged(number);
+      const bytes = new Uint8Array(page.buffer, from, to - from);
+      if (isZero(bytes)) continue;
+      this.#file.write((number - 1) * this.#pageBytes + from, bytes.fill(0));
+      hasWritten = true;
+    }
+    return hasWritten;
+  }
+
+  #unused(number: number, page: DataView): readonly Range[] {
+    const [type] = this.#entryOf(number);
+    if ((type === FREE) !== this.#free.has(number)) throw damaged(number);
+    if (type === FREE) return [[this.#free.get(number)!, this.#usableBytes]];
+    if (type === ROOT || type === BRANCH) return unusedInTree(number, page);
+    const isLast = page.getUint32(0) === 0;
+    return isLast ? [[this.#endOfOverflow(number), this.#usableBytes]] : [];
+  }
+
+  /** Where the data ends in the last overflow page of a cell. Only the cell knows its size. */
+  #endOfOverflow(last: number): number {
+    let [first, pages] = [last, 1];
+    while (this.#entryOf(first)[0] === LATER_OVERFLOW && pages <= this.lastPage) {
+      first = this.#entryOf(first)[1];
+      pages++;
+    }
+    const [type, owner] = this.#entryOf(first);
+    if (type !== FIRST_OVERFLOW) throw damaged(last);
+    const page = this.#read(owner);
+    for (const cell of cellsOf(owner, page)) {
+      const overflow = overflowOf(page, cell, this.#usableBytes);
+      if (overflow?.first !== first) continue;
+      const rest = overflow.bytes - (pages - 1) * (this.#usableBytes - 4);
+      if (rest > 0) return 4 + rest;
+    }
+    throw damaged(last);
+  }
+
+  #mapPageOf(number: number): number {
+    const span = Math.floor(this.#usableBytes / 5) + 1;
+    const map = number - (number - 2) % span;
+    return map === this.#lockPage ? map + 1 : map;
+  }
+
+  #entryOf(number: number): readonly [type: number, parent: number] {
+    const map = this.#mapPageOf(number);
+    if (number <= map) throw damaged(number);
+    if (!this.#maps.has(map)) this.#maps.set(map, this.#read(map));
+    const [entries, at] = [this.#maps.get(map)!, 5 * (number - map - 1)];
+    return [entries.getUint8(at), entries.getUint32(at + 1)];
+  }
+
+  #read(number: number): DataView {
+    const page = number < 1 ? undefined : this.#file.read((number - 1) * this.#pageBytes, this.#pageBytes);
+    if (page === undefined) throw damaged(number);
+    return page;
+  }
+}
+
+/** The gap between the cell pointers and the cells, and the free blocks among the cells. */
+function unusedInTree(number: number, page: DataView): readonly Range[] {
+  const cells = cellsOf(number, page);
+  const unused: Range[] = [[headerBytesOf(number, page) + 2 * cells.length, page.getUint16(5) || 65_536]];
+  for (let block = page.getUint16(1); block !== 0; block = page.getUint16(block)) {
+    if (block < unused.at(-1)![1] || block + 4 > page.byteLength) throw damaged(number);
+    unused.push([block + 4, block + Math.max(page.getUint16(block + 2), 1)]);
+  }
+  // A damaged header must not cost any rows.
+  if (unused.some(([from, to]) => cells.some((cell) => cell >= from && cell < to))) throw damaged(number);
+  return unused;
+}
+
+function headerBytesOf(number: number, page: DataView): number {
+  const type = page.getUint8(0);
+  if (type === INDEX_LEAF || type === TABLE_LEAF) return 8;
+  if (type === INDEX_INTERIOR || type === TABLE_INTERIOR) return 12;
+  throw damaged(number);
+}
+
+/** The offsets of the cells of a B-tree page. */
+function cellsOf(number: number, page: DataView): number[] {
+  const cells: number[] = [];
+  const from = headerBytesOf(number, page);
+  for (let n = page.getUint16(3) - 1; n >= 0; n--) cells.push(page.getUint16(from + 2 * n));
+  return cells;
+}
+
+/** The first overflow page of a cell, and the bytes in all of them. Undefined if the cell has none. */
+function overflowOf(page: DataView, cell: number, usable: number): { first: number; bytes: number } | undefined {
+  const type = page.getUint8(0);
+  let at = type === INDEX_INTERIOR ? cell + 4 : cell;
+
+  /** Sizes and row ids of a store are below 2 ** 56, so they never have the special ninth byte. */
+  function readVarint(): number {
+    for (let value = 0;;) {
+      const byte = page.getUint8(at++);
+      value = value * 128 + (byte & 0x7f);
+      if (byte < 0x80) return value;
+    }
+  }
+
+  const payload = readVarint();
+  if (type === TABLE_LEAF) readVarint();
+  const localMax = type === TABLE_LEAF ? usable - 35 : Math.floor((usable - 12) * 64 / 255) - 23;
+  if (payload <= localMax) return undefined;
+  const localMin = Math.floor((usable - 12) * 32 / 255) - 23;
+  const filling = localMin + (payload - localMin) % (usable - 4);
+  const local = filling <= localMax ? filling : localMin;
+  return { first: page.getUint32(at + local), bytes: payload - local };
+}
+
+function isZero(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at++) if (bytes[at] !== 0) return false;
+  return true;
+}
+
+function damaged(page: number): Error {
+  return Object.assign(new Error(`Page ${page} is damaged`), { errcode: SQLITE_CORRUPT });
+}
