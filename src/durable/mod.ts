@@ -61,7 +61,7 @@ export {
 } from "./kind.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./store/memory/store.ts";
 export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
-export type { PostgresTablesOptions } from "./store/postgres/setup.ts";
+export type { PostgresScriptOptions, PostgresTablesOptions } from "./store/postgres/setup.ts";
 export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store.ts";
 export type { Projection, ProjectionContext, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
 export type { EntityNode } from "./sharding/peers.ts";

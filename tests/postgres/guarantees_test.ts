@@ -31,7 +31,7 @@ Deno.test("A key that is too long for an index of PostgreSQL is refused with a r
       assertEquals([fits, short], [{ status: "fulfilled", value: 1 }, { status: "fulfilled", value: 1 }]);
       const { reason } = refused as PromiseRejectedResult;
       assert(reason instanceof NotStoredError);
-      assertStringIncludes(`${reason.cause}`, "has more than 2,600 bytes");
+      assertStringIncludes(`${reason.cause}`, "exceeds 2,600 bytes");
     }, systemClock as ManualClock)
   ));
 

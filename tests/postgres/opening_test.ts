@@ -3,7 +3,7 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { systemClock } from "@cinema/cinema";
 import { PostgresStore, type PostgresStoreOptions, StoreError } from "@cinema/cinema/durable";
-import { clientFrom } from "../../src/durable/store/postgres/client.ts";
+import { clientFrom } from "../../src/durable/store/postgres/client_check.ts";
 import { Database } from "../../src/durable/store/postgres/database.ts";
 import { prepareTables } from "../../src/durable/store/postgres/setup.ts";
 import { FORMATS } from "../../src/durable/store/postgres/tables.ts";
@@ -36,7 +36,7 @@ Deno.test("A store has the shards that it was made with, and refuses another num
     await using same = await PostgresStore.open(client, { schema });
     assertEquals(shardsOf(same), 7);
     assertStringIncludes(await refusal(trial, { schema, shards: 8 }), "shards: Cannot open PostgreSQL");
-    assertStringIncludes(await refusal(trial, { schema, shards: 8 }), "it has 7 shards, and not 8");
+    assertStringIncludes(await refusal(trial, { schema, shards: 8 }), "it has 7 shards, but the option shards is 8");
     await run(`update "${schema}".store set hash = 'other'`);
     assertStringIncludes(await refusal(trial, { schema }), 'it divides keys by "other"');
   }, { shards: 7 }));

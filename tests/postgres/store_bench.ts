@@ -9,8 +9,9 @@ import postgres from "postgres";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled, times } from "../../bench/compare.ts";
+import { columnsOf, type ListName, LISTS } from "../../src/durable/store/postgres/commit_function.ts";
 import { COMMIT } from "../../src/durable/store/postgres/statements.ts";
-import { inSchema, LISTS } from "../../src/durable/store/postgres/tables.ts";
+import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { PostgresServer } from "./server.ts";
 
 const SINGLE = times(300, 20);
@@ -60,27 +61,27 @@ const positions = new Map<number, number>();
 async function writeRaw(isEvent: boolean, rows: number, each: number): Promise<void> {
   const shards = Math.min(each, 64);
   for (let left = rows; left > 0; left -= each) {
-    const lists: Partial<Record<keyof typeof LISTS, unknown[][]>> = { claims: [[], [], [], [], []] };
-    const add = (list: keyof typeof LISTS, ...row: unknown[]): void => {
+    const lists: Partial<Record<ListName, unknown[][]>> = {};
+    const add = (list: ListName, ...row: unknown[]): void => {
       const columns = lists[list] ??= row.map(() => []);
       for (const [at, value] of row.entries()) columns[at]!.push(value);
     };
     for (let shard = 0; shard < shards; shard++) {
       const turns = Math.floor(each / shards) + (shard < each % shards ? 1 : 0);
       const position = positions.get(shard) ?? 0;
-      add("claims", `plain/${shard}`, 1, "c", position, turns);
+      add("claims", `plain/${shard}`, 1, "c", position, turns, null, shard + 1);
       positions.set(shard, position + turns);
     }
     for (let i = 0; i < each; i++) {
       written++;
       const text = JSON.stringify(isEvent ? { note: NOTE } : { total: written, note: NOTE });
       const [stream, shard] = [`plain/${i}`, `plain/${i % shards}`];
-      if (isEvent) add("events", shard, written * 1_024, stream, written, 0, "added", text, 0);
-      else add("states", stream, 0, 0, text, "");
+      if (isEvent) add("events", shard, written * 1_024, stream, written, 0, "added", text, 0, i % shards + 1);
+      else add("states", stream, 0, 0, text, "", i % shards + 1);
     }
-    const parameters = Object.entries(LISTS).flatMap(([list, columns]) =>
-      Object.values(columns).map((type, at) => {
-        const column = lists[list as keyof typeof LISTS]?.[at] ?? null;
+    const parameters = (Object.keys(LISTS) as ListName[]).flatMap((list) =>
+      Object.values(columnsOf(list)).map((type, at) => {
+        const column = lists[list]?.[at] ?? null;
         return type === "json" && column !== null ? column.join("\n") : column;
       })
     );

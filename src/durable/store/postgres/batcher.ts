@@ -4,32 +4,40 @@
  */
 
 import type { Clock } from "../../../clock.ts";
+import { Queue } from "../../../internal/queue.ts";
+
+/** An item of a batch, and its caller. */
+export interface Call<Item, Result> {
+  readonly item: Item;
+  /** When it was added. */
+  readonly since: number;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: unknown) => void;
+}
 
 /** What a {@linkcode Batcher} needs. */
 export interface BatcherOptions<Item, Result> {
   readonly clock: Clock;
-  /** Processes a batch, and returns the results in the order of the items. It must not reject. */
-  readonly act: (items: readonly Item[]) => Promise<readonly Result[]>;
-  /** How large an item is. */
-  readonly sizeOf: (item: Item) => number;
-  /** The maximum size of a batch. A larger item forms a batch of its own. */
-  readonly sizeMax: number;
-}
-
-/** A queued item and its caller. */
-interface Waiting<Item, Result> {
-  readonly item: Item;
-  readonly resolve: (result: Result) => void;
+  /**
+   * Processes a batch, oldest call first, and settles the calls. Those that it returns go into a later batch. If it
+   * rejects, so do the calls that it has not settled.
+   */
+  readonly act: (calls: readonly Call<Item, Result>[]) => Promise<readonly Call<Item, Result>[] | void>;
+  /** The fraction of a batch that an item fills. One that is larger than a batch forms a batch of its own. */
+  readonly shareOf: (item: Item) => number;
+  /** How many batches run at a time. */
+  readonly width: number;
 }
 
 /** The most macrotasks to wait for a batch to fill. */
 const MACROTASKS_MAX = 3;
 
-/** Runs one batch at a time. Items that arrive meanwhile go into the next one. */
+/** Runs a few batches at a time. Items that arrive meanwhile go into the next one. */
 export class Batcher<Item, Result> {
   readonly #options: BatcherOptions<Item, Result>;
-  readonly #waiting: Waiting<Item, Result>[] = [];
-  #isBusy = false;
+  readonly #waiting: Queue<Call<Item, Result>> = new Queue();
+  #running = 0;
+  #isGathering = false;
 
   constructor(options: BatcherOptions<Item, Result>) {
     this.#options = options;
@@ -37,40 +45,49 @@ export class Batcher<Item, Result> {
 
   /** Adds an item to the next batch, and resolves with its result. */
   add(item: Item): Promise<Result> {
-    const { promise, resolve } = Promise.withResolvers<Result>();
-    this.#waiting.push({ item, resolve });
-    if (!this.#isBusy) this.#run();
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    this.#waiting.push({ item, since: this.#options.clock.now(), resolve, reject });
+    this.#start(Infinity);
     return promise;
   }
 
-  async #run(): Promise<void> {
-    const { act } = this.#options;
-    this.#isBusy = true;
-    for (let expected = Infinity; this.#waiting.length > 0;) {
-      await this.#gather(expected);
-      const next = this.#next();
-      const results = await act(next.map(({ item }) => item));
-      expected = next.length + this.#waiting.length;
-      for (const [at, { resolve }] of next.entries()) resolve(results[at]!);
-    }
-    this.#isBusy = false;
+  #start(expected: number): void {
+    if (this.#isGathering || this.#running === this.#options.width || this.#waiting.length === 0) return;
+    this.#running++;
+    this.#run(expected);
   }
 
-  /**
-   * Waits briefly for more items. Callers that were answered together usually come back together, so waiting for them
-   * saves every second round trip.
-   */
-  async #gather(expected: number): Promise<void> {
-    const { clock } = this.#options;
-    for (let macrotasks = 0; macrotasks < MACROTASKS_MAX && this.#waiting.length < expected; macrotasks++) {
-      await clock.yield();
+  async #run(expected: number): Promise<void> {
+    const { act, clock } = this.#options;
+    // Callers that were answered together usually come back together, so a brief wait saves every second round trip.
+    this.#isGathering = true;
+    for (let yields = 0; yields < MACROTASKS_MAX && this.#waiting.length < expected; yields++) await clock.yield();
+    this.#isGathering = false;
+    const calls = this.#next();
+    const acting = act(calls);
+    this.#start(0);
+    try {
+      for (const call of await acting ?? []) this.#waiting.push({ ...call, since: clock.now() });
+    } catch (error) {
+      for (const { reject } of calls) reject(error);
     }
+    this.#running--;
+    this.#start(calls.length + this.#waiting.length);
   }
 
-  #next(): readonly Waiting<Item, Result>[] {
-    const { sizeOf, sizeMax } = this.#options;
-    let size = 0;
-    const end = this.#waiting.findIndex(({ item }, at) => (size += sizeOf(item)) > sizeMax && at > 0);
-    return this.#waiting.splice(0, end === -1 ? Infinity : end);
+  #next(): readonly Call<Item, Result>[] {
+    const calls = [this.#waiting.shift()!];
+    const { shareOf } = this.#options;
+    for (let filled = shareOf(calls[0]!.item); this.#waiting.length > 0;) {
+      if ((filled += shareOf(this.#waiting.first!.item)) > 1) break;
+      calls.push(this.#waiting.shift()!);
+    }
+    return calls;
   }
+}
+
+/** Processes the two halves of a batch, one after the other, to find the item that has made it fail. */
+export async function inHalves<T, R>(calls: readonly T[], act: (half: readonly T[]) => Promise<R>): Promise<[R, R]> {
+  const middle = calls.length >> 1;
+  return [await act(calls.slice(0, middle)), await act(calls.slice(middle))];
 }

@@ -3,19 +3,21 @@
  * @module
  */
 
-/** Error code of `commit`: a claim no longer holds. */
+import { FIXED_PLANS, TIMELINE } from "./sql.ts";
+
+/** Why a shard's part was not stored: its claim no longer holds. */
 export const FENCED = "ZC001";
-/** Error code of `commit`: a message or idempotency key was already handled. */
+/** Why a shard's part was not stored: a message or idempotency key was already handled. */
 export const HANDLED = "ZC002";
 
 /**
- * The rows that a commit can have, with their columns. Each column is an argument of `commit`, so a commit is one
+ * The rows that a commit can have, with their columns. Each column is an argument of the function, so a commit is one
  * statement, however many rows it has. A column is passed as an array. A JSON column, whose values have no line breaks,
  * is passed as a text with one line per row, which is faster for both client and server.
  */
 export const LISTS = {
   /** The expected claim and position of each shard, and how many turns it adds. */
-  claims: { shard: "text", epoch: "bigint", claim: "text", position: "bigint", turns: "int" },
+  claims: { shard: "text", epoch: "bigint", claim: "text", position: "bigint", turns: "int", timeline: "text" },
   handled: { shard: "text", position: "bigint", n: "int" },
   deleted: { stream: "text" },
   /** Actors whose state takes the place of their events and snapshots. */
@@ -62,21 +64,42 @@ export const LISTS = {
 /** The name of a list. */
 export type ListName = keyof typeof LISTS;
 
-/** The arguments of the function for the rows of a list. */
-function parameters([list, columns]: readonly [string, Readonly<Record<string, string>>]): string {
-  return Object.entries(columns).map(([column, type]) => `${list}_${column} ${type === "json" ? "text" : `${type}[]`}`)
-    .join(", ");
+/** The columns of a list. The last one numbers the shard that a row is part of, from 1. */
+export function columnsOf(list: ListName): Readonly<Record<string, string>> {
+  return { ...LISTS[list], part: "int" };
 }
 
-/** The rows of a list, as `r`. */
-function rows(list: ListName): string {
-  const columns: readonly [string, string][] = Object.entries(LISTS[list]);
-  const arrays = columns.map(([column, type]) => {
+/** The arguments of the function, with their types. */
+export const ARGUMENTS: readonly (readonly string[])[] = (Object.keys(LISTS) as ListName[]).map((list) =>
+  Object.entries(columnsOf(list)).map(([column, type]) => `${list}_${column} ${type === "json" ? "text" : `${type}[]`}`)
+);
+
+/** All rows of a list, as `r`. */
+function allRows(list: ListName): string {
+  const columns = columnsOf(list);
+  const arrays = Object.entries(columns).map(([column, type]) => {
     const name = `${list}_${column}`;
     // `string_to_array` gives no element for an empty text, which here means one empty line.
     return type === "json" ? `case ${name} when '' then array[''] else string_to_array(${name}, e'\\n') end` : name;
   });
-  return `unnest(${arrays.join(", ")}) as r(${Object.keys(LISTS[list]).join(", ")})`;
+  return `unnest(${arrays.join(", ")}) as r(${Object.keys(columns).join(", ")})`;
+}
+
+/** Whether a row belongs to one of the parts that are being written. */
+const IS_WRITTEN = "r.part between low and high and is_held[r.part]";
+
+/** The rows of a list that are being written, as `r`. */
+function rows(list: ListName): string {
+  return `(select * from ${allRows(list)} where ${IS_WRITTEN}) as r`;
+}
+
+/** Raises `HANDLED` unless the last statement has changed a row for each one of a list. */
+function requireAll(list: ListName): string {
+  return `get diagnostics changed = row_count;
+        if changed < cardinality(${list}_part)
+          and changed < (select count(*) from unnest(${list}_part) as r(part) where ${IS_WRITTEN}) then
+          raise exception 'Already handled' using errcode = '${HANDLED}';
+        end if;`;
 }
 
 /** Adds the rows of a list to a table. */
@@ -89,89 +112,127 @@ function add(list: ListName, table: string): string {
 function put(list: ListName, table: string, ...key: readonly string[]): string {
   const rest = Object.keys(LISTS[list]).filter((column) => !key.includes(column));
   return `${add(list, table)}
-      on conflict (${key.join(", ")}) do update set ${rest.map((name) => `${name} = excluded.${name}`).join(", ")}`;
+          on conflict (${key.join(", ")}) do update set ${rest.map((name) => `${name} = excluded.${name}`).join(", ")}`;
 }
 
 /**
- * The function that writes a commit. Calling it is one statement, so all of it is stored or nothing; and the server
- * keeps its plans without prepared statements, which some proxies do not allow.
+ * Deletes the rows with the keys in a list. With a plain `=` on the first column, the planner could walk the whole
+ * index of a table that it takes for small, and search the list for each entry.
  */
-export const COMMIT_FUNCTION: string =
-  `-- Writes a commit: all of it, or nothing. Each argument is a column of the rows that it has.
+function remove(list: ListName, table: string, first: string, ...rest: readonly string[]): string {
+  const conditions = [`t.${first} = any (array[r.${first}])`, ...rest.map((name) => `t.${name} = r.${name}`)];
+  return `delete from cinema.${table} as t using ${rows(list)} where ${conditions.join(" and ")}`;
+}
+
+/**
+ * Like {@linkcode remove}, for a table with a second index that contains the key. While the table is small the planner
+ * likes that one as much, unless it has to keep an order, which only a range gives it reason to.
+ */
+function removeInOrder(list: ListName, table: string, condition: string, order: string): string {
+  return `delete from cinema.${table} where ctid = any (array(select found.ctid from ${rows(list)},
+          lateral (select ctid from cinema.${table} as t where ${condition} order by t.${order} offset 0) as found))`;
+}
+
+/**
+ * The function that writes a commit. Calling it is one statement, and the server keeps its plans without prepared
+ * statements, which some poolers do not allow. A part that cannot be stored costs the others no round trip: the
+ * function halves the parts until it has found it.
+ */
+export const COMMIT_FUNCTION =
+  `-- Writes the parts of a commit, one for each shard, and each whole or not at all. Returns those that it has left out.
+-- Each argument is a column of the rows of the commit.
 create function cinema.commit_2(
-  ${Object.entries(LISTS).map(parameters).join(",\n  ")}
-) returns void language plpgsql
--- Its plans are made while the tables are small, and used when they are large: they must not read a table as a whole.
-set enable_seqscan = off set plan_cache_mode = force_generic_plan
+  ${ARGUMENTS.map((columns) => columns.join(", ")).join(",\n  ")}
+) returns table(left_out int, code text, reason text) language plpgsql
+${FIXED_PLANS}
 as $commit$
 #variable_conflict use_column
 declare
+  is_held boolean[] := array_fill(false, array[cardinality(claims_part)]);
+  -- The parts from low to high are written next, and then those up to each of the later bounds.
+  low int := 1;
+  high int := cardinality(claims_part);
+  later int[] := '{}';
   changed int;
 begin
+  perform cinema.require_durability();
   -- It changes no row where another owner has the shard. Until the end nobody else can change the row.
-  update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
-    from ${rows("claims")}
-    where s.shard = r.shard and s.epoch = r.epoch and s.claim = r.claim and s.position = r.position;
-  get diagnostics changed = row_count;
-  if changed < cardinality(claims_shard) then
-    raise exception 'Another owner has the shard' using errcode = '${FENCED}';
+  for changed in update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
+    from ${allRows("claims")}
+    where s.shard = any (array[r.shard]) and s.epoch = r.epoch and s.claim = r.claim and s.position = r.position
+      and coalesce(r.timeline = (select ${TIMELINE}), true) returning r.part
+  loop
+    is_held[changed] := true;
+  end loop;
+  if false = any (is_held) then
+    return query select part, '${FENCED}', '' from unnest(claims_part) as r(part) where not is_held[part];
   end if;
-  if handled_shard is not null then
-    delete from cinema.tell as t using ${rows("handled")}
-      where t.shard = r.shard and t.position = r.position and t.n = r.n;
-    get diagnostics changed = row_count;
-    if changed < cardinality(handled_shard) then
-      raise exception 'The message was handled before' using errcode = '${HANDLED}';
-    end if;
-  end if;
-  if deleted_stream is not null then
-    delete from cinema.state as t using ${rows("deleted")} where t.stream = r.stream;
-    delete from cinema.snapshot as t using ${rows("deleted")} where t.stream = r.stream;
-    delete from cinema.timer as t using ${rows("deleted")} where t.stream = r.stream;
-    delete from cinema.run as t using ${rows("deleted")} where t.stream = r.stream;
-  end if;
-  if compacted_stream is not null then
-    delete from cinema.snapshot as t using ${rows("compacted")} where t.stream = r.stream;
-  end if;
-  if states_stream is not null then
-    ${put("states", "state", "stream")};
-  end if;
-  if snapshots_stream is not null then
-    ${put("snapshots", "snapshot", "stream")};
-  end if;
-  if events_stream is not null then
-    ${add("events", "event")};
-  end if;
-  if obsolete_stream is not null then
-    ${put("obsolete", "obsolete", "shard", "stream")};
-  end if;
-  if answers_stream is not null then
-    ${put("answers", "answered", "stream", "id")}
-      where answered.until <= excluded.at;
-    get diagnostics changed = row_count;
-    if changed < cardinality(answers_stream) then
-      raise exception 'The idempotency key has an answer' using errcode = '${HANDLED}';
-    end if;
-  end if;
-  if spent_stream is not null then
-    delete from cinema.answered as t using ${rows("spent")} where t.stream = r.stream and t.id = r.id;
-  end if;
-  if cancelled_stream is not null then
-    delete from cinema.timer as t using ${rows("cancelled")} where t.stream = r.stream and t.name = r.name;
-  end if;
-  if timers_stream is not null then
-    ${put("timers", "timer", "stream", "name")};
-  end if;
-  if tells_shard is not null then
-    ${add("tells", "tell")};
-  end if;
-  if runs_stream is not null then
-    insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
-      coalesce(started_at, (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
-      case when status in ('done', 'undone') then
-        coalesce(ended_at, (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
-      end, error from ${rows("runs")}
-      on conflict (stream) do update
-      set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error;
-  end if;
-end $commit$;`;
+  while high is not null loop
+    begin
+      if handled_shard is not null then
+        ${remove("handled", "tell", "shard", "position", "n")};
+        ${requireAll("handled")}
+      end if;
+      if answers_stream is not null then
+        ${put("answers", "answered", "stream", "id")}
+          where answered.until <= excluded.at;
+        ${requireAll("answers")}
+      end if;
+      if spent_stream is not null then
+        ${remove("spent", "answered", "stream", "id")};
+      end if;
+      if deleted_stream is not null then
+        ${remove("deleted", "state", "stream")};
+        ${remove("deleted", "snapshot", "stream")};
+        ${removeInOrder("deleted", "timer", "t.stream = r.stream", "name")};
+        ${removeInOrder("deleted", "run", "t.stream between r.stream and r.stream", "stream")};
+      end if;
+      if compacted_stream is not null then
+        ${remove("compacted", "snapshot", "stream")};
+      end if;
+      if states_stream is not null then
+        ${put("states", "state", "stream")};
+      end if;
+      if snapshots_stream is not null then
+        ${put("snapshots", "snapshot", "stream")};
+      end if;
+      if events_stream is not null then
+        ${add("events", "event")};
+      end if;
+      if obsolete_stream is not null then
+        ${put("obsolete", "obsolete", "shard", "stream")};
+      end if;
+      if cancelled_stream is not null then
+        ${removeInOrder("cancelled", "timer", "t.stream = r.stream and t.name between r.name and r.name", "name")};
+      end if;
+      if timers_stream is not null then
+        ${put("timers", "timer", "stream", "name")};
+      end if;
+      if tells_shard is not null then
+        ${add("tells", "tell")};
+      end if;
+      if runs_stream is not null then
+        insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
+          coalesce(started_at, (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
+          case when status in ('done', 'undone') then
+            coalesce(ended_at, (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
+          end, error from ${rows("runs")}
+          on conflict (stream) do update
+          set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error;
+      end if;
+    exception when sqlstate '${HANDLED}' or data_exception or integrity_constraint_violation or program_limit_exceeded then
+      if low < high then
+        later := high || later;
+        high := (low + high) / 2;
+        continue;
+      end if;
+      left_out := low; code := sqlstate; reason := sqlerrm;
+      return next;
+      update cinema.shard set position = position - claims_turns[low], indexed = indexed - claims_turns[low]
+        where shard = claims_shard[low];
+    end;
+    low := high + 1;
+    high := later[1];
+    later := later[2:];
+  end loop;
+end $commit$;` as string;

@@ -1,28 +1,35 @@
 /**
- * Runs statements on PostgreSQL. During a restart or failover the server is unreachable for some seconds; statements
- * that are safe to retry are retried when it is back.
+ * Runs statements on PostgreSQL, within a share of the program's pool. During a restart or failover the server is
+ * unreachable for some seconds; statements that are safe to retry are retried when it is back.
  * @module
  */
 
 import type { Clock } from "../../../clock.ts";
+import { Delay } from "../../../internal/delay.ts";
 import { Semaphore } from "../../../internal/semaphore.ts";
-import type { Client, Parameter, Row, RunOptions } from "./client.ts";
-import { type Fault, faultOf, type StatementOutcome, storeError } from "./store_error.ts";
+import type { Client, Parameter, Row } from "./client.ts";
+import { Monitor } from "./monitor.ts";
+import { type Answer, type Attempt, type Failed, Pool } from "./pool.ts";
+import { type Fault, isOutage, type StatementOutcome, storeError } from "./store_error.ts";
 
-/** The first pause between probes of an unreachable server, in ms. It doubles with each probe. */
-const PAUSE_MIN_MS = 20;
+/**
+ * How many statements of each sort run at a time, so that none waits behind those of another. A statement keeps its
+ * place until the server has finished it, even if the store has given up on it: otherwise a lock or a missing standby
+ * would collect one server connection per time-out.
+ */
+export const LANES = { heartbeat: 1, commits: 1, claims: 1, reads: 2, chores: 1 } as const;
 
-/** The longest pause between probes, which bounds how late a recovery is noticed. */
-const PAUSE_MAX_MS = 500;
+/** A sort of statements. */
+export type Lane = keyof typeof LANES;
 
-/** A connection that is silent for this fraction of the time-out is considered dead. */
-const SILENCE = 1 / 4;
-
-/** The most concurrent statements besides commits, to leave connections for the program. */
-const ASKS_MAX = 3;
+/** The fraction of the pool that all lanes but the heartbeat's may use together. The rest is the program's. */
+const POOL_SHARE = 1 / 2;
 
 /** The time-out of bulk statements: migrations and imports. */
 const LONG_MS = 3_600_000;
+
+/** The slowest upload that is waited for, in characters per ms. */
+const UPLOAD_RATE_MIN = 1_000;
 
 /** Outcomes after which any statement can be retried, because it had no effect. */
 const RETRY_ALWAYS: readonly StatementOutcome[] = ["unsent", "again"];
@@ -39,19 +46,19 @@ export interface DatabaseOptions {
 }
 
 /** How a statement is run. */
-export interface AskOptions {
-  /** Whether to avoid a cached query plan. */
-  readonly isPlannedAnew?: boolean;
-  /** Whether it reads an actor. */
-  readonly isLoad?: boolean;
+export interface RunOptions {
+  /** The default is `"chores"`. Those are planned anew each time, because a plan can outlive the size of its table. */
+  readonly lane?: Lane;
+  /** When its callers began to wait, if that was before now. The time-out counts from then. */
+  readonly since?: number;
 }
 
-/** The result of a statement: its rows, or a fault. */
-export type Answer = { readonly rows: readonly Row[]; readonly fault?: undefined } | Failed;
-
-interface Failed {
-  readonly rows?: undefined;
-  readonly fault: Fault;
+/** A connection on which the caller runs a transaction. */
+export interface Session {
+  /** Runs a statement without parameters. Rejects with a `StoreError`. */
+  run(text: string): Promise<readonly Row[]>;
+  /** Closes the connection, which rolls back a transaction that is open. */
+  close(): void;
 }
 
 /** Runs statements with time-outs and retries. */
@@ -59,58 +66,86 @@ export class Database {
   /** The name for error messages. */
   name = "PostgreSQL";
   readonly #options: DatabaseOptions;
-  readonly #asks: Semaphore = new Semaphore(ASKS_MAX);
-  /** Loads queue here first, so that other statements, such as the heartbeat, wait for only a few of them. */
-  readonly #loads: Semaphore = new Semaphore(ASKS_MAX);
+  readonly #pool: Pool;
+  readonly #monitor: Monitor;
+  /** The permits that a statement of each lane needs. */
+  readonly #permits: ReadonlyMap<string, readonly Semaphore[]>;
   /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
-  /** Set while the server is unreachable: the fault that all callers get, and the running probe loop. */
-  #outage: { readonly answer: Failed; readonly search: Promise<void> } | undefined;
+  /** How many read-only connections were closed since a time. */
+  #misdirected = { count: 0, since: -Infinity };
   #isClosing = false;
 
   /** Connects when it is first asked. */
   constructor(options: DatabaseOptions) {
-    this.#options = options;
+    const { client, clock, timeoutMs } = this.#options = options;
+    this.#pool = new Pool(client, clock, timeoutMs);
+    this.#monitor = new Monitor(this.#pool, clock);
+    const share = new Semaphore(Math.max(1, client.size * POOL_SHARE));
+    this.#permits = new Map(
+      Object.entries(LANES).map((
+        [lane, width],
+      ) => [lane, [new Semaphore(width), ...lane === "heartbeat" ? [] : [share]]]),
+    );
   }
 
   /** Runs a statement that must not be done twice. */
-  write(text: string, parameters: readonly Parameter[]): Promise<Answer> {
-    return this.#retry(RETRY_ALWAYS, (options) => this.#once(text, parameters, options));
+  write(text: string, parameters: readonly Parameter[], options: RunOptions = {}): Promise<Answer> {
+    return this.#retry(RETRY_ALWAYS, text, parameters, options);
+  }
+
+  /** Runs a read or an idempotent write. */
+  query(text: string, parameters: readonly Parameter[], options: RunOptions = {}): Promise<Answer> {
+    return this.#retry(RETRY_IF_IDEMPOTENT, text, parameters, options);
   }
 
   /**
-   * Runs a read or an idempotent write.
+   * Like {@linkcode Database.query}, but throws a `StoreError` for a fault.
    *
    * @param action What it is for, as in "read an actor".
-   * @throws {StoreError} When it cannot be done.
    */
-  async ask(
-    action: string,
-    text: string,
-    parameters: readonly Parameter[],
-    { isPlannedAnew = false, isLoad = false }: AskOptions = {},
-  ): Promise<readonly Row[]> {
-    const answer = await this.#retry(RETRY_IF_IDEMPOTENT, (options) => {
-      const isPrepared = options.isPrepared && !isPlannedAnew;
-      const run = () =>
-        this.#asks.run(async () =>
-          this.#outage?.answer ?? await this.#once(text, parameters, { ...options, isPrepared })
-        );
-      return isLoad ? this.#loads.run(run) : run();
-    });
-    if (answer.rows !== undefined) return answer.rows;
-    throw storeError(`Cannot ${action} in ${this.name}`, answer.fault);
+  async ask(action: string, text: string, values: readonly Parameter[], options?: RunOptions): Promise<readonly Row[]> {
+    const { rows, fault } = await this.query(text, values, options);
+    if (rows === undefined) throw this.errorOf(action, fault);
+    return rows;
+  }
+
+  /** The error for an action that has failed. */
+  errorOf(action: string, fault: Fault): Error {
+    return storeError(`Cannot ${action} in ${this.name}`, fault);
   }
 
   /** Runs a statement that takes long, and must not be done twice. */
-  writeLong(text: string, parameters: readonly Parameter[]): Promise<Answer> {
-    return this.#once(text, parameters, { isPrepared: false, timeoutMs: LONG_MS });
+  async writeLong(text: string, parameters: readonly Parameter[]): Promise<Answer> {
+    const connection = await this.#pool.connect();
+    if ("fault" in connection) return connection;
+    return await this.#pool.runLast(connection, { text, parameters, isPrepared: false, timeoutMs: LONG_MS });
   }
 
-  /** Stops retrying, so that waiting callers get their errors without further attempts. */
+  /** Takes a connection for a long transaction, in addition to those of the lanes. Nothing on it is retried. */
+  async session(action: string): Promise<Session> {
+    const connection = await this.#pool.connect(true);
+    if ("fault" in connection) throw this.errorOf(action, connection.fault);
+    const { timeoutMs } = this.#options;
+    return {
+      run: async (text) => {
+        const { rows, fault } = await this.#pool.run(connection, {
+          text,
+          parameters: [],
+          isPrepared: false,
+          timeoutMs,
+        });
+        if (rows === undefined) throw this.errorOf(action, fault);
+        return rows;
+      },
+      close: () => connection.destroy(),
+    };
+  }
+
+  /** Stops retrying, so that waiting callers get at most one further attempt. */
   async stopRetrying(): Promise<void> {
     this.#isClosing = true;
-    await this.#outage?.search;
+    await this.#monitor.stop();
   }
 
   /** Detaches from the client without closing it. */
@@ -118,64 +153,81 @@ export class Database {
     this.#options.client.leave();
   }
 
-  async #retry(repeated: readonly StatementOutcome[], run: (options: RunOptions) => Promise<Answer>): Promise<Answer> {
-    const { clock, timeoutMs } = this.#options;
-    const end = clock.now() + timeoutMs;
-    for (;;) {
-      await this.#untilReachable(end);
-      const isPrepared = this.#isPrepared;
-      const answer = this.#outage?.answer ?? await run({ isPrepared, timeoutMs: timeoutMs * SILENCE });
+  async #retry(
+    repeated: readonly StatementOutcome[],
+    text: string,
+    parameters: readonly Parameter[],
+    { lane = "chores", since }: RunOptions,
+  ): Promise<Answer> {
+    const { clock } = this.#options;
+    const end = (since ?? clock.now()) + this.#options.timeoutMs;
+    const uploadMs = parameters.reduce((length, value) => length + (value?.length ?? 0), 0) / UPLOAD_RATE_MIN;
+    for (let timeoutMs = this.#pool.silenceMs + uploadMs;;) {
+      const { outage } = this.#monitor;
+      if (outage !== undefined) await this.#waitFor(outage.over, end - clock.now());
+      const isPrepared = this.#isPrepared && lane !== "chores";
+      const answer = this.#unreachable ?? await this.#inLane(lane, end, { text, parameters, isPrepared, timeoutMs });
       if (answer.rows !== undefined) return answer;
       const { outcome } = answer.fault;
-      if (outcome === "unsent" || outcome === "lost") this.#startProbing(answer.fault);
       if (outcome === "unprepared" && isPrepared) this.#isPrepared = false;
+      else if (outcome === "misdirected" && this.#mayFindPrimary()) continue;
       else if (!repeated.includes(outcome) || this.#isClosing || clock.now() >= end) return answer;
+      // A large answer may need more time than a dead connection gets.
+      else if (outcome === "lost") timeoutMs = Math.max(timeoutMs, Math.min(2 * timeoutMs, end - clock.now()));
     }
   }
 
-  /** Waits until the server is reachable, but not beyond `end`. */
-  async #untilReachable(end: number): Promise<void> {
-    if (this.#outage === undefined) return;
-    const { clock } = this.#options;
-    const late = Promise.withResolvers<void>();
-    const timer = clock.schedule(Math.max(0, end - clock.now()), late.resolve);
-    await Promise.race([this.#outage.search, late.promise]);
-    timer.cancel();
+  get #unreachable(): Failed | undefined {
+    const { outage } = this.#monitor;
+    return outage && { fault: outage.fault };
   }
 
-  /**
-   * Starts one probe loop for all callers. No other statement is sent meanwhile, because a client that fails often
-   * backs off for a long time before it reconnects.
-   */
-  #startProbing(fault: Fault): void {
-    if (this.#outage !== undefined || this.#isClosing) return;
-    const search = this.#probe().finally(() => this.#outage = undefined);
-    this.#outage = { answer: { fault: { ...fault, outcome: "unsent" } }, search };
+  /** Whether to try another connection. Each of the pool's may lead to a former primary, but not more than those. */
+  #mayFindPrimary(): boolean {
+    const { client, clock, timeoutMs } = this.#options;
+    if (clock.now() - this.#misdirected.since >= timeoutMs) this.#misdirected = { count: 0, since: clock.now() };
+    return this.#misdirected.count++ < client.size;
   }
 
-  async #probe(): Promise<void> {
-    const { clock, timeoutMs } = this.#options;
-    for (let pauseMs = PAUSE_MIN_MS; !this.#isClosing; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-      await new Promise<void>((resolve) => void clock.schedule(pauseMs, resolve));
-      const answer = await this.#once("select 1", [], { isPrepared: false, timeoutMs: timeoutMs * SILENCE });
-      // Any other error shows that the server is reachable.
-      if (answer.rows !== undefined || !RETRY_IF_IDEMPOTENT.includes(answer.fault.outcome)) return;
+  async #inLane(lane: Lane, end: number, attempt: Attempt): Promise<Answer> {
+    const held: Semaphore[] = [];
+    const release = (): void => held.forEach((permit) => permit.release());
+    for (const permit of this.#permits.get(lane)!) {
+      const queued = permit.acquire();
+      const fault = queued && await this.#queue(queued, end);
+      if (fault !== undefined) {
+        queued!.then(() => permit.release());
+        release();
+        return { fault };
+      }
+      held.push(permit);
     }
+    const connection = this.#unreachable ?? await this.#pool.connect();
+    const sentAt = this.#options.clock.now();
+    const answer = "fault" in connection ? connection : await this.#pool.runLast(connection, attempt);
+    const { fault } = answer;
+    if (fault?.outcome === "lost") this.#monitor.failed(fault, { text: attempt.text, sentAt, ended: release });
+    else {
+      if (fault !== undefined && isOutage(fault)) this.#monitor.failed(fault);
+      release();
+    }
+    return answer;
   }
 
-  async #once(text: string, parameters: readonly Parameter[], options: RunOptions): Promise<Answer> {
-    const { client, clock } = this.#options;
-    const { timeoutMs } = options;
-    const late = Promise.withResolvers<never>();
-    const timer = clock.schedule(timeoutMs, () => {
-      late.reject(new Error(`it gave no answer within ${Math.round(timeoutMs)} ms`));
-    });
-    try {
-      return { rows: await Promise.race([client.run(text, parameters, options), late.promise]) };
-    } catch (error) {
-      return { fault: faultOf(error) };
-    } finally {
-      timer.cancel();
+  /** Waits for a permit. A queue that moves is no failure, however long; one behind abandoned statements is. */
+  async #queue(queued: Promise<void>, end: number): Promise<Fault | undefined> {
+    for (let ms = end - this.#options.clock.now(); !await this.#waitFor(queued, ms); ms = this.#pool.silenceMs) {
+      const { congestion } = this.#monitor;
+      if (congestion !== undefined) return congestion;
     }
+    return undefined;
+  }
+
+  /** Whether a promise resolves within `ms`. */
+  async #waitFor(promise: Promise<void>, ms: number): Promise<boolean> {
+    const delay = new Delay(this.#options.clock, Math.max(0, ms));
+    const isInTime = await Promise.race([promise.then(() => true), delay.over.then(() => false)]);
+    delay.end();
+    return isInTime;
   }
 }

@@ -5,19 +5,44 @@
 
 import { COMMIT_FUNCTION } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
+import { READ_FUNCTION } from "./read_function.ts";
+import { SHARD_FUNCTION } from "./shard_function.ts";
+import { DURABLE_FUNCTION } from "./sql.ts";
+
+/** Waiting for a lock holds up every statement behind it, so the migration soon gives up and can be tried again. */
+const LOCK = `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
+do $lock$ begin
+  set local lock_timeout to '1s';
+  lock table cinema.shard;
+end $lock$;`;
+
+/** A grant on "all tables" or "all functions" covers only those that existed when it was given. */
+const GRANTS = `-- Whoever could write to the store can use what is new.
+do $grants$
+declare
+  writer text;
+begin
+  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
+    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
+  loop
+    execute 'grant select, insert, update, delete on cinema.run to ' || writer;
+    execute 'grant execute on function cinema.require_durability, cinema.commit_2, cinema.read_2, '
+      || 'cinema.change_shards_2 to ' || writer;
+  end loop;
+end $grants$;`;
 
 /**
  * Nodes of format 1 keep running while and after it is applied, so it only adds. They insert without naming the new
  * columns, which therefore have a constant default or allow null; that also spares the server a rewrite of the table.
  */
-export const FORMAT_2: string = `-- Timers.
+export const FORMAT_2 = `${LOCK}
+
+-- Timers.
 alter table cinema.timer add column version int not null default 0, add column tries int not null default 0;
 
 -- Tells.
 alter table cinema.tell add column version int not null default 0, add column tries int not null default 0,
   add column at bigint not null default 0;
-
--- Cursors.
 
 -- Shards and nodes.
 -- The newest version of code that has owned the shard.
@@ -31,8 +56,18 @@ create index run_unfinished on cinema.run(shard, status, started_at, stream) whe
 -- It advances with "position" in commits that keep "run" up to date. Nodes of format 1 and imports leave it behind.
 alter table cinema.shard add column indexed bigint not null default 0;
 
+-- Imports.
+alter table cinema.incoming add column tries int not null default 0;
+
+${DURABLE_FUNCTION}
+
 ${COMMIT_FUNCTION}
 
-alter table cinema.incoming add column tries int not null default 0;
+${READ_FUNCTION}
+
+${SHARD_FUNCTION}
+
 ${IMPORT_FUNCTION}
-`;
+
+${GRANTS}
+` as string;

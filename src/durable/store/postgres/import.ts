@@ -10,7 +10,7 @@ import { readImport } from "../import_source.ts";
 import { shardOf } from "../shard_of.ts";
 import { newClaimId } from "../store.ts";
 import { keyOf, kindOf } from "../turn.ts";
-import { arrayOf } from "./commit.ts";
+import { arrayOf } from "./arrays.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
 import { storeError } from "./store_error.ts";

@@ -16,12 +16,13 @@ export const LOCKED = "ZI003";
  * The function that moves staged import lines into the tables, all or none. No node may be using the store, because it
  * would not see the new data. A node that starts meanwhile loses its shards and takes them again.
  */
-export const IMPORT_FUNCTION: string = `-- Puts the lines of an import into their places.
+export const IMPORT_FUNCTION = `-- Puts the lines of an import into their places.
 create or replace function cinema.take_in(this_import text) returns void language plpgsql as $take_in$
 #variable_conflict use_column
 declare
   wrong record;
 begin
+  perform cinema.require_durability();
   -- Who gives the import up waits here, and finds no line where this has succeeded.
   perform from cinema.incoming where import = this_import order by line limit 1 for update;
   select name into wrong from cinema.node where heard_at > now() - interval '${LEASE_MS} ms' limit 1;
@@ -88,4 +89,4 @@ begin
       i.text, i.version, i.tries, i.at from cinema.incoming as i join cinema.shard as s on s.shard = i.shard
     where import = this_import and part = 'tell';
   delete from cinema.incoming where import = this_import;
-end $take_in$;`;
+end $take_in$;` as string;

@@ -7,16 +7,19 @@ import { StoreError, type StoreErrorReason } from "../../errors.ts";
 import { SHARDS } from "../../limits.ts";
 import { SHARD_HASH } from "../shard_of.ts";
 import type { Database } from "./database.ts";
-import { storeError } from "./store_error.ts";
+import { DENIED, storeError } from "./store_error.ts";
 import { FORMATS, inSchema, SCHEMA } from "./tables.ts";
 
-/** The most shards per kind. It is limited because a node claims them one by one. */
+/** The most shards per kind. Each costs a row, and memory on the node that owns it. */
 const SHARDS_MAX = 4_096;
 
 /** The longest name of a schema: PostgreSQL cuts longer ones off without an error. */
 const SCHEMA_BYTES_MAX = 63;
 
-/** Options of {@linkcode PostgresStore.script}. */
+/** How often a migration is tried while others hold locks on the tables. Each try waits for a second. */
+const MIGRATION_TRIES = 10;
+
+/** Which tables a store has. */
 export interface PostgresTablesOptions {
   /**
    * The schema that holds the tables. Each cluster needs its own; with separate schemas, clusters can share a database.
@@ -31,6 +34,17 @@ export interface PostgresTablesOptions {
    * @default {64}
    */
   readonly shards?: number;
+}
+
+/** Options of {@linkcode PostgresStore.script}. */
+export interface PostgresScriptOptions extends PostgresTablesOptions {
+  /**
+   * The format of the tables that exist, for a script that upgrades them. `open()` names it when it may not upgrade
+   * them itself. The number of shards then stays as it is.
+   *
+   * @default {0}
+   */
+  readonly from?: number;
 }
 
 /** What is found in a schema. */
@@ -48,18 +62,26 @@ interface Found {
 export function checkTables({ schema = SCHEMA, shards = SHARDS }: PostgresTablesOptions): void {
   const isName = /^[\p{L}_][\p{L}\p{N}_-]*$/u.test(schema);
   if (!isName || new TextEncoder().encode(schema).length > SCHEMA_BYTES_MAX) {
-    const rule = `it has letters, digits, "_" and "-", and at most ${SCHEMA_BYTES_MAX} bytes`;
+    const rule =
+      `use letters, digits, "_" and "-", begin with a letter or "_", and stay within ${SCHEMA_BYTES_MAX} bytes`;
     throw new TypeError(`Cannot use "${schema}" as the name of a schema: ${rule}`);
   }
   if (!Number.isInteger(shards) || shards < 1 || shards > SHARDS_MAX) {
-    throw new RangeError(`Cannot divide a kind into ${shards} shards: it must be an integer from 1 to ${SHARDS_MAX}`);
+    throw new RangeError(
+      `Cannot divide a kind into ${shards} shards: shards must be an integer from 1 to ${SHARDS_MAX}`,
+    );
   }
 }
 
-/** The statements that make a schema with the tables. */
-export function scriptFor(options: PostgresTablesOptions): string {
+/** The statements that create a schema with the tables, or upgrade them. */
+export function scriptFor(options: PostgresScriptOptions): string {
   checkTables(options);
-  return [schemaFor(options), ...FORMATS.map((text, at) => tablesOf(at + 1, text, options))].join("\n");
+  const { from = 0 } = options;
+  if (!Number.isInteger(from) || from < 0 || from > FORMATS.length) {
+    throw new RangeError(`Cannot upgrade from format ${from}: from must be an integer from 0 to ${FORMATS.length}`);
+  }
+  const steps = FORMATS.map((text, at) => tablesOf(at + 1, text, options)).slice(from);
+  return [...from === 0 ? [schemaFor(options)] : [], ...steps].join("\n");
 }
 
 function schemaFor({ schema = SCHEMA }: PostgresTablesOptions): string {
@@ -68,8 +90,11 @@ function schemaFor({ schema = SCHEMA }: PostgresTablesOptions): string {
 
 /** The statements that create or migrate to one format. */
 function tablesOf(format: number, text: string, { schema = SCHEMA, shards = SHARDS }: PostgresTablesOptions): string {
+  const row = format === 1
+    ? `values (1, ${shards}, '${SHARD_HASH}')`
+    : `select ${format}, shards, hash from cinema.store where format = ${format - 1}`;
   // If two nodes race, one fails on this insert at the latest, and then finds the tables ready.
-  return inSchema(`${text}\ninsert into cinema.store values (${format}, ${shards}, '${SHARD_HASH}');\n`, schema);
+  return inSchema(`${text}\ninsert into cinema.store ${row};\n`, schema);
 }
 
 /**
@@ -90,26 +115,38 @@ export async function prepareTables(
   };
   if (found.encoding !== "UTF8") refuse("unreadable", `its encoding is ${found.encoding}, and must be UTF8`);
   const latest = formats.length;
-  while (found.format < latest) {
+  // A store that is refused must not have been migrated, because its own release could then no longer open it.
+  const checkShards = ({ shards, hash }: Found): void => {
+    if (hash !== undefined && hash !== SHARD_HASH) {
+      refuse("shards", `it divides keys by "${hash}", but this version of Cinema divides them by "${SHARD_HASH}"`);
+    }
+    if (shards !== undefined && shards !== (options.shards ?? shards)) {
+      refuse("shards", `it has ${shards} shards, but the option shards is ${options.shards}`);
+    }
+  };
+  for (let tries = 1; found.format < latest; tries++) {
+    checkShards(found);
     const before = found.format;
-    const { shards = options.shards ?? SHARDS } = found;
-    const text = tablesOf(before + 1, formats[before]!, { schema, shards });
-    const answer = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
+    const text = tablesOf(before + 1, formats[before]!, options);
+    const { fault } = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
     found = await look(database, schema);
     // The statement may have failed because another node ran it first.
-    if (found.format > before || answer.rows !== undefined) continue;
-    const { code = "" } = answer.fault;
-    if (/^42(?:P07|710|723)$/.test(code)) refuse("foreign", "the schema has tables of another program");
-    const hint = code === "42501" ? ". Somebody who may do it can run what PostgresStore.script() returns" : "";
-    throw storeError(`Cannot make the tables of ${database.name}`, answer.fault, hint);
+    if (found.format > before || fault === undefined) continue;
+    if (fault.outcome === "again" && tries < MIGRATION_TRIES) continue;
+    if (/^42(?:P07|710|723)$/.test(fault.code ?? "")) refuse("foreign", "the schema has tables of another program");
+    const action = `Cannot ${before === 0 ? "create" : "upgrade"} the tables of ${database.name}`;
+    const script = `PostgresStore.script(${before === 0 ? "" : `{ from: ${before} }`})`;
+    const hints: Readonly<Record<string, string>> = {
+      [DENIED]: `. Have an administrator run what ${script} returns`,
+      "55P03": ". Try again when the transaction that uses them, such as a dump, has ended",
+    };
+    throw storeError(action, fault, hints[fault.code ?? ""] ?? "");
   }
-  const { format, shards = 0, hash } = found;
-  if (format > latest) refuse("version", `it has format ${format}, and this version of Cinema knows ${latest}`);
-  if (hash !== SHARD_HASH) {
-    refuse("shards", `it divides keys by "${hash}", and this version of Cinema by "${SHARD_HASH}"`);
+  if (found.format > latest) {
+    refuse("version", `it has format ${found.format}, but this version of Cinema only knows formats up to ${latest}`);
   }
-  if (shards !== (options.shards ?? shards)) refuse("shards", `it has ${shards} shards, and not ${options.shards}`);
-  return shards;
+  checkShards(found);
+  return found.shards!;
 }
 
 async function look(database: Database, schema: string): Promise<Found> {

@@ -6,11 +6,18 @@
 import { systemClock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
-import { clientFrom, type PgPool, type PostgresJsClient } from "./client.ts";
+import type { PgPool, PostgresJsClient } from "./client.ts";
+import { checkClient, clientFrom } from "./client_check.ts";
 import { Database } from "./database.ts";
 import { PostgresEngine } from "./engine.ts";
 import { importLines } from "./import.ts";
-import { checkTables, type PostgresTablesOptions, prepareTables, scriptFor } from "./setup.ts";
+import {
+  checkTables,
+  type PostgresScriptOptions,
+  type PostgresTablesOptions,
+  prepareTables,
+  scriptFor,
+} from "./setup.ts";
 import { SCHEMA } from "./tables.ts";
 
 /** The default time-out: longer than a server takes to restart. */
@@ -52,9 +59,10 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * Opens a store, and makes its tables where there are none.
+   * Opens a store, and creates or upgrades its tables if necessary.
    *
    * @throws {StoreError} When it cannot be used; its `reason` says why.
+   * @throws {TypeError} For a client that the store would misunderstand.
    *
    * @example
    * ```ts ignore
@@ -88,11 +96,13 @@ export class PostgresStore implements Store {
     const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
     checkTables(options);
     if (!(timeout > 0 && timeout < Infinity)) {
-      throw new RangeError(`Cannot wait ${timeout} ms for an answer: it must be a number > 0`);
+      throw new RangeError(`Cannot wait ${timeout} ms for an answer: timeout must be finite and greater than 0`);
     }
     const clock = systemClock;
-    const database = new Database({ client: clientFrom(client), clock, timeoutMs: timeout });
+    const wrapped = clientFrom(client);
+    const database = new Database({ client: wrapped, clock, timeoutMs: timeout });
     try {
+      await checkClient(wrapped, database);
       const shards = await prepareTables(database, options);
       return new PostgresStore(new PostgresEngine({ database, clock, schema, shards }));
     } catch (error) {
@@ -103,10 +113,11 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * Returns the SQL that creates the tables. Run it once, in one transaction, as a user who may create a schema. The
-   * user who opens the store needs `usage` on the schema, and `select`, `insert`, `update` and `delete` on its tables.
+   * Returns the SQL that creates the tables, or with `from` upgrades them. Run it once, in one transaction, as a user
+   * who may create a schema or owns the tables. The user who opens the store needs `usage` on the schema, `select`,
+   * `insert`, `update` and `delete` on its tables, and `execute` on its functions. An upgrade keeps those grants.
    */
-  static script(options: PostgresTablesOptions = {}): string {
+  static script(options: PostgresScriptOptions = {}): string {
     return scriptFor(options);
   }
 

@@ -9,47 +9,59 @@ import { EXISTS, INVALID, LOCKED } from "./import_function.ts";
 /**
  * What became of a statement that has failed:
  *
- * - `unsent`: the server never had it, because nobody could connect;
- * - `lost`: nobody knows, because the connection ended, or no answer came;
+ * - `lost`: nobody knows. That holds for every error that is not known to leave no effect, because a pooler that loses
+ *   its server after a commit reports it with a code of its own choice;
+ * - `unsent`: the server never had it;
  * - `again`: it had no effect, because it conflicted with another transaction; it can be retried at once;
- * - `unprepared`: it had no effect, because a proxy does not support prepared statements;
+ * - `unprepared`: it had no effect, because a pooler does not support prepared statements;
+ * - `misdirected`: it had no effect, because its connection is read-only; another one may lead to the primary;
  * - `refused`: it had no effect, because its data was rejected;
  * - `failed`: it had no effect, because the store cannot run it now.
  */
-export type StatementOutcome = "unsent" | "lost" | "again" | "unprepared" | "refused" | "failed";
+export type StatementOutcome = "lost" | "unsent" | "again" | "unprepared" | "misdirected" | "refused" | "failed";
 
-/** By the code of PostgreSQL (https://www.postgresql.org/docs/current/errcodes-appendix.html) or of the client. */
+/**
+ * The errors that leave no effect, by the code of the client or of PostgreSQL, or by the class of the latter, which is
+ * its first two characters (https://www.postgresql.org/docs/current/errcodes-appendix.html).
+ */
 const OUTCOMES: Readonly<Record<string, StatementOutcome>> = {
-  "40001": "again",
-  "40P01": "again",
+  "22": "refused",
+  "23": "refused",
+  "54": "refused",
+  "25006": "misdirected",
   "26000": "unprepared",
   "42P05": "unprepared",
+  "40001": "again",
+  "40P01": "again",
+  "55P03": "again",
   "53300": "unsent",
   "57P03": "unsent",
-  "57P01": "lost",
-  "57P02": "lost",
-  "57P05": "lost",
+  "0A": "failed",
+  "28": "failed",
+  "3D": "failed",
+  "3F": "failed",
+  "42": "failed",
+  "53": "failed",
+  P0: "failed",
+  XX001: "failed",
+  XX002: "failed",
+  [INVALID]: "failed",
+  [EXISTS]: "failed",
+  [LOCKED]: "failed",
   CONNECT_TIMEOUT: "unsent",
   EAI_AGAIN: "unsent",
   ECONNREFUSED: "unsent",
   ENOTFOUND: "unsent",
-};
-
-/** By the class of the code, which is its first two characters. */
-const CLASSES: Readonly<Record<string, StatementOutcome>> = {
-  "08": "lost",
-  "22": "refused",
-  "23": "refused",
-  "54": "refused",
+  QUEUE_TIMEOUT: "unsent",
 };
 
 /** The `StoreError` reason for each code or class, with a text if the server's is not clear enough. */
 const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?: string]>> = {
-  "25006": ["read-only", "the server can only be read: it may be a replica, or the wrong one after a failover"],
+  "25006": ["read-only", "the server is read-only: it may be a replica, or the former primary after a failover"],
   "42501": ["read-only"],
-  "54000": ["unreadable", "a key, with the name of its kind or with an idempotency key, has more than 2,600 bytes"],
-  "53100": ["full", "the disk of the server is full"],
-  "3F000": ["damaged", "its schema is not there"],
+  "54000": ["unreadable", "a key, together with its kind and its idempotency key or timer name, exceeds 2,600 bytes"],
+  "53100": ["full", "the server's disk is full"],
+  "3F000": ["damaged", "its schema does not exist"],
   "42P01": ["damaged"],
   "42703": ["damaged"],
   "42883": ["damaged"],
@@ -58,6 +70,12 @@ const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?
   [EXISTS]: ["exists"],
   [LOCKED]: ["locked"],
 };
+
+/** The code for a missing privilege. */
+export const DENIED = "42501";
+
+const GRANTS = ". Grant the user usage on the schema, select, insert, update and delete on its tables, " +
+  "and execute on its functions";
 
 /** What has happened to a statement. */
 export interface Fault {
@@ -68,25 +86,47 @@ export interface Fault {
 
 /** Classifies an error from the client. */
 export function faultOf(cause: unknown): Fault {
-  const { code, name } = (cause ?? {}) as { readonly code?: unknown; readonly name?: unknown };
+  const { code, name, severity } = (cause ?? {}) as Record<string, unknown>;
   // A missing Deno permission is permanent, so do not retry.
   if (name === "NotCapable") return { outcome: "failed", code: undefined, cause };
   if (typeof code !== "string") return { outcome: "lost", code: undefined, cause };
-  // Server codes have five characters, including a digit. Any other code is a connection error from the client.
-  const isOfServer = /^(?=.*\d)[0-9A-Z]{5}$/.test(code);
-  const outcome = OUTCOMES[code] ?? (isOfServer ? CLASSES[code.slice(0, 2)] ?? "failed" : "lost");
-  return { outcome, code, cause };
+  const outcome = OUTCOMES[code] ?? (code.length === 5 ? OUTCOMES[code.slice(0, 2)] : undefined) ?? "lost";
+  // An error that ends the connection can come after the commit, unless it is one that refuses a login.
+  const isFatal = (severity === "FATAL" || severity === "PANIC") && outcome !== "unsent" && !/^(28|3D)/.test(code);
+  return { outcome: isFatal ? "lost" : outcome, code, cause };
+}
+
+/** Classifies an error from an attempt to connect, before any statement was sent. */
+export function connectFaultOf(cause: unknown): Fault {
+  const fault = faultOf(cause);
+  // Neither a wrong option nor a missing privilege passes with time.
+  if (cause instanceof TypeError || fault.code === DENIED) return { ...fault, outcome: "failed" };
+  return fault.outcome === "lost" ? { ...fault, outcome: "unsent" } : fault;
+}
+
+/** Whether the server could not be reached, or may not have been. */
+export function isOutage({ outcome }: Fault): boolean {
+  return outcome === "unsent" || outcome === "lost";
+}
+
+/** Whether the cause lies in some row or value, so that the rest of a statement may succeed without it. */
+export function isOfData({ outcome, code }: Fault): boolean {
+  return outcome === "refused" || code === "XX001" || code === "XX002";
 }
 
 /**
- * The error for something that a store could not do; `action` says what, as in "Cannot write shop.cinema", and `hint`
- * what can be done.
+ * The error for something that a store could not do; `action` says what, as in "Cannot write to shop.cinema", and
+ * `hint` what can be done.
  */
-export function storeError(action: string, { outcome, code = "", cause }: Fault, hint = ""): StoreError {
-  const text = cause instanceof Error ? cause.message : String(cause);
-  if (outcome === "unsent" || outcome === "lost") {
-    return new StoreError("unreachable", `${action}: the server cannot be reached: ${text}`, { cause });
-  }
+export function storeError(
+  action: string,
+  fault: Fault,
+  hint: string = fault.code === DENIED ? GRANTS : "",
+): StoreError {
+  const { code = "", cause } = fault;
+  // An attempt on several addresses fails with an `AggregateError` that has no message.
+  const text = cause instanceof Error ? cause.message || code : String(cause);
+  if (isOutage(fault)) return new StoreError("unreachable", `${action}: the server is unavailable: ${text}`, { cause });
   const [reason, known] = REASONS[code] ?? REASONS[code.slice(0, 2)] ?? ["unreadable"];
   return new StoreError(reason, `${action}: ${known ?? text}${hint}`, { cause });
 }

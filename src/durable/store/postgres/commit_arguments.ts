@@ -6,8 +6,9 @@
 import type { Batch, Writes } from "../batch.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
+import { elementOf } from "./arrays.ts";
 import type { Parameter } from "./client.ts";
-import { type ListName, LISTS } from "./commit_function.ts";
+import { columnsOf, type ListName, LISTS } from "./commit_function.ts";
 
 /** Later timers are stored with this time, 285,000 years from now, because theirs may not fit into a `bigint`. */
 const DUE_AT_MAX = Number.MAX_SAFE_INTEGER;
@@ -19,11 +20,12 @@ export interface ShardCommit {
   readonly batch: Batch;
 }
 
-/** The arguments of `commit` for these shards. */
+/** The arguments of the function for these shards. */
 export function parametersOf(commits: readonly ShardCommit[]): readonly Parameter[] {
   const rows = new Rows();
-  for (const { shard, claim: { epoch, id }, batch } of commits) {
-    rows.add("claims", shard, epoch, id, batch.before, batch.turns);
+  for (const { shard, claim: { epoch, id, timeline = null }, batch } of commits) {
+    rows.part++;
+    rows.add("claims", shard, epoch, id, batch.before, batch.turns, timeline);
     for (const { shard: sender, position, n } of batch.handled) rows.add("handled", sender ?? shard, position, n);
     for (const [stream, writes] of batch.actors) addWrites(rows, shard, stream, writes);
     for (const { position, n, target, text, version = 0, tries = 0, at = 0 } of batch.tells) {
@@ -56,16 +58,10 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
   }
   for (const [name, timer] of timers) {
     if (timer === undefined) rows.add("cancelled", stream, name);
-    else {rows.add(
-        "timers",
-        shard,
-        stream,
-        name,
-        Math.min(timer.dueAt, DUE_AT_MAX),
-        timer.text,
-        timer.version ?? 0,
-        timer.tries ?? 0,
-      );}
+    else {
+      const { dueAt, text, version = 0, tries = 0 } = timer;
+      rows.add("timers", shard, stream, name, Math.min(dueAt, DUE_AT_MAX), text, version, tries);
+    }
   }
 }
 
@@ -73,7 +69,11 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
 class Rows {
   readonly #columns: Partial<Record<ListName, string[]>> = {};
 
-  add(list: ListName, ...values: readonly (string | number | null)[]): void {
+  /** The number of the shard whose rows are being added. */
+  part = 0;
+
+  add(list: ListName, ...values: (string | number | null)[]): void {
+    values.push(this.part);
     const types = typesOf(list);
     const columns = this.#columns[list];
     if (columns === undefined) {
@@ -104,18 +104,4 @@ function typesOf(list: ListName): readonly string[] {
   return TYPES.get(list)!;
 }
 
-const TYPES = new Map(LIST_NAMES.map((list) => [list, Object.values(LISTS[list])]));
-
-/** Encodes values as a PostgreSQL array literal. */
-export function arrayOf(values: readonly (string | number)[]): string {
-  return `{${values.map(elementOf).join(",")}}`;
-}
-
-/** A value as an element of an array. */
-function elementOf(value: string | number | null): string {
-  if (value === null) return "NULL";
-  if (typeof value === "number") return `${value}`;
-  // Most values need no escaping, and checking takes a tenth of the time of replacing.
-  const isPlain = !value.includes('"') && !value.includes("\\");
-  return isPlain ? `"${value}"` : `"${value.replaceAll(/["\\]/g, "\\$&")}"`;
-}
+const TYPES = new Map(LIST_NAMES.map((list) => [list, Object.values(columnsOf(list))]));

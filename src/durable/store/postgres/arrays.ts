@@ -1,0 +1,18 @@
+/**
+ * Writes values as PostgreSQL array literals.
+ * @module
+ */
+
+/** Encodes values as an array. */
+export function arrayOf(values: readonly (string | number | null)[]): string {
+  return `{${values.map(elementOf).join(",")}}`;
+}
+
+/** Encodes a value as an element of an array. */
+export function elementOf(value: string | number | null): string {
+  if (value === null) return "NULL";
+  if (typeof value === "number") return `${value}`;
+  // Most values need no escaping, and checking takes a tenth of the time of replacing.
+  const isPlain = !value.includes('"') && !value.includes("\\");
+  return isPlain ? `"${value}"` : `"${value.replaceAll(/["\\]/g, "\\$&")}"`;
+}

@@ -1,0 +1,53 @@
+/**
+ * Recognizes the program's client, and refuses one that the store would misunderstand.
+ * @module
+ */
+
+import type { Client, PgPool, PostgresJsClient } from "./client.ts";
+import type { Database } from "./database.ts";
+import { PgClient } from "./pg_client.ts";
+import { PostgresJs } from "./postgres_js_client.ts";
+import { storeError } from "./store_error.ts";
+
+const REMEDY = 'pass what postgres() of "npm:postgres" returns, or a Pool of "npm:pg"';
+
+/** Wraps the program's client. An error never shows the value, which may be a URL or options with a password. */
+export function clientFrom(client: PostgresJsClient | PgPool): Client {
+  const value: unknown = client;
+  const { unsafe, savepoint, query, totalCount } = (value ?? {}) as Record<string, unknown>;
+  if (typeof unsafe === "function") {
+    if (typeof savepoint === "function") throw refusal("a transaction");
+    return new PostgresJs(client as PostgresJsClient);
+  }
+  if (typeof query === "function") {
+    if (totalCount === undefined) throw refusal("a single connection, which does not reconnect,");
+    return new PgClient(client as PgPool);
+  }
+  if (typeof value === "string" || value instanceof URL) throw refusal("a connection URL");
+  if (value instanceof Promise) throw refusal("a promise");
+  throw refusal(value === undefined || value === null ? `${value}` : `this ${typeof value}`);
+}
+
+/** Values that parsers and transforms like to change. */
+const SAMPLES = [' {"snake_case":"2001-02-03T04:05:06Z"} ', "42", "", null, "9007199254740991"] as const;
+
+/**
+ * Checks that values arrive as they were sent, and errors with the server's code.
+ *
+ * @throws {TypeError} If they do not.
+ */
+export async function checkClient(client: Client, database: Database): Promise<void> {
+  const echo = "select $1::text, $2::text, $3::text, $4::text, $5::text::bigint";
+  const [row] = await database.ask("open a store", echo, SAMPLES);
+  const isSame = Array.isArray(row) && SAMPLES.every((sample, at) => sample === (row[at] && `${row[at]}`));
+  if (!isSame) throw refusal("a client that changes the values of rows");
+  // The error would appear in the server's log at every start, so the two known clients are spared.
+  if (client.isKnown) return;
+  const { fault } = await database.write("select 'a test of the client'::text::int", []);
+  if (fault?.outcome === "unsent") throw storeError(`Cannot open a store in ${database.name}`, fault);
+  if (fault?.code !== "22P02") throw refusal("a client that reports errors in its own way, such as Bun's SQL,");
+}
+
+function refusal(what: string): TypeError {
+  return new TypeError(`Cannot use ${what} as a PostgreSQL client: ${REMEDY}`);
+}

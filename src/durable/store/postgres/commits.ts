@@ -1,0 +1,99 @@
+/**
+ * Writes the commits of many shards in one statement, and finds out what became of each.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { COMMIT_LENGTH_MAX } from "../../limits.ts";
+import type { Commit } from "../store.ts";
+import { Batcher, type Call, inHalves } from "./batcher.ts";
+import type { Parameter } from "./client.ts";
+import { parametersOf, type ShardCommit } from "./commit_arguments.ts";
+import { FENCED, HANDLED } from "./commit_function.ts";
+import { type Database, LANES } from "./database.ts";
+import type { Answer } from "./pool.ts";
+import { byShard, type Requests } from "./requests.ts";
+import * as sql from "./statements.ts";
+import { type Fault, faultOf, storeError } from "./store_error.ts";
+import { inSchema } from "./tables.ts";
+
+/** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
+export const EPOCHS_KEPT = 1_000;
+
+/** Shards per statement. */
+const SHARDS_MAX = 1_000;
+
+/** Batches the commits of a node. */
+export class Commits {
+  readonly #database: Database;
+  readonly #requests: Requests;
+  readonly #text: string;
+  readonly #batcher: Batcher<ShardCommit, Commit>;
+
+  constructor(database: Database, requests: Requests, clock: Clock, schema: string) {
+    this.#database = database;
+    this.#requests = requests;
+    this.#text = inSchema(sql.COMMIT, schema);
+    this.#batcher = new Batcher({
+      clock,
+      width: LANES.commits,
+      shareOf: ({ batch }) => Math.max(batch.length / COMMIT_LENGTH_MAX, 1 / SHARDS_MAX),
+      act: (calls) => this.#write(calls.toSorted((a, b) => byShard(a.item, b.item)), calls[0]!.since),
+    });
+  }
+
+  /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
+  async commit(commit: ShardCommit): Promise<Commit> {
+    if (commit.batch.turns === 0) return await this.#check(commit).catch((error) => ({ kind: "failed", error }));
+    const result = await this.#batcher.add(commit);
+    if (result.kind !== "fenced") return result;
+    // If the cause stays unknown, the claim is still certainly lost.
+    const why = await this.#check(commit).catch(() => result);
+    return why.kind === "went-back" ? why : result;
+  }
+
+  async #write(calls: readonly Call<ShardCommit, Commit>[], since: number): Promise<void> {
+    const { rows, fault } = await this.#send(calls.map(({ item }) => item), since);
+    if (fault?.outcome === "refused" && calls.length > 1) {
+      // The server could not even read the arguments.
+      return void await inHalves(calls, (half) => this.#write(half, since));
+    }
+    const common: Commit = fault === undefined ? { kind: "stored" } : this.#failure(fault);
+    for (const [part, code, message] of rows ?? []) {
+      const { resolve } = calls[Number(part) - 1]!;
+      if (code === FENCED) resolve({ kind: "fenced" });
+      else if (code === HANDLED) resolve({ kind: "handled" });
+      else resolve(this.#failure(faultOf(Object.assign(new Error(`${message}`), { code }))));
+    }
+    for (const { resolve } of calls) resolve(common);
+  }
+
+  async #send(commits: readonly ShardCommit[], since: number): Promise<Answer> {
+    let parameters: readonly Parameter[];
+    try {
+      parameters = parametersOf(commits);
+    } catch (cause) {
+      // The commit exceeds the maximum string length.
+      return { fault: { outcome: "refused", code: undefined, cause } };
+    }
+    return await this.#database.write(this.#text, parameters, { lane: "commits", since });
+  }
+
+  #failure(fault: Fault): Commit {
+    const kind = fault.outcome === "refused" ? "refused" : fault.outcome === "lost" ? "unknown" : "failed";
+    return { kind, error: storeError(`Cannot write to ${this.#database.name}`, fault) };
+  }
+
+  /** Whether a claim holds. If not, another owner has the shard, or the store has forgotten what it had confirmed. */
+  async #check({ shard, claim }: ShardCommit): Promise<Commit> {
+    const [row] = await this.#requests.read("check a claim", "shard", { shard, epoch: claim.epoch });
+    if (row === undefined) return { kind: "went-back" };
+    const [epoch, id, position, timeline, ended] = row.fields;
+    if (timeline !== (claim.timeline ?? timeline)) return { kind: "went-back" };
+    const isOurs = epoch === claim.epoch && id === claim.id;
+    if (isOurs && position === claim.position) return { kind: "stored" };
+    const reached = isOurs ? position : epoch > claim.epoch && ended?.[0] === claim.id ? ended[1] : -1;
+    const isForgotten = epoch > claim.epoch + EPOCHS_KEPT;
+    return { kind: reached >= claim.position || isForgotten ? "fenced" : "went-back" };
+  }
+}

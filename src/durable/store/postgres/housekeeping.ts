@@ -1,0 +1,75 @@
+/**
+ * Removes what nobody needs from a PostgreSQL store, in small steps while it is in use.
+ * @module
+ */
+
+import { PAGE_ROWS } from "../../limits.ts";
+import { shardOf } from "../shard_of.ts";
+import { keyOf, kindOf } from "../turn.ts";
+import { arrayOf } from "./arrays.ts";
+import type { Row } from "./client.ts";
+import { EPOCHS_KEPT } from "./commits.ts";
+import type { PostgresEngine } from "./engine.ts";
+import * as sql from "./statements.ts";
+
+/** Actors that are dealt with in one step. */
+const ACTORS_AT_A_TIME = 100;
+
+const ACTION = "remove expired data";
+
+/** Removes answers that have expired at `now`, and the old epochs and obsolete events of some shards. */
+export async function tidy(engine: PostgresEngine, shards: readonly string[], now: number): Promise<void> {
+  await repeat(() => engine.ask(ACTION, sql.DELETE_EXPIRED, Math.floor(now), arrayOf(shards), EPOCHS_KEPT));
+  await deleteObsolete(engine, shards, undefined);
+}
+
+/** Replaces events with their snapshots. `onProgress` receives the number of actors processed so far. */
+export async function compact(
+  engine: PostgresEngine,
+  signal: AbortSignal,
+  onProgress: ((actors: number) => void) | undefined,
+): Promise<void> {
+  let count = 0;
+  for (let after = "";;) {
+    signal.throwIfAborted();
+    const streams = (await engine.ask("compact", sql.SNAPSHOTS, after, ACTORS_AT_A_TIME)).map(([name]) => `${name}`);
+    if (streams.length === 0) break;
+    await Promise.all(
+      streams.map((stream) => engine.change("compact", "compact", shardIdOf(stream, engine.shards), { stream })),
+    );
+    after = streams.at(-1)!;
+    count += streams.length;
+    onProgress?.(count);
+  }
+  await deleteObsolete(engine, undefined, signal);
+}
+
+/** The id of an actor's shard. */
+export function shardIdOf(stream: string, shards: number): string {
+  return `${kindOf(stream)}/${shardOf(keyOf(stream), shards)}`;
+}
+
+/** Removes the obsolete events that every projection has processed, of some shards or of all. */
+async function deleteObsolete(
+  engine: PostgresEngine,
+  only: readonly string[] | undefined,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const among = only === undefined ? null : arrayOf(only);
+  for (let after = ["", ""];;) {
+    const page = await engine.ask(ACTION, sql.OBSOLETE, among, ...after, ACTORS_AT_A_TIME);
+    if (page.length === 0) return;
+    const actors = [0, 1].map((column) => arrayOf(page.map((row) => `${row[column]}`)));
+    await repeat(() => {
+      signal?.throwIfAborted();
+      return engine.ask(ACTION, sql.DELETE_OBSOLETE_EVENTS, ...actors);
+    });
+    await engine.ask(ACTION, sql.DELETE_OBSOLETE, ...actors);
+    after = page.at(-1)!.map(String);
+  }
+}
+
+/** Repeats a statement for as long as it removes a full page. */
+async function repeat(remove: () => Promise<readonly Row[]>): Promise<void> {
+  while (Number((await remove())[0]?.[0]) === PAGE_ROWS);
+}

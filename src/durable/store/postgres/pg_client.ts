@@ -1,0 +1,157 @@
+/**
+ * The store's use of a `Pool` of `npm:pg`.
+ * @module
+ */
+
+import {
+  type Client,
+  type Connection,
+  DEFAULT_POOL_SIZE,
+  isStandbyWaitCancelled,
+  type Parameter,
+  type PgPool,
+  type Row,
+  UNCONFIRMED,
+} from "./client.ts";
+
+/** What a real pool has. A program's wrapper may have only what `PgPool` asks for. */
+interface Pool extends PgPool {
+  readonly options?: { readonly max?: number; readonly "query_timeout"?: number };
+  readonly connect?: () => Promise<PoolClient>;
+  /** Private to the pool, which has no other way to reach a client that is connecting. */
+  readonly _clients?: readonly PoolClient[];
+}
+
+interface Emitter {
+  on(event: string, listener: (value: never) => void): unknown;
+  off(event: string, listener: (value: never) => void): unknown;
+}
+
+interface PoolClient extends Emitter, Pick<PgPool, "query"> {
+  release(destroys?: boolean): void;
+  /** Missing in older versions. */
+  getTransactionStatus?(): string | null;
+  readonly connection?: Emitter & { readonly stream: { destroy(): void } };
+  readonly _connecting?: boolean;
+}
+
+/** The transaction status of a connection without a transaction. */
+const IDLE = "I";
+
+/** Leaves every value as the server has sent it, whatever parsers the program has set. */
+const AS_TEXT = { getTypeParser: () => (text: string): string => text };
+
+/** The longest time-out that a timer can have. */
+const NEVER_MS = 2 ** 31 - 1;
+
+/** Takes connections from a pool of `npm:pg`. */
+export class PgClient implements Client {
+  readonly size: number;
+  readonly cancelsAfterMs: number = Infinity;
+  readonly isKnown: boolean;
+  readonly #pool: Pool;
+  readonly #names: Map<string, string> = new Map();
+  /** When each client was first seen connecting. */
+  readonly #connecting: WeakMap<PoolClient, number> = new WeakMap();
+  /** Without a listener, an error on a connection would end the process. The pool replaces the connection. */
+  readonly #onError = (): void => {};
+
+  constructor(pool: PgPool) {
+    this.#pool = pool;
+    this.size = this.#pool.options?.max ?? DEFAULT_POOL_SIZE;
+    this.isKnown = this.#pool._clients !== undefined;
+    pool.on("error", this.#onError);
+  }
+
+  async connect(isSession: boolean): Promise<Connection> {
+    const pool = this.#pool;
+    if (pool.connect === undefined) {
+      if (isSession) throw new TypeError("the pool has no connect(): pass the Pool itself, not a wrapper");
+      return { run: (...statement) => this.#query(pool, ...statement), release() {}, destroy() {} };
+    }
+    for (;;) {
+      const client = await pool.connect();
+      if ((client.getTransactionStatus?.() ?? IDLE) === IDLE) return this.#connectionOf(client, isSession);
+      // The program has released it without a commit or rollback, and nobody else can end that transaction.
+      client.release(true);
+    }
+  }
+
+  endHungConnects(now: number, ms: number): void {
+    for (const client of this.#pool._clients ?? []) {
+      if (!client._connecting) continue;
+      const since = this.#connecting.get(client);
+      if (since === undefined) this.#connecting.set(client, now);
+      else if (now - since >= ms) client.connection?.stream.destroy();
+    }
+  }
+
+  leave(): void {
+    this.#pool.off("error", this.#onError);
+  }
+
+  #connectionOf(client: PoolClient, isSession: boolean): Connection {
+    let unconfirmed: string | undefined;
+    const onNotice = (notice: unknown): void => {
+      if (isStandbyWaitCancelled(notice)) unconfirmed = UNCONFIRMED.standby;
+    };
+    const onReady = ({ status }: { readonly status: string }): void => {
+      if (status !== IDLE && !isSession) unconfirmed = UNCONFIRMED.transaction;
+    };
+    client.on("error", this.#onError);
+    client.on("notice", onNotice);
+    client.connection?.on("readyForQuery", onReady);
+    return {
+      run: async (...statement) => {
+        const rows = await this.#query(client, ...statement);
+        if (unconfirmed !== undefined) throw new Error(unconfirmed);
+        return rows;
+      },
+      release: () => {
+        client.off("error", this.#onError);
+        client.off("notice", onNotice);
+        client.connection?.off("readyForQuery", onReady);
+        client.release();
+      },
+      destroy: () => client.release(true),
+    };
+  }
+
+  async #query(
+    on: Pick<PgPool, "query">,
+    text: string,
+    values: readonly Parameter[],
+    isPrepared: boolean,
+  ): Promise<readonly Row[]> {
+    const query = {
+      text,
+      values: [...values],
+      rowMode: "array" as const,
+      types: AS_TEXT,
+      // A text without parameters may hold several statements, which cannot be prepared and have several results.
+      ...isPrepared && values.length > 0 ? { name: this.#nameOf(text) } : {},
+      // The store has its own time-outs, and an import takes longer than the program's queries may.
+      ...this.#pool.options?.query_timeout ? { "query_timeout": NEVER_MS } : {},
+    };
+    return ((await on.query(query)).rows ?? []) as readonly Row[];
+  }
+
+  /**
+   * The name of a prepared statement. It depends only on the text: behind a pooler, another process may have prepared a
+   * statement with this name, which must then be the same statement.
+   */
+  #nameOf(text: string): string {
+    let name = this.#names.get(text);
+    if (name === undefined) this.#names.set(text, name = `cinema_${digest(text)}`);
+    return name;
+  }
+}
+
+/** 64 bits of a text, by FNV-1a. */
+function digest(text: string): string {
+  let hash = 0xcbf29ce484222325n;
+  for (let at = 0; at < text.length; at++) {
+    hash = BigInt.asUintN(64, (hash ^ BigInt(text.charCodeAt(at))) * 0x100000001b3n);
+  }
+  return hash.toString(36);
+}

@@ -1,0 +1,91 @@
+/**
+ * Puts time limits on the client's connections and statements, and turns its errors into faults.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { ignore } from "../../../internal/ignore.ts";
+import type { Client, Connection, Parameter, Row } from "./client.ts";
+import { connectFaultOf, type Fault, faultOf, isOutage } from "./store_error.ts";
+
+/** The result of a statement: its rows, or a fault. */
+export type Answer = { readonly rows: readonly Row[]; readonly fault?: undefined } | Failed;
+
+/** The result of something that has failed. */
+export interface Failed {
+  readonly rows?: undefined;
+  readonly fault: Fault;
+}
+
+/** One attempt to run a statement. */
+export interface Attempt {
+  readonly text: string;
+  readonly parameters: readonly Parameter[];
+  readonly isPrepared: boolean;
+  /** Ms after which its connection is given up. */
+  readonly timeoutMs: number;
+}
+
+/** A connection that is silent for this fraction of the store's time-out is given up. */
+const SILENCE = 1 / 4;
+
+/** The store gives up at this fraction of the client's own time-out, so that the client cancels nothing. */
+const BEFORE_CANCEL = 0.9;
+
+/** The program's pool, as the store uses it. Nothing here rejects, and nothing is retried. */
+export class Pool {
+  /** Ms to wait for a connection, and for the answer to an ordinary statement. */
+  readonly silenceMs: number;
+  readonly #client: Client;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+
+  constructor(client: Client, clock: Clock, timeoutMs: number) {
+    this.#client = client;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    this.silenceMs = timeoutMs * SILENCE;
+  }
+
+  /** Takes a connection. See {@linkcode Client.connect}. */
+  async connect(isSession = false): Promise<Connection | Failed> {
+    const connecting = this.#client.connect(isSession);
+    try {
+      return await this.#within(this.silenceMs, connecting, "the pool had no free connection, and could open none,");
+    } catch (error) {
+      // One that opens late goes to the pool, where the next attempt finds it.
+      connecting.then((late) => late.release(), ignore("The attempt has been reported as failed"));
+      this.#client.endHungConnects(this.#clock.now(), this.#timeoutMs);
+      return { fault: connectFaultOf(error) };
+    }
+  }
+
+  /** Runs a statement, and keeps the connection. */
+  async run(connection: Connection, { text, parameters, isPrepared, timeoutMs }: Attempt): Promise<Answer> {
+    const ms = Math.min(timeoutMs, BEFORE_CANCEL * this.#client.cancelsAfterMs);
+    try {
+      return { rows: await this.#within(ms, connection.run(text, parameters, isPrepared), "no answer came") };
+    } catch (error) {
+      return { fault: faultOf(error) };
+    }
+  }
+
+  /** Runs a statement, and then returns the connection to the pool if it is still of use. */
+  async runLast(connection: Connection, attempt: Attempt): Promise<Answer> {
+    const answer = await this.run(connection, attempt);
+    const { fault } = answer;
+    if (fault !== undefined && (isOutage(fault) || fault.outcome === "misdirected")) connection.destroy();
+    else connection.release();
+    return answer;
+  }
+
+  async #within<T>(ms: number, promise: Promise<T>, what: string): Promise<T> {
+    const late = Promise.withResolvers<never>();
+    const timer = this.#clock.schedule(ms, () => late.reject(new Error(`${what} within ${Math.round(ms)} ms`)));
+    try {
+      return await Promise.race([promise, late.promise]);
+    } finally {
+      timer.cancel();
+    }
+  }
+}

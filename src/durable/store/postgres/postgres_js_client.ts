@@ -1,0 +1,123 @@
+/**
+ * The store's use of what `postgres()` of `npm:postgres` returns.
+ * @module
+ */
+
+import {
+  type Client,
+  type Connection,
+  DEFAULT_POOL_SIZE,
+  isStandbyWaitCancelled,
+  type Parameter,
+  type PostgresJsClient,
+  type Row,
+  UNCONFIRMED,
+} from "./client.ts";
+
+/** What version 4 has. An older one, or a program's wrapper, may have only what `PostgresJsClient` asks for. */
+interface Sql {
+  unsafe(text: string, parameters: unknown[], options: { prepare: boolean }): Query;
+  readonly options?: { readonly max?: number; readonly "query_timeout"?: number };
+  readonly stats?: object;
+  readonly PostgresError?: unknown;
+  readonly typed?: (value: Parameter, type: number) => unknown;
+  readonly reserve?: () => Promise<Sql & { release(): void }>;
+}
+
+interface Query {
+  values(): PromiseLike<readonly unknown[]>;
+  transform?(isOn: false): unknown;
+  parsers?(parserOf: () => null): unknown;
+  /** Whether the server is working on it, and not on one that was sent before it. */
+  readonly active?: boolean;
+  /** Private to the client, whose public way to be rid of a connection begins by cancelling its statement. */
+  readonly connection?: { readonly status?: string; destroy?(): void } | null;
+}
+
+/** The part of `node:diagnostics_channel` that is used. */
+type Channels = Record<"subscribe" | "unsubscribe", (name: string, listener: (message: never) => void) => unknown>;
+
+/** The channel on which the client publishes the server's notices. */
+const NOTICES = "postgres:notice";
+
+/**
+ * The server's type `unknown`, which it infers. A parameter without a type would go through the program's serializers,
+ * and cost a further round trip whenever its statement is not prepared.
+ */
+const UNKNOWN_TYPE = 705;
+
+/** Takes connections from a client of `npm:postgres`. */
+export class PostgresJs implements Client {
+  readonly size: number;
+  readonly cancelsAfterMs: number;
+  readonly isKnown: boolean;
+  readonly #sql: Sql;
+  readonly #channels: Channels | undefined = builtinChannels();
+  #cancelledWaits = 0;
+  readonly #onNotice = ({ notice }: { readonly notice: unknown }): void => {
+    if (isStandbyWaitCancelled(notice)) this.#cancelledWaits++;
+  };
+
+  constructor(client: PostgresJsClient) {
+    const sql = this.#sql = client as Sql;
+    this.size = sql.options?.max ?? DEFAULT_POOL_SIZE;
+    this.cancelsAfterMs = 1_000 * (sql.options?.query_timeout || Infinity);
+    this.isKnown = sql.PostgresError !== undefined && sql.typed !== undefined;
+    this.#channels?.subscribe(NOTICES, this.#onNotice);
+  }
+
+  async connect(isSession: boolean): Promise<Connection> {
+    const sql = this.#sql;
+    // A reserved connection keeps statements from queueing behind the program's. But a program with one connection
+    // may have begun a transaction on it, which the end of a reservation would roll back.
+    const isReserved = isSession || (this.size > 1 && sql.stats !== undefined);
+    if (isReserved && sql.reserve === undefined) {
+      throw new TypeError("the client has no reserve(): pass what postgres() returns, not a wrapper");
+    }
+    const reserved = isReserved ? await sql.reserve!() : undefined;
+    let query: Query | undefined;
+    const isInTransaction = (): boolean => (query?.connection?.status ?? "I") !== "I";
+    let isRunning = false;
+    return {
+      run: async (text, parameters, prepare) => {
+        const cancelledWaits = this.#cancelledWaits;
+        const values = parameters.map((value) => this.isKnown ? sql.typed!(value, UNKNOWN_TYPE) : value);
+        query = (reserved ?? sql).unsafe(text, values, { prepare });
+        query.transform?.(false);
+        query.parsers?.(noParser);
+        isRunning = true;
+        try {
+          const rows = await query.values();
+          if (this.#cancelledWaits !== cancelledWaits) throw new Error(UNCONFIRMED.standby);
+          if (!isSession && isInTransaction()) throw new Error(UNCONFIRMED.transaction);
+          return rows as readonly Row[];
+        } finally {
+          isRunning = false;
+        }
+      },
+      release: () => reserved?.release(),
+      destroy: () => {
+        const isInUse = !isReserved && (isInTransaction() || (isRunning && !query?.active));
+        if (!isInUse) query?.connection?.destroy?.();
+        reserved?.release();
+      },
+    };
+  }
+
+  endHungConnects(): void {
+    // The client ends them after its `connect_timeout`, and opens other connections meanwhile.
+  }
+
+  leave(): void {
+    this.#channels?.unsubscribe(NOTICES, this.#onNotice);
+  }
+}
+
+function noParser(): null {
+  return null;
+}
+
+function builtinChannels(): Channels | undefined {
+  const { process } = globalThis as { process?: { getBuiltinModule?(name: string): unknown } };
+  return process?.getBuiltinModule?.("node:diagnostics_channel") as Channels | undefined;
+}

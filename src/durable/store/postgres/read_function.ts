@@ -1,0 +1,228 @@
+/**
+ * The SQL function that answers many reads, of any sorts and shards, in one statement. It is part of format 2.
+ * @module
+ */
+
+import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
+import { FIXED_PLANS, TIMELINE } from "./sql.ts";
+
+/** The fields of each sort of request. */
+export interface ReadRequests {
+  /** A shard's claim and position, and where one of its epochs ended. */
+  shard: { shard: string; epoch: number };
+  cursor: { shard: string; projection: string };
+  nextTimer: { shard: string; now: number };
+  answered: { stream: string; id: string };
+  countRuns: { shard: string; kind: string };
+  /** The shards of a kind that were ever taken. */
+  owned: { kind: string };
+  /** All that is known of an actor, with the first page of its events. */
+  actor: { stream: string };
+  events: { stream: string; seq: number };
+  dueTimers: { shard: string; now: number; "due_at": number; stream: string; name: string };
+  tells: { shard: string; position: number; n: number };
+  runs: { shard: string; kind: string; status: string; "started_at": number; stream: string };
+  /** The actors from both `first` and `next` on, and before `beyond`. */
+  streams: { first: string; next: string; beyond: string; count: number };
+  history: { shard: string; id: number };
+}
+
+/** The name of a sort of read. */
+export type ReadName = keyof ReadRequests;
+
+/** The small columns of an event. */
+export type EventFields = [seq: number, id: number, version: number, name: string, at: number];
+
+/** The small columns of a timer. */
+export type TimerFields = [name: string, dueAt: number, version: number, tries: number];
+
+/** The small columns of the rows that each read finds. */
+export interface ReadFields {
+  shard: [epoch: number, id: string, position: number, timeline: string, ended: [id: string, at: number] | null];
+  cursor: [id: number];
+  nextTimer: [dueAt: number];
+  answered: [content: string, at: number, until: number];
+  countRuns: [position: number, isIndexed: boolean, unfinished: number, held: number];
+  owned: [epoch: number, owner: string | null, version: number];
+  actor:
+    | ["state" | "snapshot", seq: number, version: number, missing: string]
+    | ["timer", ...TimerFields]
+    | ["event", ...EventFields];
+  events: EventFields;
+  dueTimers: [stream: string, ...TimerFields];
+  tells: [position: number, n: number, target: string, at: number, version: number, tries: number];
+  runs: [stream: string, startedAt: number];
+  streams: [stream: string, isEndedWorkflow: boolean | null];
+  history: [stream: string, ...EventFields];
+}
+
+/** The SQL of one sort of read. */
+interface Read {
+  /** The columns of a request `r`. */
+  readonly request: string;
+  /** Selects the small columns of each row as a JSON array, and then its one text that may be large. */
+  readonly query: string;
+  /** Which rows `q` count towards the length of a page, if not all. They come last. */
+  readonly paged?: string;
+}
+
+/** A page of ordered rows. */
+function page(fields: string, from: string, order: string, text = "text"): string {
+  return `select json_build_array(${fields}), ${text} from ${from} order by ${order} limit ${PAGE_ROWS}`;
+}
+
+const EVENT = "seq, id, version, name, at";
+
+/** The reads, cheapest first. */
+const READS: Readonly<Record<ReadName, Read>> = {
+  shard: {
+    request: "shard text, epoch bigint",
+    query: `select json_build_array(s.epoch, s.claim, s.position, ${TIMELINE},
+        (select json_build_array(claim, ended_at) from cinema.epoch where shard = r.shard and epoch = r.epoch)), ''
+      from cinema.shard as s where s.shard = r.shard`,
+  },
+  cursor: {
+    request: "shard text, projection text",
+    query: "select json_build_array(id), '' from cinema.cursor where shard = r.shard and projection = r.projection",
+  },
+  nextTimer: {
+    request: "shard text, now bigint",
+    query: `select json_build_array(due_at), '' from cinema.timer where shard = r.shard and due_at > r.now
+      order by due_at limit 1`,
+  },
+  answered: {
+    request: "stream text, id text",
+    query:
+      "select json_build_array(content, at, until), answer from cinema.answered where stream = r.stream and id = r.id",
+  },
+  countRuns: {
+    request: "shard text, kind text",
+    query:
+      `select json_build_array(s.position, s.indexed = s.position, c.unfinished, c.held), '' from cinema.shard as s,
+        (select count(*) as unfinished, count(*) filter (where status = 'held') as held from (select status, kind
+          from cinema.run where shard = r.shard and ended_at is null order by status, started_at offset 0) as runs
+          where kind = r.kind) as c
+      where s.shard = r.shard`,
+  },
+  owned: {
+    request: "kind text",
+    query: `select json_build_array(epoch, owner, version), shard from cinema.shard
+      where shard > r.kind || '/' and shard < r.kind || '0' and epoch > 0`,
+  },
+  actor: {
+    request: "stream text",
+    query: `select json_build_array('state', seq, version, missing), text, false as is_event from cinema.state
+        where stream = r.stream
+      union all select json_build_array('snapshot', seq, version, missing), text, false from cinema.snapshot
+        where stream = r.stream
+      union all (select json_build_array('timer', name, due_at, version, tries), text, false from cinema.timer
+        where stream = r.stream order by name)
+      union all (${
+      page(
+        `'event', ${EVENT}`,
+        `cinema.event where stream = r.stream and seq > coalesce((select seq from cinema.snapshot
+          where stream = r.stream), (select seq from cinema.state where stream = r.stream), 0)`,
+        "seq",
+        "text, true",
+      )
+    })`,
+    paged: "q.is_event",
+  },
+  events: {
+    request: "stream text, seq bigint",
+    query: page(EVENT, "cinema.event where stream = r.stream and seq > r.seq", "seq"),
+  },
+  dueTimers: {
+    request: "shard text, now bigint, due_at bigint, stream text, name text",
+    query: page(
+      "stream, name, due_at, version, tries",
+      `cinema.timer where shard = r.shard and due_at <= r.now
+        and (due_at, stream, name) > (r.due_at, r.stream, r.name)`,
+      "due_at, stream, name",
+    ),
+  },
+  tells: {
+    request: "shard text, position bigint, n int",
+    query: page(
+      "position, n, target, at, version, tries",
+      "cinema.tell where shard = r.shard and (position, n) > (r.position, r.n)",
+      "position, n",
+    ),
+  },
+  // A condition on the column `kind` would let the planner use the index over all shards.
+  runs: {
+    request: "shard text, kind text, status text, started_at bigint, stream text",
+    query: page(
+      "stream, started_at",
+      `cinema.run where shard = r.shard and status = r.status and ended_at is null
+        and starts_with(stream, r.kind || '/') and (started_at, stream) > (r.started_at, r.stream)`,
+      "started_at, stream",
+      "error",
+    ),
+  },
+  streams: {
+    request: "first text, next text, beyond text, count int",
+    query: `select json_build_array(stream, (select ended_at is not null from cinema.run
+        where stream between s.stream and s.stream order by stream limit 1)), ''
+      from cinema.state as s where stream >= r.first and stream >= r.next and stream < r.beyond and text <> ''
+      order by stream limit r.count`,
+  },
+  history: {
+    request: "shard text, id bigint",
+    query: page(`stream, ${EVENT}`, "cinema.event where shard = r.shard and id > r.id", "id"),
+  },
+};
+
+/** The sorts of reads, in the order in which the function answers them. */
+export const READ_NAMES: readonly string[] = Object.keys(READS);
+
+/** Characters after which a statement begins no further request. */
+const REPLY_LENGTH = 4 * PAGE_LENGTH;
+
+/** What a row counts as, besides its text. */
+const ROW_LENGTH = 200;
+
+/** Answers the requests of one sort. The cursor reads only as far as the loop goes. */
+function loopOf([name, { request, query, paged }]: readonly [string, Read]): string {
+  return `  if requests ? '${name}' then
+    for next_request, fields, content, is_paged in select r.request, q.fields, q.content, ${paged ?? "true"}
+      from jsonb_to_recordset(requests -> '${name}') as r(request int, ${request}),
+      lateral (select * from (${query}) as q offset 0) as q(fields, content)
+    loop
+      if next_request is distinct from request then
+        request := next_request;
+        if reply_length >= ${REPLY_LENGTH} then
+          fields := null; content := null;
+          return next;
+          return;
+        end if;
+        page_length := 0;
+      end if;
+      continue when page_length >= ${PAGE_LENGTH};
+      if is_paged then page_length := page_length + length(content); end if;
+      reply_length := reply_length + octet_length(content) + ${ROW_LENGTH};
+      return next;
+    end loop;
+  end if;`;
+}
+
+/** The function that reads. Its reply is bounded, however many requests there are and however large their rows. */
+export const READ_FUNCTION =
+  `-- Answers requests, by sort and then in their order, as of one moment. A last row without fields names the first
+-- request for which the reply had no room.
+create function cinema.read_2(requests jsonb) returns table(request int, fields json, content text)
+language plpgsql stable ${FIXED_PLANS}
+as $read$
+#variable_conflict use_column
+declare
+  next_request int;
+  is_paged boolean;
+  page_length bigint;
+  reply_length bigint := 0;
+begin
+  -- A replica may lag, and what is read from it would be written back as the latest state.
+  if pg_is_in_recovery() then
+    raise exception 'The server is a replica' using errcode = 'read_only_sql_transaction';
+  end if;
+${Object.entries(READS).map(loopOf).join("\n")}
+end $read$;` as string;

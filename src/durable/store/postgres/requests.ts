@@ -1,0 +1,132 @@
+/**
+ * Sends the reads and shard changes of concurrent callers together, so that the cost of a node does not grow with its
+ * number of shards.
+ * @module
+ */
+
+import type { Clock } from "../../../clock.ts";
+import { Batcher, type Call, inHalves } from "./batcher.ts";
+import { type Database, type Lane, LANES } from "./database.ts";
+import { READ_NAMES, type ReadFields, type ReadName, type ReadRequests } from "./read_function.ts";
+import type { ShardChanges } from "./shard_function.ts";
+import * as sql from "./statements.ts";
+import { isOfData } from "./store_error.ts";
+import { inSchema } from "./tables.ts";
+
+/** A row of an answer: its small columns, and its text if it has one. */
+export interface Found<Fields> {
+  readonly fields: Fields;
+  readonly text: string;
+}
+
+/** A read or a change. */
+interface Request {
+  readonly name: string;
+  /** What it is for, as in "read an actor". */
+  readonly action: string;
+  readonly fields: object;
+}
+
+type Pending = Call<Request, readonly Found<unknown>[]>;
+
+/** One of the two SQL functions. */
+interface Target {
+  readonly text: string;
+  readonly lane: Lane;
+  /** The order in which the function is to process the requests. */
+  readonly compare: (a: Pending, b: Pending) => number;
+  /** Its argument. Each request is numbered by its place. */
+  readonly argumentOf: (calls: readonly Pending[]) => unknown;
+}
+
+/** Requests per statement. The server needs about a tenth of a second for them. */
+const REQUESTS_MAX = 1_000;
+
+const READ_ORDER: ReadonlyMap<string, number> = new Map(READ_NAMES.map((name, at) => [name, at]));
+
+/** Batches reads and changes of shards. A request that fails rejects with a `StoreError`. */
+export class Requests {
+  readonly #database: Database;
+  readonly #reads: Batcher<Request, readonly Found<unknown>[]>;
+  readonly #changes: Batcher<Request, readonly Found<unknown>[]>;
+
+  constructor(database: Database, clock: Clock, schema: string) {
+    this.#database = database;
+    const batcherFor = (target: Target): Batcher<Request, readonly Found<unknown>[]> =>
+      new Batcher({
+        clock,
+        width: LANES[target.lane],
+        shareOf: () => 1 / REQUESTS_MAX,
+        act: (calls) => this.#send(target, calls.toSorted(target.compare), calls[0]!.since),
+      });
+    this.#reads = batcherFor({
+      text: inSchema(sql.READ, schema),
+      lane: "reads",
+      compare: (a, b) => READ_ORDER.get(a.item.name)! - READ_ORDER.get(b.item.name)!,
+      argumentOf: readsOf,
+    });
+    this.#changes = batcherFor({
+      text: inSchema(sql.CHANGE_SHARDS, schema),
+      lane: "claims",
+      compare: (a, b) => byShard(a.item.fields as OfShard, b.item.fields as OfShard),
+      argumentOf: (calls) => calls.map(({ item }, request) => ({ request, change: item.name, ...item.fields })),
+    });
+  }
+
+  /** The rows of a read. */
+  read<Name extends ReadName>(
+    action: string,
+    name: Name,
+    fields: ReadRequests[Name],
+  ): Promise<readonly Found<ReadFields[Name]>[]> {
+    return this.#reads.add({ name, action, fields }) as Promise<readonly Found<ReadFields[Name]>[]>;
+  }
+
+  /** Makes a change, and returns its answer if it has one. Changes of one shard keep their order. */
+  async change(action: string, name: keyof ShardChanges, fields: OfShard): Promise<unknown> {
+    return (await this.#changes.add({ name, action, fields }))[0]?.fields;
+  }
+
+  /** Returns the calls for which the reply had no room. */
+  async #send(target: Target, calls: readonly Pending[], since: number): Promise<readonly Pending[]> {
+    const { text, lane, argumentOf } = target;
+    const { rows, fault } = await this.#database.query(text, [jsonOf(argumentOf(calls))], { lane, since });
+    if (rows === undefined) {
+      if (isOfData(fault) && calls.length > 1) {
+        return (await inHalves(calls, (half) => this.#send(target, half, since))).flat();
+      }
+      for (const { item, reject } of calls) reject(this.#database.errorOf(item.action, fault));
+      return [];
+    }
+    const answers = calls.map((): Found<unknown>[] => []);
+    for (const [request, fields, text] of rows) {
+      if (fields === null) answers.length = Number(request);
+      else answers[Number(request)]!.push({ fields: JSON.parse(fields as string), text: text as string });
+    }
+    for (const [at, answer] of answers.entries()) calls[at]!.resolve(answer);
+    return calls.slice(answers.length);
+  }
+}
+
+/** Whatever concerns one shard. */
+export interface OfShard {
+  readonly shard: string;
+}
+
+/** The order in which every statement locks the rows of shards, so that no two deadlock. */
+export function byShard({ shard: a }: OfShard, { shard: b }: OfShard): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function readsOf(calls: readonly Pending[]): Record<string, object[]> {
+  const reads: Record<string, object[]> = {};
+  for (const [request, { item }] of calls.entries()) (reads[item.name] ??= []).push({ request, ...item.fields });
+  return reads;
+}
+
+/** The server refuses half of a surrogate pair in JSON. A commit has stored a replacement character for it. */
+function jsonOf(value: unknown): string {
+  const json = JSON.stringify(value);
+  if (!json.includes("\\ud")) return json;
+  return JSON.stringify(value, (_, part) => typeof part === "string" ? part.toWellFormed() : part);
+}

@@ -1,0 +1,103 @@
+/**
+ * The SQL function that makes many small changes to shards, such as claims, in one statement. It is part of format 2.
+ * @module
+ */
+
+import { FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
+
+/** A claim, as a change names it. */
+interface Held {
+  readonly epoch: number;
+  readonly claim: string;
+}
+
+/** The fields of each sort of change, besides its shard. Each can be repeated without harm. */
+export interface ShardChanges {
+  /** Takes the shard under the claim `next`. Answers with its row, and its owner if that one is alive. */
+  readonly take: {
+    readonly node: string;
+    readonly next: string;
+    readonly over: number;
+    readonly version: number;
+    readonly "is_newest": boolean;
+  };
+  readonly release: Held;
+  /** Ends an epoch, and begins the next one under the claim `next`. Answers with the row, and where the epoch ended. */
+  readonly settle: Held & { readonly next: string };
+  /** Without a claim it is not fenced. */
+  readonly moveCursor: {
+    readonly projection: string;
+    readonly id: number;
+    readonly claim: string | undefined;
+    readonly position: number | undefined;
+    readonly timeline: string | undefined;
+  };
+  readonly markIndexed: Held;
+  /** Makes an actor's snapshot its base state, so that the events before it are obsolete. */
+  readonly compact: { readonly stream: string };
+}
+
+/**
+ * The function that changes shards. A take or a settlement always locks the row. That waits for a commit in progress,
+ * and makes the transaction wait for the standby even if it only finds what an earlier, unconfirmed try has done.
+ */
+export const SHARD_FUNCTION = `-- Changes shards, in the order of the requests.
+create function cinema.change_shards_2(requests jsonb) returns table(request int, fields json)
+language plpgsql ${FIXED_PLANS}
+as $change$
+#variable_conflict use_column
+declare
+  r record;
+  s cinema.shard;
+  living text;
+begin
+  perform cinema.require_durability();
+  for r in select * from jsonb_to_recordset(requests) as given(request int, change text, shard text, epoch bigint,
+    claim text, position bigint, timeline text, next text, node text, "over" bigint, version int, is_newest boolean,
+    projection text, id bigint, stream text)
+  loop
+    request := r.request;
+    case r.change
+    when 'take' then
+      insert into cinema.shard values (r.shard, 0, '', 0, null) on conflict do nothing;
+      select * into s from cinema.shard where shard = r.shard for update;
+      -- Only now, because another node may have taken the shard during the wait for the lock.
+      select name into living from cinema.node
+        where name = s.owner and name <> r.node and s.epoch <> r.over and heard_at > now() - ${LEASE};
+      if living is null and s.claim <> r.next and (s.version <= r.version or r.is_newest) then
+        insert into cinema.epoch values (s.shard, s.epoch, s.claim, s.position);
+        update cinema.shard set epoch = epoch + 1, claim = r.next, owner = r.node, version = greatest(version, r.version)
+          where shard = r.shard returning * into s;
+      end if;
+      fields := json_build_array(s.epoch, s.claim, s.position, ${TIMELINE}, living, s.version);
+      return next;
+    when 'release' then
+      update cinema.shard set owner = null where shard = r.shard and epoch = r.epoch and claim = r.claim;
+    when 'settle' then
+      select * into s from cinema.shard where shard = r.shard for update;
+      if s.epoch = r.epoch and s.claim = r.claim then
+        insert into cinema.epoch values (s.shard, s.epoch, s.claim, s.position);
+        update cinema.shard set epoch = epoch + 1, claim = r.next where shard = r.shard returning * into s;
+      end if;
+      fields := json_build_array(s.epoch, s.claim, s.position,
+        (select ended_at from cinema.epoch where shard = r.shard and epoch = r.epoch and claim = r.claim));
+      return next;
+    when 'moveCursor' then
+      insert into cinema.cursor as c select r.shard, r.projection, r.id
+        where r.claim is null or (coalesce(r.timeline = ${TIMELINE}, true)
+          and exists (select from cinema.shard where shard = r.shard and claim = r.claim and position >= r.position))
+        on conflict (shard, projection) do update set id = excluded.id where c.id < excluded.id;
+    when 'markIndexed' then
+      update cinema.shard set indexed = position where shard = r.shard and epoch = r.epoch and claim = r.claim;
+    when 'compact' then
+      perform from cinema.shard where shard = r.shard for update;
+      with spent as (delete from cinema.snapshot where stream = r.stream returning *),
+      based as (insert into cinema.state as t select stream, seq, version, missing, text from spent
+        on conflict (stream) do update
+        set seq = excluded.seq, version = excluded.version, missing = excluded.missing, text = excluded.text
+        where excluded.seq > t.seq)
+      insert into cinema.obsolete select r.shard, stream, seq from spent
+        on conflict (shard, stream) do update set seq = excluded.seq;
+    end case;
+  end loop;
+end $change$;` as string;
