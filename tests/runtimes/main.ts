@@ -8,7 +8,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes,
 import { RUNTIMES } from "../../src/internal/requirements.ts";
 import { checkTag, makePackage } from "../gate/release.ts";
 import { ROOT } from "../tidy/source_tree.ts";
-import { blocks, commands, COUNTER, GREETING, HELLO, programs, read } from "./pages.ts";
+import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
 import { HOME, Project, type Runtime } from "./project.ts";
 import { Registry } from "./registries.ts";
 import { addStd, addTests, filesOf, SUITES } from "./suites.ts";
@@ -80,6 +80,16 @@ const installed = new Map(ALL.map((runtime) => [
 /** Runs the counter twice. Nothing else may be printed, so a warning fails too. */
 async function assertCounts(project: Project): Promise<void> {
   assertEquals([await project.run("counter.ts"), await project.run("counter.ts")], ["1", "2"]);
+}
+
+/** The command `check` accepts all entries and the counter, and refuses a wrong message. */
+async function assertTyped(project: Project, check: string): Promise<void> {
+  const entries = Object.keys(JSON.parse(await read("deno.json")).exports);
+  const imports = entries.map((entry) => `import "@cinema/cinema${entry.slice(1)}";\n`).join("");
+  await project.write({ "hello.ts": imports + COUNTER });
+  await project.sh(check);
+  await project.write({ "hello.ts": COUNTER.replace("n: 1", 'n: "one"') });
+  await assertRejects(() => project.sh(check), Error, "Type 'string' is not assignable to type 'number'");
 }
 
 /** Runs the two halves of an example, and returns what the client prints. */
@@ -156,6 +166,7 @@ for (const runtime of isShort ? [NODE] : ALL) {
   long(`${label}: the package comes from a registry`, async () => {
     await using registry = new Registry();
     const fresh = await Project.create(runtime, { ...FIRST_FILES, ".npmrc": registry.npmrc });
+    if (runtime.name === "Node.js") await fresh.sh("npm init --yes --init-type=module");
     if (runtime === DENO) {
       await registry.offerSources();
       Object.assign(fresh.env, { JSR_URL: registry.url, DENO_DIR: `${HOME}/deno_cache` });
@@ -164,7 +175,7 @@ for (const runtime of isShort ? [NODE] : ALL) {
       const file = await fresh.sh("cd .. && npm pack --silent ./release");
       registry.offerArchive(await Deno.readTextFile(`${RELEASE}/package.json`), await Deno.readFile(`${HOME}/${file}`));
     }
-    await follow(fresh, `${runtime.name}, from ${runtime === DENO ? "JSR" : "npm"}`);
+    await fresh.sh(registryCommand(runtime.name));
     await assertCounts(fresh);
   });
 
@@ -213,16 +224,39 @@ for (const runtime of isShort ? [NODE] : ALL) {
 }
 
 long("the types of the archive take all entries, and refuse a wrong message, in tsc and in Deno", async () => {
-  const entries = Object.keys(JSON.parse(await read("deno.json")).exports);
-  const imports = entries.map((entry) => `import "@cinema/cinema${entry.slice(1)}";\n`).join("");
   await archive();
   const project = await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive");
-  for (const check of [commands("Check the types"), "deno check hello.ts"]) {
-    await project.write({ "hello.ts": imports + COUNTER });
-    await project.sh(check);
-    await project.write({ "hello.ts": COUNTER.replace("n: 1", 'n: "one"') });
-    await assertRejects(() => project.sh(check), Error, "Type 'string' is not assignable to type 'number'");
-  }
+  for (const check of [commands("Check the types"), "deno check hello.ts"]) await assertTyped(project, check);
+});
+
+for (const [runtime, check] of [[NODE, commands("Check the types")], [BUN, "bunx tsc"]] as const) {
+  long(`${runtime.package}: the repository's URL installs a package that counts, with types`, async () => {
+    await clone();
+    const project = await Project.create(runtime, FIRST_FILES);
+    project.env["URL"] = `file://${HOME}/cinema`;
+    await assertCounts(await follow(project, `${runtime.name}, from the URL`));
+    await assertTyped(project, check);
+  });
+}
+
+long("with --trust, Bun compiles the package, which then runs on Node.js too", async () => {
+  await clone();
+  const project = await Project.create(BUN, { "package.json": '{ "type": "module" }' });
+  await project.sh(`bun add --trust git+file://${HOME}/cinema`);
+  const onNode = await Project.create(NODE, { ...FIRST_FILES, "package.json": '{ "type": "module" }' });
+  await onNode.sh(`cp -RL ${project.folder}/node_modules .`);
+  await assertCounts(onNode);
+});
+
+long("examples/service passes its tests and serves, when it is copied as its README says", async () => {
+  await clone();
+  const project = await Project.create(DENO);
+  const [setup] = blocks(await read("examples/service/README.md"), "sh");
+  await project.sh(`git clone --quiet ../cinema cinema\n${setup!.replace("deno task start", "")}`);
+  project.env["PORT"] = "0";
+  await using running = await project.start("--quiet --allow-env main.ts");
+  const response = await fetch(`${JSON.parse(running.line).url}/wallets/ada`, { method: "PUT" });
+  assertEquals(await response.json(), { cents: 0 });
 });
 
 long("the package runs under loaders, test runners, bundlers and inherited flags", async (t) => {
@@ -233,7 +267,7 @@ long("the package runs under loaders, test runners, bundlers and inherited flags
 
 long("a bundle runs the quick start, and a counter that survives, on all runtimes", async () => {
   const project = await follow(await linked(), "A bundle");
-  await project.sh("deno bundle --minify --output counter.js counter.ts");
+  await project.sh("deno bundle --minify --keep-names --output counter.js counter.ts");
   const bundle = await Deno.readTextFile(`${project.folder}/counter.js`);
   for (const runtime of ALL) await assertCounts(await Project.create(runtime, { "counter.ts": bundle }));
 });

@@ -30,6 +30,11 @@ export function commands(heading: string): string {
   return blocks(section, "sh").join("");
 }
 
+/** The command that installs the package on a runtime once it is published. */
+export function registryCommand(runtime: string): string {
+  return new RegExp(`^\\| ${runtime} +\\| \`(.*)\``, "m").exec(install)![1]!;
+}
+
 /** The whole programs of the README and the guide that do not call Deno itself, by a name for their file. */
 export async function programs(): Promise<Record<string, string>> {
   const pages: Record<string, string> = { "quick_start": readme };
