@@ -10,7 +10,7 @@ import type { NodeStart, Service, Services } from "./services.ts";
 
 /** A request of one type, as the wire has it. */
 type Asked<K extends PeerRequest["type"]> = Message<PeerResponse> & Extract<PeerRequest, { type: K }>;
-type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"released">;
+type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"owns"> | Asked<"released">;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -26,6 +26,7 @@ function text<T>(): Codec<T> {
 const EntityProtocol: Protocol<AnyAsked> = protocol<AnyAsked>({
   deliver: { name: "cinema.entity.Deliver", request: text(), reply: text() },
   operate: { name: "cinema.entity.Operate", request: text(), reply: text() },
+  owns: { name: "cinema.entity.Owns", request: text(), reply: text() },
   released: { name: "cinema.entity.Released", request: text(), reply: text() },
 });
 
@@ -93,16 +94,16 @@ class NodePeers implements Peers {
     return this.#service.tryTell(node, request as AnyAsked, { key: keyOf(request) });
   }
 
-  offer(kind: string): void {
-    this.#service.offer(kind);
+  offer(kind: string, version: number): void {
+    this.#service.offer(kind, version);
   }
 
   withdraw(kind: string): void {
     this.#service.withdraw(kind);
   }
 
-  hosts(kind: string): readonly string[] {
-    return this.#service.offeredBy(kind).map(({ id }) => id);
+  hosts(kind: string): ReadonlyMap<string, number> {
+    return new Map(this.#service.offeredBy(kind).map(({ id, version }) => [id, version]));
   }
 
   isMember(node: string): boolean {
@@ -121,5 +122,5 @@ class NodePeers implements Peers {
 
 /** The ordering key: requests with the same key stay in order. */
 function keyOf(request: PeerRequest): string {
-  return request.type === "released" ? `${request.kind}/${request.index}` : request.stream;
+  return "stream" in request ? request.stream : `${request.kind}/${request.index}`;
 }

@@ -58,9 +58,9 @@ export class NodeEngine implements ClusterHome {
     fateOf: (id, uid) => this.core.fateOf(id, uid),
     clientOf: (member) => this.#connections.to(member),
     hosts: (name) => this.core.hosts(name),
-    register: (name) => {
+    register: (name, label) => {
       this.#checkOpen("offer a service");
-      this.perform((now) => this.core.register(name, "service", true, now));
+      this.perform((now) => this.core.register(name, label, true, now));
     },
     unregister: (name) => this.perform((now) => this.core.unregister(name, "stopped", now)),
   });

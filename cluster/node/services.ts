@@ -33,6 +33,12 @@ export interface NodeStart {
   readonly uid: number;
 }
 
+/** A node with an offer. */
+export interface Offerer extends NodeStart {
+  /** The version of what it offers. */
+  readonly version: number;
+}
+
 /** What has changed for a service. */
 export type ServiceChange =
   /** A node, possibly this one, has made or withdrawn an offer. */
@@ -74,8 +80,8 @@ export interface ServicesHome {
   readonly clientOf: (member: MemberRecord) => RemoteClient;
   /** Who offers a name. */
   readonly hosts: (name: string) => readonly Location[];
-  /** Puts a name of this node into the directory. */
-  readonly register: (name: string) => void;
+  /** Puts a name of this node into the directory, with a label in the place of an actor's type. */
+  readonly register: (name: string, label: string) => void;
   /** Removes a name of this node from the directory. */
   readonly unregister: (name: string) => void;
 }
@@ -167,12 +173,12 @@ export interface Service<in M extends AnyMessage> {
   tell(node: string, message: M, options: ServiceSendOptions): Promise<SendResult>;
   /** Tells another node if there is room for the key now. */
   tryTell(node: string, message: M, options: ServiceSendOptions): TrySendResult;
-  /** Lets other nodes know that this one offers something: a role, a kind of entities. */
-  offer(what: string): void;
+  /** Lets other nodes know that this one offers something: a role, a kind of entities. The version is 0 by default. */
+  offer(what: string, version?: number): void;
   /** Takes an offer back. */
   withdraw(what: string): void;
   /** The live nodes with this offer, including this node. All nodes converge on the same list shortly. */
-  offeredBy(what: string): readonly NodeStart[];
+  offeredBy(what: string): readonly Offerer[];
   /** What became of one run of a node. */
   fateOf(node: NodeStart): Fate;
   /** Withdraws all offers and stops receiving messages. */
@@ -216,9 +222,9 @@ class OpenService implements Service<AnyMessage>, Receiver {
     return this.#addrOf(node, options.key)?.trySend(message, options) ?? "closed";
   }
 
-  offer(what: string): void {
+  offer(what: string, version = 0): void {
     if (this.#offers.has(what)) return;
-    this.#home.register(offerName(this.options.name, what));
+    this.#home.register(offerName(this.options.name, what), `${version}`);
     this.#offers.add(what);
   }
 
@@ -226,8 +232,10 @@ class OpenService implements Service<AnyMessage>, Receiver {
     if (this.#offers.delete(what)) this.#home.unregister(offerName(this.options.name, what));
   }
 
-  offeredBy(what: string): readonly NodeStart[] {
-    return this.#home.hosts(offerName(this.options.name, what)).map(({ node: id, uid }) => ({ id, uid }));
+  offeredBy(what: string): readonly Offerer[] {
+    const entries = this.#home.hosts(offerName(this.options.name, what));
+    // Nodes that know no versions label their offers with a word.
+    return entries.map(({ node: id, uid, actorType }) => ({ id, uid, version: Number(actorType) || 0 }));
   }
 
   fateOf({ id, uid }: NodeStart): Fate {

@@ -46,6 +46,14 @@ export interface EntitiesOptions {
    * without.
    */
   readonly node?: EntityNode | undefined;
+  /**
+   * Whether to take the store from entities that use it without a node, which then close. Set it to `false` in a script
+   * that must not stop a running service: `open` then throws a `StoreError` with the reason `"locked"`. It has no effect
+   * with a `node`.
+   *
+   * @default {true}
+   */
+  readonly takeOver?: boolean | undefined;
 }
 
 /** Options of {@linkcode Entities.keys}. */
@@ -393,14 +401,18 @@ function isWorkflow(kind: Kind): boolean {
   return (kind as Partial<Workflow<unknown, unknown>>)["~workflow"] === true;
 }
 
-async function homeOf(context: HomeContext, { store, node }: EntitiesOptions): Promise<EntitiesHome> {
+async function homeOf(context: HomeContext, options: EntitiesOptions): Promise<EntitiesHome> {
+  const { store, node, takeOver = true } = options;
   if (store === undefined) {
     return await (node === undefined ? LocalHome.open(context) : ShardedHome.open(context, node));
   }
   const { name, exclusive, shared } = backendOf(store);
-  if (node === undefined && exclusive !== undefined) return await LocalHome.open(context, exclusive);
+  if (node === undefined && exclusive !== undefined) return await LocalHome.open(context, exclusive, takeOver);
   // With a store that can only be shared, a single process acts as a cluster of one.
-  if (shared !== undefined) return await ShardedHome.open(context, node ?? aloneNode, shared(context.clock));
+  const backend = shared?.(context.clock);
+  if (backend !== undefined) {
+    return await ShardedHome.open(context, node ?? await aloneNode(backend, takeOver), backend);
+  }
   throw new TypeError(
     `Cannot share ${name} with other nodes, because each would have its own data: use a PostgresStore, or omit the node`,
   );

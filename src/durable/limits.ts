@@ -139,7 +139,7 @@ export const STEPS_MAX = 100;
  */
 export const LEASE_MS = 10_000;
 
-/** Into how many shards a store divides each kind: enough for 30 nodes, and few enough to be taken one by one. */
+/** Into how many shards a store divides each kind: enough for 30 nodes. */
 export const SHARDS = 64;
 
 /** How long membership must be stable before shards move, because a deployment changes it repeatedly. */
@@ -154,8 +154,8 @@ export const BEAT_MS = 1_000;
 /** Heartbeats between two searches for unowned shards while membership is stable. */
 export const BEATS_PER_SEARCH = 5;
 
-/** Shards that a node claims concurrently without having a message for them. */
-export const TAKES_MAX = 8;
+/** Shards that a node claims concurrently without having a message for them. The store batches the claims. */
+export const TAKES_MAX = 1_000;
 
 /** The delay before a claim is retried if the shard's owner or the store does not respond. */
 export const RETAKE_MS = 500;
@@ -165,6 +165,18 @@ export const LANE_LENGTH_MAX = 10_000;
 
 /** Ms for which a message that nobody waits for is kept while its shard has no owner within reach. */
 export const TRIED_KEPT_MS = 5_000;
+
+/**
+ * Ms that a durable actor has to store or pass on its messages when its shard moves: time for a commit to fail, and
+ * then for the search for the next owner.
+ */
+export const HANDOVER_MS: number = LEASE_MS + TRIED_KEPT_MS;
+
+/**
+ * Ms for which a shard that should move waits for the current batches of its projections, while its actors go on. A
+ * batch that takes longer is delivered again by the next owner.
+ */
+export const LAST_BATCH_MS = 500;
 
 /** Messages of `trySend` to a shard on another node that no mailbox has accepted yet. Further ones get `"full"`. */
 export const TRIED_MAX = 1_000;

@@ -20,3 +20,10 @@ export class Delay {
     this.end = () => (timer.cancel(), resolve());
   }
 }
+
+/** Waits until a promise has settled, but for `ms` ms at most. */
+export async function waitAtMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
+  const delay = new Delay(clock, ms);
+  promise.then(delay.end, delay.end);
+  await delay.over;
+}

@@ -53,21 +53,24 @@ export interface GateListener {
 export class ShardLostError extends Error {
   /** The name of the class. */
   override name = "ShardLostError";
-  /** Whether another owner has taken it; otherwise the store does not answer, or has lost changes. */
-  readonly isTaken: boolean;
+  /** Whether the store has lost changes, which then concerns other shards too. */
+  readonly isWentBack: boolean;
 
   /** Creates the error. */
-  constructor(message: string, isTaken: boolean, options?: ErrorOptions) {
+  constructor(message: string, options: ErrorOptions & { readonly isWentBack?: boolean } = {}) {
     super(message, options);
-    this.isTaken = isTaken;
+    this.isWentBack = options.isWentBack ?? false;
   }
 }
+
+/** The part of a store that a gate uses. */
+export type Writer = Pick<ShardStore, "commit" | "settle">;
 
 const LOST = "The store cannot be asked";
 
 /** See the module. */
 export class Gate {
-  readonly #store: ShardStore;
+  readonly #store: Writer;
   readonly #clock: Clock;
   readonly #listener: GateListener;
   readonly #isShared: boolean;
@@ -75,6 +78,8 @@ export class Gate {
   #queue: Waiting[] = [];
   #isBusy = false;
   #closed: { readonly cause: unknown } | undefined;
+  /** Set while the gate waits for a commit in flight, to close after it. */
+  #lost: ShardLostError | undefined;
   #turnsMax = TURNS_PER_COMMIT_MAX;
   #tries = 0;
   /** How many turns the next commit briefly waits for. */
@@ -90,7 +95,7 @@ export class Gate {
    * Creates the gate of a shard that was claimed. `isShared` says that other nodes may take the shard; otherwise the
    * store is locked to this process.
    */
-  constructor(store: ShardStore, clock: Clock, claim: Claim, listener: GateListener, isShared: boolean) {
+  constructor(store: Writer, clock: Clock, claim: Claim, listener: GateListener, isShared: boolean) {
     this.#store = store;
     this.#clock = clock;
     this.#claim = claim;
@@ -173,8 +178,14 @@ export class Gate {
     this.#listener.closed(cause);
   }
 
+  /** Closes after the commit in flight, if any, so that its turns are not overtaken on their way to the next owner. */
+  lose(error: ShardLostError): void {
+    if (this.#isBusy) this.#lost ??= error;
+    else this.close(error);
+  }
+
   async #run(): Promise<void> {
-    while (this.#queue.length > 0) {
+    while (this.#queue.length > 0 && this.#lost === undefined) {
       if (this.#queue[0]!.turn !== undefined) await this.#gather();
       const waiting = this.#next();
       const batch = new Batch(this.#claim.position);
@@ -185,6 +196,7 @@ export class Gate {
       else await this.#write(batch, waiting, positions);
     }
     this.#isBusy = false;
+    if (this.#lost !== undefined) this.close(this.#lost);
   }
 
   /** Commits a batch, and reports the outcome to its turns. */
@@ -199,7 +211,7 @@ export class Gate {
         // A read-only turn can safely be repeated by the shard's next owner.
         const isRead = turn === undefined && this.#isShared;
         onOutcome(
-          isRead ? { kind: "refused", cause: new ShardLostError(LOST, false, { cause }) } : { kind: "unknown", cause },
+          isRead ? { kind: "refused", cause: new ShardLostError(LOST, { cause }) } : { kind: "unknown", cause },
         );
       }
       throw cause;
@@ -216,6 +228,7 @@ export class Gate {
     }
     if (imports !== this.#imports) return this.#undo(waiting);
     if (this.#closed !== undefined) return this.#refuse(waiting, this.#closed.cause);
+    if (this.#lost !== undefined) return void (this.#queue = [...waiting, ...this.#queue]);
     if ("error" in commit && (commit.kind !== "unknown" || !this.#isShared)) this.#listener.failed(commit);
     this.#queue = [...waiting, ...this.#queue];
     if (commit.kind === "failed") {
@@ -226,9 +239,11 @@ export class Gate {
     }
     if (commit.kind === "fenced") {
       const other = this.#isShared ? "node has taken the shard" : "process has taken the store";
-      return this.#lose(`Another ${other} over`, undefined, true);
+      return this.#lose(`Another ${other} over`);
     }
-    if (commit.kind === "went-back") return this.#lose("The store has lost changes that it had confirmed");
+    if (commit.kind === "went-back") {
+      return this.#lose("The store has lost changes that it had confirmed", undefined, true);
+    }
     // `#commit` has established that the batch was not stored, so it is retried.
     if (commit.kind === "unknown") return;
     // Bisects the batch to find the offending turn, so that the others still succeed.
@@ -279,8 +294,8 @@ export class Gate {
   }
 
   /** Closes the gate, because its claim is no longer usable. A shared shard continues under a new claim. */
-  #lose(why: string, cause?: unknown, isTaken = false): void {
-    this.close(this.#isShared ? new ShardLostError(why, isTaken, { cause }) : cause ?? new Error(why));
+  #lose(why: string, cause?: unknown, isWentBack = false): void {
+    this.close(this.#isShared ? new ShardLostError(why, { cause, isWentBack }) : cause ?? new Error(why));
   }
 
   /** Reports success in chunks. Senders continue at once, and a thousand together would block the event loop. */

@@ -8,6 +8,7 @@ import type { Clock } from "../../clock.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { ActorSystem } from "../../system.ts";
+import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { KeyRange, ProjectionStore } from "../store/store.ts";
 import type { Operation } from "../workflow/ref.ts";
@@ -51,4 +52,10 @@ export interface EntitiesHome extends Routes {
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
   /** Drains the actors, and stores their changes. */
   close(): Promise<void>;
+}
+
+/** The refusal of `takeOver: false`. */
+export function inUseError(store: string): StoreError {
+  const remedy = "close them first, or stop their process";
+  return new StoreError("locked", `Cannot open ${store} with takeOver: false while other entities use it: ${remedy}`);
 }

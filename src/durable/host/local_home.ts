@@ -9,12 +9,15 @@ import type { Claim, ExclusiveStore, KeyRange, ProjectionStore } from "../store/
 import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
-import type { EntitiesHome, HomeContext } from "./home.ts";
+import { type EntitiesHome, type HomeContext, inUseError } from "./home.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import { closedError, InMemoryActors } from "./living_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
 import type { Mailboxes } from "./routes.ts";
 import { type Hosting, Shard } from "./shard.ts";
+
+/** The shard that last claimed each store. Other processes are kept out by the store itself. */
+const CLAIMED: WeakMap<ExclusiveStore, Shard> = new WeakMap();
 
 /** The home of entities without a cluster: the whole store is one shard. */
 export class LocalHome implements EntitiesHome {
@@ -40,9 +43,13 @@ export class LocalHome implements EntitiesHome {
   }
 
   /** Takes a store over; without one there are only ordinary actors. */
-  static async open(context: HomeContext, engine?: ExclusiveStore): Promise<LocalHome> {
-    engine?.onIo?.(virtualTimes.get(context.clock)?.waitFor);
-    return new LocalHome(context, engine && { engine, claim: await engine.claim() });
+  static async open(context: HomeContext, engine?: ExclusiveStore, takeOver = true): Promise<LocalHome> {
+    if (engine === undefined) return new LocalHome(context);
+    if (!takeOver && CLAIMED.get(engine)?.isOpen) throw inUseError(engine.name);
+    engine.onIo?.(virtualTimes.get(context.clock)?.waitFor);
+    const home = new LocalHome(context, { engine, claim: await engine.claim() });
+    CLAIMED.set(engine, home.#shard!);
+    return home;
   }
 
   get name(): string {

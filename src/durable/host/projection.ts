@@ -117,6 +117,11 @@ export class RunningProjection implements Projection {
     return this.#options.name;
   }
 
+  /** Whether it has been told to stop. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** The name of the projected kind. */
   get kindName(): string {
     return this.#options.kind.name;

@@ -19,13 +19,13 @@ import { Delivery } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
-import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
+import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HANDOVER_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
 import { type Claim, type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
 import { AT_START, idOf, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import { type WorkflowPlan, Workflows } from "../workflow/workflows.ts";
 import { Backlog } from "./backlog.ts";
-import { Gate } from "./gate.ts";
+import { Gate, type Writer } from "./gate.ts";
 import { closedError, LivingActors } from "./living_actors.ts";
 import { type HistoryStore, type ProjectionPlan, RunningProjection } from "./projection.ts";
 import type { Routes } from "./routes.ts";
@@ -43,6 +43,10 @@ export interface Sharing {
   readonly dueTimers: Semaphore;
   /** Where projections read events. */
   readonly history: HistoryStore;
+  /** Writes to the store for as long as this node has its lease. */
+  readonly writer: Writer;
+  /** Passes a message that this shard has accepted, and cannot handle any more, to its next owner. */
+  readonly forward: EntityHost["again"];
   /** Gives up the claim, so that another node can take the shard. */
   readonly release: (claim: Claim) => Promise<void>;
 }
@@ -72,6 +76,8 @@ const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: ""
 export class Shard implements EntityHost {
   readonly store: ShardStore;
   readonly gate: Gate;
+  /** See `LocalShard.forwards`. */
+  readonly forwards = true;
   readonly clock: Clock;
   readonly recoveries: Semaphore;
   readonly now: () => number;
@@ -108,7 +114,7 @@ export class Shard implements EntityHost {
     this.routes = shared?.routes ?? { to: () => this.actors };
     // A node that takes many shards at once must not tidy them at once.
     this.#tidiedAt = shared === undefined ? -Infinity : now() - HOUSEKEEPING_MS / 2;
-    this.gate = new Gate(store, clock, claim, {
+    this.gate = new Gate(shared?.writer ?? store, clock, claim, {
       writing: probe && (({ turns }) => {
         const startedAt = clock.now();
         return (commit) =>
@@ -195,8 +201,17 @@ export class Shard implements EntityHost {
 
   /** See {@linkcode EntityHost.again}. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown> {
-    // The original sender has its own timeout.
-    return this.routes.to(stream).send(stream, received, { timeout: Infinity, signal });
+    const { shared } = this.#options;
+    if (shared === undefined || this.gate.closed === undefined) {
+      // The original sender has its own timeout.
+      return this.actors.send(stream, received, { timeout: Infinity, signal });
+    }
+    // A tell or a step's result may rest on turns that the store has lost, so it goes back to its sender. Everybody who
+    // sends to a workflow waits for the answer, and can send again.
+    const isReturned = this.workflows.size > 0 || (received instanceof Delivery && received.origin.kind === "tell");
+    return isReturned
+      ? Promise.reject(closedError(stream, "its shard has moved"))
+      : shared.forward(stream, received, signal);
   }
 
   /** See {@linkcode EntityHost.isClosing}. */
@@ -224,7 +239,9 @@ export class Shard implements EntityHost {
   /** Stops projections and workflows, drains the actors, stores their changes, and releases a shared shard. */
   async close(): Promise<void> {
     this.#isLeaving = true;
-    await Promise.all([...this.projections.values()].map((projection) => projection[Symbol.asyncDispose]()));
+    const stopped = this.stopProjections();
+    // A slow consumer must not keep the actors of a shared shard from their next owner.
+    if (this.#options.shared === undefined) await stopped;
     this.#closeWorkflows();
     this.#nextTimer?.timer.cancel();
     this.#tells.close();
@@ -232,8 +249,15 @@ export class Shard implements EntityHost {
     this.#starts.close();
     await this.actors.close(this.#options.system);
     await this.gate.idle();
+    // A shard that was lost has been released.
+    if (this.gate.closed !== undefined) return;
     this.gate.close(new Error("The entities are closed"));
     await this.#options.shared?.release(this.gate.claim);
+  }
+
+  /** Starts no further batch of a projection, and resolves when the current ones are done. */
+  async stopProjections(): Promise<void> {
+    await Promise.all([...this.projections.values()].map((projection) => projection[Symbol.asyncDispose]()));
   }
 
   #closeWorkflows(): void {
@@ -266,6 +290,7 @@ export class Shard implements EntityHost {
     const options: SpawnOptions<AnyMessage> & Described = {
       strategy: SupervisorStrategy.resume,
       idleTimeout: isCrowded ? Math.min(kind.idleTimeout, CROWDED_IDLE_MS) : kind.idleTimeout,
+      ...this.#options.shared && { stopTimeout: HANDOVER_MS },
       [LABEL]: stream,
       [CLASS_NAME]: kind.className,
     };

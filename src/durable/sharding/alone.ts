@@ -4,29 +4,61 @@
  */
 
 import { MailboxClosedError } from "../../message_errors.ts";
+import { StoreError } from "../errors.ts";
+import { inUseError } from "../host/home.ts";
+import type { SharedStore } from "../store/shared_store.ts";
+import { newClaimId } from "../store/store.ts";
 import type { EntityNode, Peers } from "./peers.ts";
 
-/** The node's name in the store. It is fixed, so that the next process takes over the shards as if after a restart. */
+/** The names of such processes are this, a rank and a random id. Earlier versions used it without them. */
 const ALONE = "(alone)";
 
-/** A node without any others. */
-export const aloneNode: EntityNode = {
-  "~peers": (): Peers => {
-    const kinds = new Set<string>();
-    return {
-      self: ALONE,
-      isAlone: true,
-      ask: (node, request) => {
-        const text = `Cannot reach the node ${node}: this process is in no cluster`;
-        return Promise.reject(new MailboxClosedError(text, { target: node, messageType: request.type }));
-      },
-      trySend: () => "closed",
-      offer: (kind) => void kinds.add(kind),
-      withdraw: (kind) => void kinds.delete(kind),
-      hosts: (kind) => kinds.has(kind) ? [ALONE] : [],
-      isMember: (node) => node === ALONE,
-      hasEnded: () => false,
-      close: () => kinds.clear(),
-    };
-  },
-};
+/**
+ * Names this process so that it ranks above all others that use the store without a cluster. It treats those of a lower
+ * rank as ended, and so takes their shards, but never the other way round. So of any two, the same one stays.
+ *
+ * @param takeOver Whether other such processes may be running. If not, this one ranks below any that comes later.
+ * @throws {StoreError} While a cluster uses the store, because neither could reach the actors of the other.
+ */
+export async function aloneNode(store: SharedStore, takeOver: boolean): Promise<EntityNode> {
+  const id = newClaimId();
+  const unranked = `${ALONE} 0 ${id}`;
+  const { now, nodes } = await store.renewLease(unranked);
+  await store.endLease(unranked);
+  const others = nodes.filter((node) => node !== unranked);
+  const members = others.filter((node) => !node.startsWith(ALONE));
+  if (members.length > 0) {
+    const why = `the nodes ${members.join(", ")} use it. Pass Entities.open a node of their cluster`;
+    throw new StoreError("locked", `Cannot use ${store.name} without a node: ${why}`);
+  }
+  if (!takeOver && others.length > 0) throw inUseError(store.name);
+  // The clock of the store may have been set back since another process started.
+  const self = takeOver
+    ? `${ALONE} ${Math.max(Math.ceil(now), ...others.map((node) => rankOf(node) + 1), 1)} ${id}`
+    : unranked;
+  return { "~peers": () => peersOf(self) };
+}
+
+function peersOf(self: string): Peers {
+  const versions = new Map<string, number>();
+  return {
+    self,
+    isAlone: true,
+    ask: (node, request) => {
+      const text = `Cannot reach the node ${node}: this process is not in a cluster`;
+      return Promise.reject(new MailboxClosedError(text, { target: node, messageType: request.type }));
+    },
+    trySend: () => "closed",
+    offer: (kind, version) => void versions.set(kind, version),
+    withdraw: (kind) => void versions.delete(kind),
+    hosts: (kind) => new Map(versions.has(kind) ? [[self, versions.get(kind)!]] : []),
+    isMember: (node) => node.startsWith(ALONE),
+    hasEnded: (node) =>
+      node.startsWith(ALONE) && (rankOf(node) === rankOf(self) ? node < self : rankOf(node) < rankOf(self)),
+    close: () => versions.clear(),
+  };
+}
+
+function rankOf(node: string): number {
+  return Number(node.split(" ")[1] ?? 0);
+}

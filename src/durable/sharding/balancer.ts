@@ -4,14 +4,16 @@
  */
 
 import type { ClockTimer } from "../../clock.ts";
+import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import { ShardLostError } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import { type Hosting, Shard } from "../host/shard.ts";
-import { BEAT_MS, BEATS_PER_SEARCH, LEASE_MS, MOVING_SHARE, TAKES_MAX } from "../limits.ts";
+import { BEAT_MS, BEATS_PER_SEARCH, LAST_BATCH_MS, LEASE_MS, MOVING_SHARE, TAKES_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
+import type { Claim } from "../store/store.ts";
 import type { Stored } from "./claims.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import { shardsToGiveUp, shardsToTake } from "./moves.ts";
@@ -41,6 +43,10 @@ export class Balancer {
   #beats = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
+  /** The timeline of the store at that comparison. */
+  #timeline = "";
+  /** Shards that wait for their projections before they move. */
+  readonly #moving: Set<LocalShard | undefined> = new Set();
   #isLeaving = false;
   /** Since when non-members have been using the store; `Infinity` once that was reported. */
   #strangersSince: number | undefined;
@@ -63,14 +69,20 @@ export class Balancer {
   }
 
   /** The nodes that can own shards of a kind. A node without a lease is excluded, because it cannot serve actors. */
-  hostsOf(kind: string): readonly string[] {
+  hostsOf(kind: string): ReadonlyMap<string, number> {
     const { peers, stored } = this.#options;
     const { isLeaseExpired = false, living } = stored?.heartbeat ?? {};
-    return peers.hosts(kind).filter((node) => {
+    return new Map([...peers.hosts(kind)].filter(([node]) => {
       if (node === peers.self) return !this.#isLeaving && !isLeaseExpired;
       // If this node cannot reach the store, its list of living nodes is stale.
       return isLeaseExpired || living === undefined || living.has(node);
-    });
+    }));
+  }
+
+  /** A shard that this node had under `claim` was lost. */
+  lost(claim: Claim, { isWentBack }: ShardLostError): void {
+    this.#needsReconcile = true;
+    if (isWentBack) this.#loseAll(({ timeline }) => timeline === claim.timeline);
   }
 
   /** A node has come or gone. */
@@ -79,7 +91,7 @@ export class Balancer {
     this.updatePlaces();
     if (stored === undefined || this.#isLeaving) return;
     const { living } = stored.heartbeat;
-    const isNew = [...hosted.keys()].some((kind) => peers.hosts(kind).some((node) => !living.has(node)));
+    const isNew = [...hosted.keys()].some((kind) => peers.hosts(kind).keys().some((node) => !living.has(node)));
     // A new node counts as a host only once the store lists it, so ask the store now.
     if (isNew) stored.heartbeat.beat().then(() => this.#balance());
   }
@@ -101,15 +113,15 @@ export class Balancer {
     this.#isLeaving = true;
     this.updatePlaces();
     const { kinds, shards } = this.#options;
-    const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
-    const moves = [...kinds].flatMap(([name, { own }]) =>
-      own.held.map((index) =>
+    const moves = [...kinds].flatMap(([name, { own }]) => {
+      const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
+      return own.held.map((index) =>
         few.run(async () => {
-          await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
+          if (own.has(index)) await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
           await this.#giveUp(name, index);
         })
-      )
-    );
+      );
+    });
     try {
       await Promise.all(moves);
       await Promise.all(kinds.values().map(({ own }) => own.ended()));
@@ -119,30 +131,56 @@ export class Balancer {
   }
 
   #balance(): void {
-    const { peers: { self }, kinds, stored } = this.#options;
+    const { peers, kinds, stored } = this.#options;
+    const { heartbeat } = stored!;
     this.updatePlaces();
-    if (stored!.heartbeat.isLeaseExpiring) this.#stopInMemory();
+    this.#stopInMemory();
+    this.#loseAll((claim) => heartbeat.isOutdated(claim));
     if (this.#isLeaving) return;
     this.#lookForStrangers();
     for (const [name, { own, places, stableMs }] of kinds) {
-      const { open, leaving } = own;
-      for (const index of shardsToGiveUp({ self, places }, { open, leaving, stableMs })) {
-        this.#giveUp(name, index).catch(ignore("A later round retries"));
+      const open = own.open.filter((index) => !this.#moving.has(own.get(index)));
+      const leaving = own.leaving + own.open.length - open.length;
+      for (const index of shardsToGiveUp({ self: peers.self, places }, { open, leaving, stableMs })) {
+        this.#move(name, index).catch(ignore("A later round retries"));
       }
     }
-    if (!this.#needsReconcile && ++this.#beats % BEATS_PER_SEARCH !== 0) return;
+    // A process without a cluster has no other way to learn soon that it was replaced.
+    const hasRival = peers.isAlone && heartbeat.living.size > 1;
+    const isDue = ++this.#beats % BEATS_PER_SEARCH === 0 || hasRival || heartbeat.timeline !== this.#timeline;
+    if (!this.#needsReconcile && !isDue) return;
     this.#needsReconcile = false;
+    this.#timeline = heartbeat.timeline;
     this.#reconcile().catch(() => {
       this.#needsReconcile = true;
     });
   }
 
-  /** The lease is running out, and ordinary actors must have ended here before others may start them. */
+  /** Ordinary actors must have ended here before the lease runs out, when others may start them. */
   #stopInMemory(): void {
+    const { isLeaseExpiring } = this.#options.stored!.heartbeat;
+    for (const { own } of this.#options.kinds.values()) {
+      own.dropClosed();
+      for (const index of isLeaseExpiring ? own.open : []) {
+        const shard = own.get(index);
+        if (shard instanceof InMemoryShard) own.lost(index, shard);
+      }
+    }
+  }
+
+  /**
+   * Drops shards after the store may have gone back in time. Even one whose own turns are all there may depend on
+   * others that are gone, such as the turn that handled its tell. Taken anew, it reads everything from the store.
+   */
+  #loseAll(isAffected: (claim: Claim) => boolean): void {
+    let error: ShardLostError | undefined;
     for (const { own } of this.#options.kinds.values()) {
       for (const index of own.open) {
         const shard = own.get(index);
-        if (shard instanceof InMemoryShard) own.lost(index, shard);
+        if (!(shard instanceof Shard && isAffected(shard.gate.claim))) continue;
+        shard.gate.lose(
+          error ??= new ShardLostError("The store has restarted or failed over, and may have lost changes"),
+        );
       }
     }
   }
@@ -172,16 +210,17 @@ export class Balancer {
     const before = [...kinds].map(([name, kind]) => {
       return { name, kind, held: new Map(kind.own.held.map((index) => [index, kind.own.get(index)])) };
     });
-    const owned = await store.owned([...hosted.keys()]);
+    const owned = Map.groupBy(await store.owned([...hosted.keys()]), ({ kind }) => kind);
     const hasEnded = (node: string) => peers.hasEnded(node);
-    for (const { name, kind: { own, places }, held } of before) {
-      const rows = owned.filter(({ kind }) => kind === name);
-      for (const { index, owner } of rows) {
-        const shard = held.get(index);
-        if (owner !== peers.self && shard !== undefined && shard === own.get(index)) this.#drop(name, index, shard);
+    for (const { name, kind, held } of before) {
+      const rows = owned.get(name) ?? [];
+      kind.setVersions(rows.filter(({ index }) => !kind.own.has(index)));
+      const { own, places } = kind;
+      const ours = new Set(rows.flatMap(({ index, owner }) => owner === peers.self ? index : []));
+      for (const [index, shard] of held) {
+        if (!ours.has(index) && shard !== undefined && shard === own.get(index)) this.#drop(name, index, shard);
       }
-      // Processes without a cluster share one name. If the older one left a shard unused, it would later take that from
-      // its successor, which would then close. So each of them takes all shards.
+      // A process without a cluster takes all shards, so that its predecessor keeps none.
       const wanted = peers.isAlone
         ? places.map((owner, index) => ({ kind: name, index, epoch: 0, owner, version: 0 }))
         : rows;
@@ -195,10 +234,10 @@ export class Balancer {
   /** Ends the actors of a shard that is open here, although the store does not name this node as its owner. */
   #drop(name: string, index: number, shard: LocalShard): void {
     const { context: { emit }, kinds } = this.#options;
-    const error = new ShardLostError("The store no longer names this node as the owner of the shard", false);
+    const error = new ShardLostError("The store no longer names this node as the owner of the shard");
     this.#needsReconcile = true;
     // A gate that closes reports the loss itself.
-    if (shard instanceof Shard) return shard.gate.close(error);
+    if (shard instanceof Shard) return shard.gate.lose(error);
     emit({ kind: "shard-lost", entity: name, shard: index, error });
     kinds.get(name)!.own.lost(index, shard);
   }
@@ -225,13 +264,30 @@ export class Balancer {
     }
   }
 
+  /** Gives a shard up once its projections have stopped, so that the next owner does not repeat their last batch. */
+  async #move(name: string, index: number): Promise<void> {
+    const { context: { clock }, kinds } = this.#options;
+    const { own } = kinds.get(name)!;
+    const shard = own.get(index);
+    if (shard instanceof Shard && shard.projections.size > 0) {
+      this.#moving.add(shard);
+      await waitAtMost(clock, LAST_BATCH_MS, shard.stopProjections());
+      this.#moving.delete(shard);
+    }
+    if (own.get(index) === shard) await this.#giveUp(name, index);
+  }
+
   async #giveUp(name: string, index: number): Promise<void> {
     const { context: { emit }, peers, kinds } = this.#options;
-    const { own, places } = kinds.get(name)!;
-    const to = places[index];
-    await own.giveUp(index, to);
+    const kind = kinds.get(name)!;
+    if (kind.own.get(index) === undefined) return;
+    const to = kind.places[index];
+    await kind.own.giveUp(index, to);
     emit({ kind: "shard-given-up", entity: name, shard: index, to });
     // Notify the next owner, so that timers and workflows continue without waiting for a message.
-    if (to !== undefined) peers.trySend(to, { type: "released", kind: name, index });
+    if (to === peers.self) this.#needsReconcile = true;
+    else if (to !== undefined) {
+      peers.trySend(to, { type: "released", kind: name, index, version: kind.versionOf(index) });
+    }
   }
 }

@@ -4,7 +4,8 @@
  */
 
 import { Semaphore } from "../../internal/semaphore.ts";
-import { ShardLostError } from "../host/gate.ts";
+import { StoreError } from "../errors.ts";
+import { ShardLostError, type Writer } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import type { HistoryStore } from "../host/projection.ts";
@@ -15,9 +16,11 @@ import { shardOf } from "../store/shard_of.ts";
 import type { SharedShard, SharedStore } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import { InMemoryShard } from "./in_memory_shard.ts";
+import { InMemoryShard, type Tenure } from "./in_memory_shard.ts";
+import type { Orphan } from "./moves.ts";
 import type { Elsewhere, LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
+import type { ShardedKind } from "./sharded_kind.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
 
 /** The shared store, and this node's heartbeat to it. */
@@ -36,9 +39,23 @@ export interface ClaimsOptions {
   /** Routes messages to any actor, on any node. */
   readonly routes: Routes;
   readonly projections: Iterable<ShardedProjection>;
-  /** Called when this node can no longer write one of its shards. */
-  readonly lost: (kind: string, index: number, shard: LocalShard, cause: ShardLostError) => void;
+  /** Called when this node can no longer write a shard that it had under `claim`. */
+  readonly lost: (claim: Claim, error: ShardLostError) => void;
+  /** Called when a process without a cluster finds that a later one has taken the store. */
+  readonly replaced: (error: StoreError) => void;
 }
+
+/**
+ * The version of this node's code for a kind. It counts from 1, so that nodes which offer none, and cannot read all
+ * that this one writes, are the oldest.
+ */
+export function versionOf(hosting: Hosting | KeyedKind): number {
+  if (hosting instanceof KeyedKind) return 1;
+  return "codes" in hosting ? hosting.codes.length : hosting.version + 1;
+}
+
+/** Without a store, the placement alone says who has a shard. */
+const WITHOUT_STORE: Tenure = { holds: () => true, release: () => Promise.resolve() };
 
 /** Claims shards in the store, and opens them. */
 export class Claims {
@@ -50,34 +67,59 @@ export class Claims {
     this.#options = options;
   }
 
-  /** Takes a shard, unless somebody else has it. `over` is the epoch of an owner that has ended. */
-  async take(hosting: Hosting | KeyedKind, index: number, over?: number): Promise<LocalShard | Elsewhere> {
-    const { context: { emit }, peers, stored } = this.#options;
+  /** Takes a shard, unless somebody else has it. */
+  async take(
+    kind: ShardedKind,
+    hosting: Hosting | KeyedKind,
+    { index, over }: Orphan,
+  ): Promise<LocalShard | Elsewhere> {
+    const { context: { emit }, peers, stored, replaced } = this.#options;
     const { name } = hosting;
-    if (stored === undefined) return this.#openInMemory(hosting as KeyedKind, index, () => Promise.resolve());
-    const shard = stored.store.shard(name, index);
-    let taken = await shard.take(peers.self, { over });
+    if (stored === undefined) return this.#openInMemory(hosting as KeyedKind, index, WITHOUT_STORE);
+    const { store, heartbeat } = stored;
+    if (heartbeat.isLeaseExpired) await heartbeat.checkLease();
+    const holds = heartbeat.watchLease();
+    const shard = store.shard(name, index);
+    // In-memory actors leave no data behind, so any host can have them.
+    const terms = hosting instanceof KeyedKind
+      ? { isNewest: true }
+      : { version: versionOf(hosting), isNewest: kind.isNewest(versionOf(hosting)) };
+    let taken = await shard.take(peers.self, { ...terms, over });
     if (taken.owner !== undefined && peers.hasEnded(taken.owner)) {
-      taken = await shard.take(peers.self, { over: taken.epoch });
+      taken = await shard.take(peers.self, { ...terms, over: taken.epoch });
     }
-    const { claim } = taken;
-    if (claim === undefined) return { owner: taken.owner };
+    kind.setVersions([{ index, version: taken.version }]);
+    const { claim, owner } = taken;
+    if (peers.isAlone && owner !== undefined && !peers.hasEnded(owner)) {
+      replaced(new StoreError("locked", `Another process has taken over ${store.name}: ${owner}`));
+    }
+    if (claim === undefined) return { owner };
     emit({ kind: "shard-taken", entity: name, shard: index });
-    if (!(hosting instanceof KeyedKind)) return this.#openDurable(hosting, index, claim);
-    return this.#openInMemory(hosting, index, () => stored.heartbeat.release(shard, claim));
+    if (!(hosting instanceof KeyedKind)) return this.#openDurable(kind, hosting, index, claim);
+    return this.#openInMemory(hosting, index, { holds, release: () => heartbeat.release(shard, claim) });
   }
 
-  #openInMemory(kind: KeyedKind, index: number, release: () => Promise<void>): InMemoryShard {
+  #openInMemory(kind: KeyedKind, index: number, tenure: Tenure): InMemoryShard {
     const { context, shards } = this.#options;
-    return new InMemoryShard(context, kind, (key) => shardOf(key, shards) === index, release);
+    return new InMemoryShard(context, kind, (key) => shardOf(key, shards) === index, tenure);
   }
 
-  #openDurable(hosting: Hosting, index: number, claim: Claim): Shard {
-    const { context, stored, shards, routes, projections, lost } = this.#options;
+  #openDurable(kind: ShardedKind, hosting: Hosting, index: number, claim: Claim): Shard {
+    const { context, peers, stored, shards, routes, projections, lost } = this.#options;
     const { store, heartbeat } = stored!;
     const shard = store.shard(hosting.name, index);
     const dueTimers = this.#dueTimers.get(hosting.name) ?? new Semaphore(TIMERS_MAX);
     this.#dueTimers.set(hosting.name, dueTimers);
+    const renewAndCommit: Writer["commit"] = async (claim, batch) => {
+      try {
+        await heartbeat.checkLease();
+      } catch (cause) {
+        // Other nodes take the shard now, and get its messages. A process without a cluster keeps it.
+        if (!peers.isAlone) opened.gate.lose(new ShardLostError("The lease of this node has run out", { cause }));
+        return { kind: "failed", error: cause };
+      }
+      return await shard.commit(claim, batch);
+    };
     const opened: Shard = new Shard({
       ...context,
       store: shard,
@@ -87,15 +129,26 @@ export class Claims {
         id: shard.id,
         routes,
         dueTimers,
-        history: historyOf(shard, index, shards),
+        history: historyOf(shard, index, shards, () => opened.gate.claim),
+        writer: {
+          commit: (claim, batch) =>
+            heartbeat.isLeaseExpired ? renewAndCommit(claim, batch) : shard.commit(claim, batch),
+          settle: (claim) => shard.settle(claim),
+        },
+        forward: (stream, received, signal) => kind.forward(stream, received, signal),
         release: (last) => heartbeat.release(shard, last),
       },
       closed: (cause) => {
-        if (cause instanceof ShardLostError) lost(hosting.name, index, opened, cause);
+        if (!(cause instanceof ShardLostError)) return;
+        context.emit({ kind: "shard-lost", entity: hosting.name, shard: index, error: cause });
+        // The store may still name this node, and the actors cannot end before another one has their messages.
+        heartbeat.release(shard, opened.gate.claim);
+        kind.own.lost(index, opened);
+        lost(claim, cause);
       },
     });
     opened.host(hosting);
-    for (const projection of projections) if (projection.kind === hosting.name) projection.add(opened);
+    for (const projection of projections) if (projection.kind === hosting.name) projection.add(index, opened);
     return opened;
   }
 }
@@ -104,7 +157,7 @@ export class Claims {
  * One shard's events, for projections. A projection covers all shards, so ids are mapped to be unique across shards
  * while keeping their order within each.
  */
-function historyOf(store: SharedShard, index: number, shards: number): HistoryStore {
+function historyOf(store: SharedShard, index: number, shards: number, claim: () => Claim): HistoryStore {
   const outside = (id: number) => id * shards + index;
   const inside = (id: number) => Math.floor(id / shards);
   return {
@@ -113,6 +166,11 @@ function historyOf(store: SharedShard, index: number, shards: number): HistorySt
       return { events: events.map((event) => ({ ...event, id: outside(event.id) })), lastId: outside(lastId), isLast };
     },
     cursor: async (projection) => outside(await store.cursor(projection)),
-    moveCursor: (projection, id) => store.moveCursor(projection, inside(id)),
+    moveCursor: async (projection, id) => {
+      // Settling a commit replaces the claim, and the store ignores a cursor that comes with the previous one.
+      for (let used: Claim | undefined; used?.id !== claim().id;) {
+        await store.moveCursor(projection, inside(id), used = claim());
+      }
+    },
   };
 }

@@ -5,6 +5,7 @@
 
 import type { Clock } from "../../clock.ts";
 import { ignore } from "../../internal/ignore.ts";
+import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import { LEASE_MS } from "../limits.ts";
 import type { Lease, SharedShard, SharedStore } from "../store/shared_store.ts";
@@ -18,8 +19,15 @@ export class Heartbeat {
   readonly #emit: (event: DurableEvent) => void;
   #living: ReadonlySet<string> = new Set();
   #renewedAt = -Infinity;
-  #isBeating = false;
-  #isSilent = false;
+  /** Counts how often the lease was renewed after it had run out. */
+  #lapses = 0;
+  #timeline = "";
+  readonly #pastTimelines: Set<string | undefined> = new Set();
+  #beating: Promise<void> | undefined;
+  /** Set from a failed call to the store until the next heartbeat succeeds. */
+  #outage: { readonly error: unknown } | undefined;
+  /** The releases that the store has not confirmed, by the id of the shard. */
+  readonly #unreleased: Map<string, { readonly shard: SharedShard; readonly claim: Claim }> = new Map();
   /** The offset from the local clock to the store's time. */
   #ahead = 0;
   #latest = -Infinity;
@@ -37,13 +45,16 @@ export class Heartbeat {
     return this.#living;
   }
 
-  /** Releases a shard. If the store does not answer, the lease expires or the balancer finds the shard later. */
+  /** Releases a shard. If the store does not answer, that is repeated after the next heartbeat. */
   async release(shard: SharedShard, claim: Claim): Promise<void> {
-    if (this.#isSilent) return;
+    const release = { shard, claim };
+    this.#unreleased.set(shard.id, release);
+    if (this.#outage !== undefined) return;
     try {
       await shard.release(claim);
+      if (this.#unreleased.get(shard.id) === release) this.#unreleased.delete(shard.id);
     } catch (error) {
-      this.failed(error);
+      this.#failed(error);
     }
   }
 
@@ -57,6 +68,35 @@ export class Heartbeat {
     return this.#clock.now() - this.#renewedAt >= LEASE_MS / 2;
   }
 
+  /**
+   * Resolves when this node has a lease, which it renews if necessary. Without one it must not answer: the store that
+   * it reaches may be a former primary, while other nodes go on with its shards on the new one.
+   */
+  async checkLease(): Promise<void> {
+    // A heartbeat that is pending may have been sent too long ago to count.
+    if (this.isLeaseExpired) await this.#beating;
+    if (this.isLeaseExpired) await this.#beatOnce();
+    if (!this.isLeaseExpired) return;
+    const text = `Cannot use ${this.#store.name}: it did not renew the lease of this node within ${LEASE_MS} ms`;
+    throw this.#outage?.error ?? new StoreError("unreachable", text);
+  }
+
+  /** Returns a function that says whether the lease has held without a gap from now on. */
+  watchLease(): () => boolean {
+    const lapses = this.#lapses;
+    return () => this.#lapses === lapses && !this.isLeaseExpired;
+  }
+
+  /** Whether the store has left the timeline of a claim. */
+  isOutdated({ timeline }: Claim): boolean {
+    return this.#pastTimelines.has(timeline);
+  }
+
+  /** The timeline of the store at the last heartbeat. */
+  get timeline(): string {
+    return this.#timeline;
+  }
+
   /** The time of the store in ms since 1970. It never goes back. */
   now(): number {
     return this.#latest = Math.max(this.#latest, this.#ahead + this.#clock.now());
@@ -65,39 +105,12 @@ export class Heartbeat {
   /** Sends the first heartbeat. It rejects where the store cannot be used. */
   async begin(): Promise<void> {
     const askedAt = this.#clock.now();
-    this.#take(await this.#store.renewLease(this.#node), askedAt);
+    this.#renewed(await this.#store.renewLease(this.#node), askedAt);
   }
 
   /** Sends a heartbeat, unless the previous one is still pending. */
   async beat(): Promise<void> {
-    if (this.#isBeating) return;
-    this.#isBeating = true;
-    const startedAt = this.#clock.now();
-    try {
-      // Where statements arrive and answers do not, heartbeats would renew the lease of a node that cannot work.
-      // So a read has to succeed first.
-      if (this.isLeaseExpired) await this.#store.owned([]);
-      this.#take(await this.#store.renewLease(this.#node), startedAt);
-      this.answered();
-    } catch (error) {
-      this.failed(error);
-    } finally {
-      this.#isBeating = false;
-    }
-  }
-
-  /** Records a failed call to the store; reported once per outage. */
-  failed(error: unknown): void {
-    if (this.#isSilent) return;
-    this.#isSilent = true;
-    this.#emit({ kind: "store-silent", error });
-  }
-
-  /** The store has answered. */
-  answered(): void {
-    if (!this.#isSilent) return;
-    this.#isSilent = false;
-    this.#emit({ kind: "store-answers" });
+    if (this.#beating === undefined) await this.#beatOnce();
   }
 
   /** The node ends: others can take its shards at once. */
@@ -105,10 +118,39 @@ export class Heartbeat {
     await this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
   }
 
+  #beatOnce(): Promise<void> {
+    return this.#beating ??= this.#renew().finally(() => this.#beating = undefined);
+  }
+
+  async #renew(): Promise<void> {
+    const startedAt = this.#clock.now();
+    try {
+      // Where statements arrive and answers do not, heartbeats would renew the lease of a node that cannot work.
+      // So a read has to succeed first.
+      if (this.isLeaseExpired) await this.#store.owned([]);
+      this.#renewed(await this.#store.renewLease(this.#node), startedAt);
+      if (this.#outage === undefined) return;
+      this.#outage = undefined;
+      this.#emit({ kind: "store-answers" });
+      for (const { shard, claim } of [...this.#unreleased.values()]) this.release(shard, claim);
+    } catch (error) {
+      this.#failed(error);
+    }
+  }
+
+  /** Records a failed call to the store, and reports the first one of an outage. */
+  #failed(error: unknown): void {
+    if (this.#outage === undefined) this.#emit({ kind: "store-silent", error });
+    this.#outage = { error };
+  }
+
   /** The lease counts from when the store was asked: it cannot have begun earlier. */
-  #take({ now, nodes }: Lease, askedAt: number): void {
+  #renewed({ now, nodes, timeline }: Lease, askedAt: number): void {
+    if (this.isLeaseExpired) this.#lapses++;
     this.#renewedAt = askedAt;
     this.#ahead = now - this.#clock.now();
     this.#living = new Set(nodes);
+    this.#pastTimelines.add(this.#timeline).delete(timeline);
+    this.#timeline = timeline;
   }
 }

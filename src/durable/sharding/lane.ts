@@ -135,8 +135,7 @@ export class Lane<in out T> {
     if (this.#next?.to !== to) this.#approach(to);
     const next = this.#next!;
     if (!next.isConfirmed) return false;
-    // Messages to the previous node may still bounce. A local shard that was lost forwards its messages through this
-    // lane, so those would wait for themselves.
+    // Messages to the previous node may still bounce. The locator has waited for those to a local shard.
     if (this.#inFlight.values().some((place) => place !== to && !this.#locator.isLocal(place))) {
       next.timer ??= this.#clock.schedule(STRAGGLERS_MS, () => {
         this.#setCurrent(to);

@@ -34,7 +34,7 @@ export function shardsToGiveUp(
 /** A shard to take; `over` is the epoch of an owner that has ended. */
 export interface Orphan {
   readonly index: number;
-  readonly over?: number;
+  readonly over?: number | undefined;
 }
 
 /**

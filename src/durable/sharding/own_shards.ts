@@ -12,6 +12,8 @@ export interface LocalShard {
   readonly actors: LivingActors;
   /** Runs an operation on a workflow. */
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
+  /** Whether, once it is lost, its actors pass their messages on to the next owner. Otherwise they handle them. */
+  readonly forwards: boolean;
   /** Whether it takes messages. */
   readonly isOpen: boolean;
   /** Stops accepting messages, drains the actors, and releases the shard for other nodes. */
@@ -27,7 +29,11 @@ export interface Elsewhere {
 
 type Held =
   | { readonly kind: "open"; readonly shard: LocalShard }
-  | { readonly kind: "taking" | "leaving"; readonly done: Promise<LocalShard | Elsewhere> };
+  | {
+    readonly kind: "taking" | "leaving";
+    readonly shard?: LocalShard;
+    readonly done: Promise<LocalShard | Elsewhere>;
+  };
 
 /** What {@linkcode OwnShards} need. */
 export interface OwnShardsOptions {
@@ -43,6 +49,8 @@ export class OwnShards {
   readonly #held: Map<number, Held> = new Map();
   /** Those that were lost, and whose actors have not ended yet. */
   readonly #ending: Set<Promise<void>> = new Set();
+  /** Resolves when the lost shards of an index have passed on all of their messages. */
+  readonly #forwarding: Map<number, Promise<unknown>> = new Map();
 
   constructor(options: OwnShardsOptions) {
     this.#options = options;
@@ -79,27 +87,36 @@ export class OwnShards {
    * owner that has ended. Callers share one promise, so that their messages continue in the order of arrival.
    */
   take(index: number, over?: number): Promise<LocalShard | Elsewhere> {
+    this.#dropIfClosed(index);
     const held = this.#held.get(index);
-    // One that was lost just now is taken anew.
-    if (held?.kind === "open" && held.shard.isOpen) return Promise.resolve(held.shard);
-    if (held !== undefined && held.kind !== "open") return held.done;
-    return this.#hold(index, "taking", this.#options.claim(index, over));
+    if (held !== undefined) return held.kind === "open" ? Promise.resolve(held.shard) : held.done;
+    return this.#hold(index, this.#options.claim(index, over));
   }
 
   /** Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent there. */
   async giveUp(index: number, next: string | undefined): Promise<void> {
     const shard = this.get(index);
-    if (shard !== undefined) await this.#hold(index, "leaving", shard.close().then(() => ({ owner: next })));
+    if (shard !== undefined) await this.#hold(index, shard.close().then(() => ({ owner: next })), shard);
   }
 
-  /** Drops a shard that has another owner or cannot be written. Its actors pass on their queued messages, and end. */
+  /** Drops a shard that has another owner or cannot be written, also during its handover. Its actors then end. */
   lost(index: number, shard: LocalShard): void {
-    const held = this.#held.get(index);
-    const isKnown = held?.kind === "open" && held.shard === shard;
-    if (isKnown) this.#held.delete(index);
+    const isHeld = this.#held.get(index)?.shard === shard;
+    if (isHeld) this.#held.delete(index);
     const ending = shard.close().finally(() => this.#ending.delete(ending));
     this.#ending.add(ending);
-    if (isKnown) this.#options.settled(index, undefined);
+    if (shard.forwards) this.#awaitForwarding(index, ending);
+    if (isHeld) this.#options.settled(index, undefined);
+  }
+
+  /** Pending while a lost shard passes its messages on. Later messages wait for it, so that they do not overtake. */
+  forwarding(index: number): Promise<unknown> | undefined {
+    return this.#forwarding.get(index);
+  }
+
+  /** Drops the in-memory shards whose lease has lapsed. */
+  dropClosed(): void {
+    for (const index of this.#held.keys()) this.#dropIfClosed(index);
   }
 
   /** Resolves when the actors of all that were lost have ended. */
@@ -107,25 +124,38 @@ export class OwnShards {
     await Promise.all(this.#ending);
   }
 
-  #hold(
-    index: number,
-    kind: "taking" | "leaving",
-    change: Promise<LocalShard | Elsewhere>,
-  ): Promise<LocalShard | Elsewhere> {
-    const done = this.#settle(index, change);
-    this.#held.set(index, { kind, done });
-    return done;
+  #dropIfClosed(index: number): void {
+    const held = this.#held.get(index);
+    if (held?.kind === "open" && !held.shard.isOpen) this.lost(index, held.shard);
   }
 
-  async #settle(index: number, change: Promise<LocalShard | Elsewhere>): Promise<LocalShard | Elsewhere> {
-    let result: LocalShard | Elsewhere = { owner: undefined };
-    try {
-      return result = await change;
-    } finally {
-      // The shard may already have been lost again while it was opening.
+  #awaitForwarding(index: number, ending: Promise<void>): void {
+    const all = Promise.allSettled([this.#forwarding.get(index), ending]).then(() => {
+      if (this.#forwarding.get(index) !== all) return;
+      this.#forwarding.delete(index);
+      this.#options.settled(index, undefined);
+    });
+    this.#forwarding.set(index, all);
+  }
+
+  /** Holds the place of a shard while it is taken or, with `leaving`, given up. */
+  #hold(index: number, change: Promise<LocalShard | Elsewhere>, leaving?: LocalShard): Promise<LocalShard | Elsewhere> {
+    const settle = (result: LocalShard | Elsewhere): LocalShard | Elsewhere => {
+      // It was lost during its handover, and may have been taken again since.
+      if (this.#held.get(index) !== held) return result;
+      // It may also have been lost while it was opening.
       if (result.isOpen) this.#held.set(index, { kind: "open", shard: result });
       else this.#held.delete(index);
+      if (result.isOpen === false) this.lost(index, result);
       this.#options.settled(index, result.isOpen === undefined ? result : undefined);
-    }
+      return result;
+    };
+    const done = change.then(settle, (error) => {
+      settle({ owner: undefined });
+      throw error;
+    });
+    const held: Held = leaving === undefined ? { kind: "taking", done } : { kind: "leaving", shard: leaving, done };
+    this.#held.set(index, held);
+    return done;
   }
 }

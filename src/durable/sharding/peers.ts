@@ -28,8 +28,10 @@ export type PeerRequest =
   }
   /** See `Operation`. */
   | { readonly type: "operate"; readonly stream: string; readonly operation: Operation }
-  /** The sender has released a shard that the receiver should take. */
-  | { readonly type: "released"; readonly kind: string; readonly index: number };
+  /** Whether the receiver has a shard, which it takes if it can. Hosts of version 0 do not understand this. */
+  | { readonly type: "owns"; readonly kind: string; readonly index: number }
+  /** The sender has released a shard of this version, which the receiver should take. */
+  | { readonly type: "released"; readonly kind: string; readonly index: number; readonly version?: number };
 
 /** The context of an incoming request. */
 export interface Call {
@@ -66,7 +68,7 @@ export interface AskOptions extends SendOptions {
 export interface Peers {
   /** What this node is called; it is the same after a restart. */
   readonly self: string;
-  /** Whether this process has no cluster. Another process that takes a shard has then taken over the whole store. */
+  /** Whether this process has no cluster. A later process that takes a shard has then taken over the whole store. */
   readonly isAlone: boolean;
   /**
    * Asks a node. It rejects with a `MessageError` where there is no answer, whose `outcome` says whether the request
@@ -75,12 +77,12 @@ export interface Peers {
   ask(node: string, request: PeerRequest, options: AskOptions): Promise<PeerResponse>;
   /** Tells a node if there is room now. */
   trySend(node: string, request: PeerRequest): TrySendResult;
-  /** Lets others know that this node hosts a kind. */
-  offer(kind: string): void;
+  /** Lets others know that this node hosts a kind, with code of a version above 0. */
+  offer(kind: string, version: number): void;
   /** Announces that this node no longer hosts a kind. */
   withdraw(kind: string): void;
-  /** The living nodes that host a kind, this one included. */
-  hosts(kind: string): readonly string[];
+  /** The living nodes that host a kind, this one included, with their versions: 0 for a node that names none. */
+  hosts(kind: string): ReadonlyMap<string, number>;
   /** Whether a node is a member of this cluster, or was one lately. */
   isMember(node: string): boolean;
   /** Whether a node has ended for certain: one that is only silent may still answer others. */
@@ -92,6 +94,6 @@ export interface Peers {
 /** The peers that a node has; `listener` hears of them from now on. */
 export function openPeers(node: EntityNode, listener: PeersListener): Peers {
   const open: unknown = node?.["~peers"];
-  if (typeof open !== "function") throw new TypeError("Cannot use this as a node: make a ClusterNode");
+  if (typeof open !== "function") throw new TypeError("The node option is not a node: pass a ClusterNode");
   return open(listener);
 }

@@ -4,15 +4,15 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
+import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { runtimeOf } from "../../system.ts";
-import { StoreError } from "../errors.ts";
 import type { EntitiesHome, HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "../host/projection.ts";
 import { type Hosting, Shard } from "../host/shard.ts";
 import { durableStoresOf, type ShardOwners } from "../inspection.ts";
-import { SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
+import { LAST_BATCH_MS, SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import type { KeyRange, ProjectionStore } from "../store/store.ts";
@@ -20,7 +20,7 @@ import { kindOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import { Balancer } from "./balancer.ts";
-import { Claims, type Stored } from "./claims.ts";
+import { Claims, type Stored, versionOf } from "./claims.ts";
 import { Heartbeat } from "./heartbeat.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
 import type { LocalShard } from "./own_shards.ts";
@@ -62,12 +62,8 @@ export class ShardedHome implements EntitiesHome {
     this.#shards = shards;
     this.#claims = new Claims({
       ...{ context, peers, stored, shards, routes: this, projections: this.#projections },
-      lost: (kind, index, shard, error) => {
-        context.emit({ kind: "shard-lost", entity: kind, shard: index, error });
-        // First of all, so that the shard is not taken back.
-        if (peers.isAlone && error.isTaken) this.#supersede(error);
-        this.#kind(kind).own.lost(index, shard);
-      },
+      lost: (claim, error) => this.#balancer.lost(claim, error),
+      replaced: (error) => this.#supersede(error),
     });
     this.#balancer = new Balancer({ context, peers, stored, shards, kinds: this.#kinds, hosted: this.#hosted });
   }
@@ -77,7 +73,6 @@ export class ShardedHome implements EntitiesHome {
     const home = new ShardedHome(context, node, store);
     try {
       await home.#stored?.heartbeat.begin();
-      home.#checkAlone();
     } catch (error) {
       home.#peers.close();
       throw error;
@@ -120,9 +115,13 @@ export class ShardedHome implements EntitiesHome {
       this.#projections.delete(projection);
       plan.closed();
     };
-    const projection = new ShardedProjection({ ...plan, closed });
+    const projection = new ShardedProjection({ ...plan, closed }, this.#stored!.store, this.#context.clock);
     this.#projections.add(projection);
-    for (const shard of this.shards) if (shard.kinds.has(plan.kind)) projection.add(shard);
+    const { own } = this.#kind(plan.kind);
+    for (const index of own.open) {
+      const shard = own.get(index);
+      if (shard instanceof Shard) projection.add(index, shard);
+    }
     return projection;
   }
 
@@ -135,7 +134,10 @@ export class ShardedHome implements EntitiesHome {
   }
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
-    if (!(this.#hosted.get(kind) instanceof KeyedKind)) return await this.#stored?.store.keys(kind, range) ?? [];
+    if (!(this.#hosted.get(kind) instanceof KeyedKind)) {
+      await this.#stored?.heartbeat.checkLease();
+      return await this.#stored?.store.keys(kind, range) ?? [];
+    }
     const shards = this.#open(kind).filter((shard) => shard instanceof InMemoryShard);
     return keysIn(shards.flatMap(({ actors }) => actors.keys(range)), range);
   }
@@ -146,12 +148,15 @@ export class ShardedHome implements EntitiesHome {
   }
 
   async #close(): Promise<void> {
+    const stopped = Promise.all([...this.#projections].map((projection) => projection[Symbol.asyncDispose]()));
+    // The actors go on meanwhile. A consumer that needs longer is waited for after the handover.
+    if (this.#projections.size > 0) await waitAtMost(this.#context.clock, LAST_BATCH_MS, stopped);
     this.#isLeaving = true;
     this.#shown?.[Symbol.dispose]();
     for (const name of this.#hosted.keys()) this.#peers.withdraw(name);
     await this.#balancer.leave();
-    await Promise.all([...this.#projections].map((projection) => projection[Symbol.asyncDispose]()));
     await this.#stored?.heartbeat.end();
+    await stopped;
     await Promise.all(this.#kinds.values().map((kind) => kind.flush()));
     this.#closeKinds();
     this.#peers.close();
@@ -162,17 +167,9 @@ export class ShardedHome implements EntitiesHome {
     for (const kind of this.#kinds.values()) kind.close();
   }
 
-  /** Refuses a process without a node while a cluster uses the store: neither could reach the actors of the other. */
-  #checkAlone(): void {
-    const others = [...this.#stored?.heartbeat.living ?? []].filter((node) => node !== this.#peers.self);
-    if (!this.#peers.isAlone || others.length === 0) return;
-    const text = `Cannot use ${this.name} alone: the nodes ${others.join(", ")} do so. Give Entities.open a node, too`;
-    throw new StoreError("locked", text);
-  }
-
   /** Closes these entities because another process, such as a replacement, has taken over the store. */
   #supersede(error: unknown): void {
-    if (this.#isLeaving) return;
+    if (this.#isClosed) return;
     this.#context.emit({ kind: "closed", error });
     this.#closeKinds();
     this.close().catch(ignore("The entities are closed either way"));
@@ -182,20 +179,20 @@ export class ShardedHome implements EntitiesHome {
     const { name } = hosting;
     this.#hosted.set(name, hosting);
     this.#kind(name);
-    this.#peers.offer(name);
+    this.#peers.offer(name, versionOf(hosting));
     this.#balancer.updatePlaces();
   }
 
   #kind(name: string): ShardedKind {
     let kind = this.#kinds.get(name);
     if (kind !== undefined) return kind;
-    const { clock, system } = this.#context;
+    const { clock, system, emit } = this.#context;
     const peers = this.#peers;
     kind = new ShardedKind({
-      ...{ name, shards: this.#shards, clock, peers, askTimeoutMs: runtimeOf(system).askTimeoutMs },
+      ...{ name, shards: this.#shards, clock, peers, emit, askTimeoutMs: runtimeOf(system).askTimeoutMs },
       claim: (index, over) => {
-        const hosting = this.#isLeaving ? undefined : this.#hosted.get(name);
-        return hosting && this.#claims.take(hosting, index, over);
+        const hosting = this.#isLeaving || this.#isClosed ? undefined : this.#hosted.get(name);
+        return hosting && this.#claims.take(kind!, hosting, { index, over });
       },
     });
     this.#kinds.set(name, kind);
@@ -226,13 +223,20 @@ export class ShardedHome implements EntitiesHome {
   }
 
   async #receive(request: PeerRequest, call: Call): Promise<PeerResponse> {
+    const kind = this.#kinds.get("stream" in request ? kindOf(request.stream) : request.kind);
+    if (kind === undefined) return { kind: "moved" };
+    if (request.type === "owns") {
+      call.accepted();
+      return await kind.owns(request.index);
+    }
     if (request.type === "released") {
-      const { own, places } = this.#kinds.get(request.kind) ?? {};
-      if (places?.[request.index] === this.#peers.self) await own?.take(request.index);
+      // The next one need not wait for this claim, so that the store can batch them.
+      call.accepted();
+      const { index, version = kind.versionOf(index) } = request;
+      kind.setVersions([{ index, version }]);
+      if (kind.places[index] === this.#peers.self) await kind.own.take(index);
       return { kind: "reply" };
     }
-    const kind = this.#kinds.get(kindOf(request.stream));
-    if (kind === undefined) return { kind: "moved" };
     if (call.isAsk || request.type !== "deliver") return await kind.receive(request, call);
     // In earlier versions `trySend` awaits no answer and does not retry, so this node routes the message itself.
     call.accepted();

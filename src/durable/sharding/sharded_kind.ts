@@ -6,21 +6,24 @@
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
+import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MailboxClosedError, MailboxFullError, MessageError, MessageRefusedError } from "../../message_errors.ts";
 import { Delivery } from "../actor/delivery.ts";
-import { OwnerLostError } from "../errors.ts";
+import { NotStoredError, OwnerLostError } from "../errors.ts";
+import type { DurableEvent } from "../events.ts";
 import type { Mailboxes } from "../host/routes.ts";
 import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
+import type { OwnedShard } from "../store/shared_store.ts";
 import { keyOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
 import type { Call, PeerRequest, Peers } from "./peers.ts";
-import { placesOf } from "./placement.ts";
+import { placesByVersion } from "./placement.ts";
 import { Sending, Undelivered } from "./sending.ts";
 
 /** Where a shard is: in this process, or on the node of this name. */
@@ -37,7 +40,7 @@ interface ShardTask {
   readonly isTell: boolean;
   /** Whether it is idempotent. */
   readonly isRepeatable: boolean;
-  readonly request: Exclude<PeerRequest, { type: "released" }>;
+  readonly request: Extract<PeerRequest, { stream: string }>;
 }
 
 /** What a {@linkcode ShardedKind} needs. */
@@ -49,6 +52,7 @@ export interface ShardedKindOptions {
   /** The time-out of an ask that has none. */
   readonly askTimeoutMs: number;
   readonly peers: Peers;
+  readonly emit: (event: DurableEvent) => void;
   /** Takes a shard for this node, unless somebody else has it; undefined where this node takes none. */
   readonly claim: (index: number, over?: number) => Promise<LocalShard | Elsewhere> | undefined;
 }
@@ -58,6 +62,10 @@ export class ShardedKind implements Mailboxes {
   readonly own: OwnShards;
   readonly #options: ShardedKindOptions;
   readonly #lanes: Map<number, Lane<Place>> = new Map();
+  /** The lanes for what lost shards pass on. They go first: see {@linkcode OwnShards.forwarding}. */
+  readonly #forwardLanes: Map<number, Lane<Place>> = new Map();
+  /** The version of each shard, as far as this node knows. */
+  readonly #versions: number[];
   /** The owner of each shard, as last reported by the store or another node. */
   readonly #owners: Map<number, string> = new Map();
   /** Shards that could not be taken, because their owner or the store is silent, until the next try. */
@@ -69,7 +77,8 @@ export class ShardedKind implements Mailboxes {
   /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
   readonly #tried: Map<number, Set<Promise<unknown>>> = new Map();
   readonly #closed: AbortController = new AbortController();
-  #hosts: ReadonlySet<string> = new Set();
+  /** The nodes that can have shards, with the versions of their code. */
+  #hosts: ReadonlyMap<string, number> = new Map();
   #places: readonly string[] = [];
   #changedAt: number;
 
@@ -77,6 +86,7 @@ export class ShardedKind implements Mailboxes {
   constructor(options: ShardedKindOptions) {
     this.#options = options;
     this.#changedAt = options.clock.now();
+    this.#versions = new Array(options.shards).fill(0);
     this.own = new OwnShards({
       claim: (index, over) => options.claim(index, over) ?? Promise.resolve({ owner: this.#elsewhere(index) }),
       settled: (index, elsewhere) => this.#settled(index, elsewhere),
@@ -94,19 +104,41 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Sets the nodes that can have shards. Waiting messages are tried again in any case: an owner may have died. */
-  setHosts(nodes: readonly string[]): void {
-    const isSame = nodes.length === this.#hosts.size && nodes.every((node) => this.#hosts.has(node));
+  setHosts(hosts: ReadonlyMap<string, number>): void {
+    const isSame = hosts.size === this.#hosts.size &&
+      [...hosts].every(([node, version]) => this.#hosts.get(node) === version);
     if (!isSame) {
-      const { name, shards, clock } = this.#options;
-      this.#hosts = new Set(nodes);
-      this.#places = placesOf(name, shards, nodes);
+      const { name, clock } = this.#options;
+      this.#hosts = hosts;
+      this.#places = placesByVersion(name, this.#versions, hosts);
       this.#changedAt = clock.now();
       this.#placedAt.clear();
       for (const [index, owner] of this.#owners) if (!this.#hosts.has(owner)) this.#owners.delete(index);
     }
     for (const { timer } of this.#blocked.values()) timer.cancel();
     this.#blocked.clear();
-    for (const lane of this.#lanes.values()) lane.wake();
+    for (const lane of this.#allLanes()) lane.wake();
+  }
+
+  /** Notes the versions of shards, as the store or their last owner has reported them. */
+  setVersions(shards: readonly Pick<OwnedShard, "index" | "version">[]): void {
+    let isMisplaced = false;
+    for (const { index, version } of shards) {
+      if (version === this.#versions[index]) continue;
+      isMisplaced ||= version < this.#versions[index]! || version > (this.#hosts.get(this.#places[index]!) ?? Infinity);
+      this.#versions[index] = version;
+    }
+    if (isMisplaced) this.#places = placesByVersion(this.#options.name, this.#versions, this.#hosts);
+  }
+
+  /** The version of a shard, as far as this node knows. */
+  versionOf(index: number): number {
+    return this.#versions[index]!;
+  }
+
+  /** Whether no host has code that is newer than `version`. */
+  isNewest(version: number): boolean {
+    return this.#hosts.values().every((other) => other <= version);
   }
 
   send(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
@@ -133,11 +165,14 @@ export class ShardedKind implements Mailboxes {
     const most = typeof this.#find(index) === "string" ? TRIED_MAX : LANE_LENGTH_MAX;
     if (tried.size >= most || lane.length >= LANE_LENGTH_MAX) return "full";
     // The caller never learns the result, so the message must outlast a full connection or a slow handover.
-    const isKept = () => this.#places.length > 0 && !this.#blocked.has(index);
-    const told = this.#post(taskOf(stream, message, true), {}, isKept);
-    const forget = () => tried.delete(told);
-    tried.add(told);
-    told.then(forget, forget);
+    const sent: Promise<unknown> = this.#post(taskOf(stream, message, true), {}, lane)
+      .then((result) =>
+        result === "sent" ||
+        this.#dropped(stream, message, this.#obstacleTo(stream) ?? new Error(`The result was "${result}"`))
+      )
+      .catch((error) => this.#dropped(stream, message, error))
+      .finally(() => tried.delete(sent));
+    tried.add(sent);
     return "sent";
   }
 
@@ -146,20 +181,27 @@ export class ShardedKind implements Mailboxes {
     return this.#post(operationOf(stream, operation), options);
   }
 
+  /** Passes on a message that a shard of this node had accepted before it was lost. */
+  async forward(stream: string, received: AnyMessage, signal: AbortSignal): Promise<unknown> {
+    try {
+      const lane = this.#laneOf(stream, this.#forwardLanes);
+      return await this.#post(taskOf(stream, received, false), { signal }, lane);
+    } catch (error) {
+      if (!(error instanceof AskTimeoutError && error.outcome === "not-delivered")) throw error;
+      const text = `Cannot store "${received.type}" of /${stream}: its shard was lost, and no node has taken it`;
+      throw new NotStoredError(text, { target: `/${stream}`, messageType: received.type, cause: error.cause });
+    }
+  }
+
   /** Another node believes that a shard is here, and asks for something. */
   async receive(request: ShardTask["request"], call: Call): Promise<PeerResponse> {
-    const { stream } = request;
-    const index = this.#indexOf(stream);
+    const index = this.#indexOf(request.stream);
     for (;;) {
-      if (this.#hasJustLeft(index)) return movedTo(this.#places[index]);
-      let shard: LocalShard | Elsewhere;
-      try {
-        shard = await this.own.take(index);
-      } catch {
-        // This node does not reach the store. Others may.
-        return movedTo(undefined);
-      }
+      const forwarding = this.own.forwarding(index);
+      if (forwarding !== undefined) await forwarding;
+      const shard = await this.#takeForPeer(index);
       if (shard.isOpen === undefined) return movedTo(shard.owner);
+      if (this.own.forwarding(index) !== undefined) continue;
       try {
         const value = await doHere(shard, request, call);
         if (!(value instanceof Undelivered)) return { kind: "reply", value };
@@ -169,33 +211,52 @@ export class ShardedKind implements Mailboxes {
     }
   }
 
+  /** Answers another node that asks whether a shard is here. */
+  async owns(index: number): Promise<PeerResponse> {
+    const shard = await this.#takeForPeer(index);
+    return shard.isOpen === undefined ? movedTo(shard.owner) : { kind: "reply" };
+  }
+
   /** Gives the queued messages a moment to reach other nodes. */
   async flush(): Promise<void> {
     if (this.#places.length === 0) return;
     const queued = this.#lanes.values().map((lane) => lane.emptied());
     const tried = this.#tried.values().flatMap((messages) => messages);
-    const { promise: timeIsUp, resolve } = Promise.withResolvers<void>();
-    const timer = this.#options.clock.schedule(STRAGGLERS_MS, resolve);
-    await Promise.race([Promise.allSettled([...queued, ...tried]), timeIsUp]);
-    timer.cancel();
+    await waitAtMost(this.#options.clock, STRAGGLERS_MS, Promise.allSettled([...queued, ...tried]));
   }
 
   /** Stops sending, and fails the messages that are still queued. */
   close(): void {
     this.#closed.abort();
     for (const { timer } of this.#blocked.values()) timer.cancel();
-    for (const lane of this.#lanes.values()) lane.close();
+    for (const lane of this.#allLanes()) lane.close();
   }
 
-  #post(task: ShardTask, options: SendOptions, isKept?: () => boolean): Promise<unknown> {
-    const lane = this.#laneOf(task.stream);
+  /** Takes a shard that another node has asked for, or says where that node should try next. */
+  async #takeForPeer(index: number): Promise<LocalShard | Elsewhere> {
+    if (this.#hasJustLeft(index)) return { owner: this.#places[index] };
+    try {
+      const shard = await this.own.take(index);
+      // A shard without an owner was refused because this node's code is too old.
+      return shard.isOpen === undefined && shard.owner === undefined ? { owner: this.#elsewhere(index) } : shard;
+    } catch {
+      // This node does not reach the store. Others may.
+      return { owner: undefined };
+    }
+  }
+
+  /** Queues a task. With `keptIn`, it has no time-out, and waits in that lane for as long as an owner is in sight. */
+  #post(task: ShardTask, options: SendOptions, keptIn?: Lane<Place>): Promise<unknown> {
+    const lane = keptIn ?? this.#laneOf(task.stream);
     const { stream, messageType, isTell } = task;
-    if (lane.length >= LANE_LENGTH_MAX) {
-      const text = `Cannot wait for /${stream} to send "${messageType}": ${lane.length} messages do so already`;
+    if (keptIn === undefined && lane.length >= LANE_LENGTH_MAX) {
+      const text =
+        `Cannot send "${messageType}" to /${stream}: ${lane.length} messages are already waiting for its shard`;
       return Promise.reject(new MailboxFullError(text, { target: `/${stream}`, messageType }));
     }
     const run = (to: Place, timed: TimedOptions) =>
       typeof to === "string" ? this.#ask(to, task, timed) : doHere(to, task.request, timed);
+    const isKept = keptIn && (() => this.#places.length > 0 && !this.#blocked.has(this.#indexOf(stream)));
     const obstacle = () => this.#obstacleTo(stream);
     const job = { target: `/${stream}`, messageType, isTell, isKept, run, obstacle };
     const sending = new Sending<Place>(job, this.#options.clock, options);
@@ -204,7 +265,18 @@ export class ShardedKind implements Mailboxes {
     return sending.result;
   }
 
-  async #ask(node: string, task: ShardTask, timed: TimedOptions): Promise<unknown> {
+  /** Reports a message of `trySend` that did not reach its mailbox, or may not have. */
+  #dropped(stream: string, { type: messageType }: AnyMessage, error: unknown): void {
+    const { name: entity, emit } = this.#options;
+    const about = { entity, key: keyOf(stream), messageType, error };
+    emit({ kind: "delivery-failed", ...about, source: "doSend", tries: 1, isRetried: false });
+  }
+
+  async #ask(
+    node: string,
+    task: Omit<ShardTask, "request"> & { readonly request: PeerRequest },
+    timed: TimedOptions,
+  ): Promise<unknown> {
     const { stream, messageType, isRepeatable, request } = task;
     const index = this.#indexOf(stream);
     const about = { target: `/${stream}`, messageType };
@@ -216,7 +288,8 @@ export class ShardedKind implements Mailboxes {
       this.#owners.delete(index);
       if (error.outcome === "not-delivered" && !(error instanceof MessageRefusedError)) return new Undelivered(error);
       if (error.outcome !== "unknown") throw error;
-      const text = `Nobody knows whether "${messageType}" for ${about.target} was handled: the node ${node} was lost`;
+      const text =
+        `The node ${node} was lost before it answered "${messageType}" for ${about.target}, which may have been handled`;
       const lost = new OwnerLostError(text, { ...about, cause: error });
       if (isRepeatable) return new Undelivered(lost);
       throw lost;
@@ -227,15 +300,19 @@ export class ShardedKind implements Mailboxes {
     return new Undelivered(new Error(`The node ${node} does not have the shard`));
   }
 
-  /**
-   * Whether a node has the shard of a stream. A status request changes nothing, and only the owner answers it: with the
-   * status of a workflow, or with an error for any other actor.
-   */
+  /** Whether a node has the shard of a stream. */
   async #confirm(node: string, stream: string): Promise<boolean> {
     const index = this.#indexOf(stream);
     if (!this.#unconfirmed.has(index)) this.#unconfirmed.set(index, new Error(`The node ${node} does not answer`));
     const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
-    const response = await this.#ask(node, operationOf(stream, { name: "status" }), timed).catch((error) => error);
+    // A node that may not know "owns" is asked for a workflow's status: only the owner answers, if only with an error.
+    const status = operationOf(stream, { name: "status" });
+    const owns = {
+      ...status,
+      messageType: "owns",
+      request: { type: "owns", kind: this.#options.name, index },
+    } as const;
+    const response = await this.#ask(node, this.#hosts.get(node) ? owns : status, timed).catch((error) => error);
     if (response instanceof AskTimeoutError) return false;
     if (response instanceof Undelivered) {
       const { reason } = response;
@@ -285,14 +362,23 @@ export class ShardedKind implements Mailboxes {
       this.#blocked.get(index)?.timer.cancel();
       const timer = this.#options.clock.schedule(RETAKE_MS, () => {
         this.#blocked.delete(index);
-        this.#lanes.get(index)?.wake();
+        this.#wake(index);
       });
       const why = owner === undefined
         ? "The store does not answer"
-        : `The actor is on the node ${owner}, which this one does not reach`;
+        : `The actor is on the node ${owner}, which this node cannot reach`;
       this.#blocked.set(index, { timer, why });
     }
+    this.#wake(index);
+  }
+
+  #wake(index: number): void {
+    this.#forwardLanes.get(index)?.wake();
     this.#lanes.get(index)?.wake();
+  }
+
+  #allLanes(): readonly Lane<Place>[] {
+    return [...this.#forwardLanes.values(), ...this.#lanes.values()];
   }
 
   /** Another node that has a shard, or should have it. */
@@ -307,16 +393,16 @@ export class ShardedKind implements Mailboxes {
     else this.#owners.delete(index);
   }
 
-  #laneOf(stream: string): Lane<Place> {
+  #laneOf(stream: string, lanes = this.#lanes): Lane<Place> {
     const index = this.#indexOf(stream);
-    const known = this.#lanes.get(index);
+    const known = lanes.get(index);
     if (known !== undefined) return known;
     const lane = new Lane<Place>(this.#options.clock, {
-      find: () => this.#find(index),
+      find: () => lanes === this.#lanes && this.own.forwarding(index) !== undefined ? undefined : this.#find(index),
       isLocal: (place) => typeof place !== "string",
       confirm: (node) => this.#confirm(node as string, stream),
     });
-    this.#lanes.set(index, lane);
+    lanes.set(index, lane);
     if (this.#closed.signal.aborted) lane.close();
     return lane;
   }
@@ -368,8 +454,8 @@ async function doHere(
     const result = await shard.actors.doSend(stream, received, { timeout, signal });
     return result === "closed" && !shard.isOpen ? new Undelivered(undefined) : result;
   } catch (error) {
-    const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
-    if (!shard.isOpen && isUndelivered) return new Undelivered(error);
+    // Any other error is final. A message whose commit has failed would otherwise come after its sender's later ones.
+    if (!shard.isOpen && error instanceof MailboxClosedError) return new Undelivered(error);
     throw error;
   }
 }

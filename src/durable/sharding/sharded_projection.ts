@@ -3,16 +3,29 @@
  * @module
  */
 
+import type { Clock } from "../../clock.ts";
+import { type Backoff, backoffMs } from "../../internal/backoff.ts";
+import { Delay } from "../../internal/delay.ts";
 import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";
 import type { Shard } from "../host/shard.ts";
+import type { SharedStore } from "../store/shared_store.ts";
+
+/** The pauses between two looks at the cursor of a shard that is not on this node. */
+const POLL: Backoff = { minMs: 10, maxMs: 500 };
 
 /** Combines the projections of this node's shards. */
 export class ShardedProjection implements Projection {
   readonly #plan: ProjectionPlan;
-  readonly #parts: Set<RunningProjection> = new Set();
+  readonly #store: SharedStore;
+  readonly #clock: Clock;
+  /** The parts that run or are stopping, with the indexes of their shards. */
+  readonly #parts: Map<RunningProjection, number> = new Map();
+  readonly #pauses: Set<Delay> = new Set();
   #isClosed = false;
 
-  constructor(plan: ProjectionPlan) {
+  constructor(plan: ProjectionPlan, store: SharedStore, clock: Clock) {
+    this.#store = store;
+    this.#clock = clock;
     this.#plan = plan;
   }
 
@@ -27,31 +40,64 @@ export class ShardedProjection implements Projection {
 
   /** The status of a failing shard, if any; otherwise the highest id delivered on this node. */
   get status(): ProjectionStatus {
-    const all = [...this.#parts].map(({ status }) => status);
+    const all = [...this.#parts.keys()].map(({ status }) => status);
     const failing = all.find((status) => status.failing !== undefined);
     return failing ?? { toldId: Math.max(0, ...all.map(({ toldId }) => toldId)) };
   }
 
   /** Also delivers the events of `shard`, for as long as this node owns it. */
-  add(shard: Shard): void {
+  add(index: number, shard: Shard): void {
     if (this.#isClosed) return;
     const part = shard.project({ ...this.#plan, closed: () => this.#parts.delete(part) });
-    this.#parts.add(part);
+    this.#parts.set(part, index);
   }
 
+  /** Waits for all shards, also those that are on other nodes or have no owner yet. */
   async caughtUp(): Promise<void> {
-    await Promise.all([...this.#parts].map((part) => part.caughtUp()));
+    await Promise.all(Array.from({ length: this.#store.shards }, (_, index) => this.#caughtUpIn(index)));
   }
 
   skip(id: number): boolean {
-    return [...this.#parts].some((part) => part.skip(id));
+    return [...this.#parts.keys()].some((part) => part.skip(id));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     const wasClosed = this.#isClosed;
     this.#isClosed = true;
-    await Promise.all([...this.#parts].map((part) => part[Symbol.asyncDispose]()));
+    for (const pause of this.#pauses) pause.end();
+    await Promise.all([...this.#parts.keys()].map((part) => part[Symbol.asyncDispose]()));
     // By a second call, the name may belong to another projection.
     if (!wasClosed) this.#plan.closed();
+  }
+
+  /** Follows a shard wherever it moves. The progress of another node shows in the cursor that it stores. */
+  async #caughtUpIn(index: number): Promise<void> {
+    const shard = this.#store.shard(this.kind, index);
+    let endId = Infinity;
+    for (let polls = 1; !this.#isClosed; polls++) {
+      const [part] = this.#parts.entries().find(([part, at]) => at === index && !part.isClosed) ?? [];
+      try {
+        if (part !== undefined) {
+          await part.caughtUp();
+          // A part that stops lets its callers go, too.
+          if (!part.isClosed) return;
+        }
+        const cursor = await shard.cursor(this.name) ?? 0;
+        const { lastId, isLast } = await shard.history(this.kind, cursor);
+        if (isLast) endId = Math.min(endId, lastId);
+        if (cursor >= endId) return;
+      } catch {
+        // The heartbeat reports that the store does not answer.
+      }
+      await this.#pause(backoffMs(polls, POLL));
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    if (this.#isClosed) return;
+    const pause = new Delay(this.#clock, ms);
+    this.#pauses.add(pause);
+    await pause.over;
+    this.#pauses.delete(pause);
   }
 }

@@ -120,10 +120,10 @@ Deno.test("all nodes know who offers what, and users do not see it among their a
   const changed = (change: ServiceChange) =>
     changes.push(change.kind === "fate" ? change.fate : `${change.node.id} ${change.kind} ${change.offer}`);
   const [here, there] = [open(a!, { changed }), open(b!)];
-  there.offer("cart");
+  there.offer("cart", 3);
   here.offer("cart");
   await cluster.until(() => here.offeredBy("cart").length === 2 && there.offeredBy("cart").length === 2);
-  assertEquals(new Set(here.offeredBy("cart")), new Set([here.self, there.self]));
+  assertEquals(new Set(here.offeredBy("cart")), new Set([{ ...here.self, version: 0 }, { ...there.self, version: 3 }]));
   there.withdraw("cart");
   await cluster.until(() => here.offeredBy("cart").length === 1);
   assertEquals(changes, ["a offered cart", "b offered cart", "b withdrawn cart"]);

@@ -1,11 +1,9 @@
 // Durable actors on several nodes, in virtual time.
 
-import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, MailboxClosedError, type Message } from "../../../../mod.ts";
-import { DurableActor, Entities, type Entity, entity, MemoryStore } from "../../../../src/durable/mod.ts";
-import { ManualClock } from "../../../../src/testing/mod.ts";
+import { assertEquals } from "@std/assert";
+import type { Message } from "../../../../mod.ts";
+import { DurableActor, type Entities, type Entity, entity } from "../../../../src/durable/mod.ts";
 import { Nodes } from "./nodes.ts";
-import { onlyShared, sharedStoreOf } from "../engines.ts";
 
 interface Add extends Message<number> {
   readonly type: "add";
@@ -28,42 +26,6 @@ Deno.test("each node reaches the one actor of a key", async () => {
     const answers = Promise.all([a, b, c, a].map((entities) => entities.at(Counters, key).send(add(1))));
     assertEquals((await nodes.run(answers)).sort(), [1, 2, 3, 4], key);
   }
-});
-
-Deno.test("without a cluster the last process has the store, and the one before ends", async () => {
-  const clock = new ManualClock(1_000);
-  const store = onlyShared(sharedStoreOf(new MemoryStore(), clock));
-  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-  const open = async () => {
-    const entities = await Entities.open(system, { store });
-    host(entities);
-    return entities;
-  };
-  const first = await open();
-  const events = first.events.getReader();
-  assertEquals(await first.at(Counters, "ada").send(add(1)), 1);
-  const second = await open();
-  assertEquals(await second.at(Counters, "ada").send(add(1)), 2);
-  await assertRejects(() => first.at(Counters, "ada").send(add(1)), MailboxClosedError, "the entities are closed");
-  assertEquals(await second.at(Counters, "ada").send(add(1)), 3);
-  await Promise.all([first.close(), second.close()]);
-  const kinds: string[] = [];
-  for (let next = await events.read(); !next.done; next = await events.read()) kinds.push(next.value.kind);
-  assertEquals(kinds.filter((kind) => kind === "shard-taken" || kind === "closed"), ["shard-taken", "closed"]);
-});
-
-Deno.test("without a cluster an idle process does not take the store back from its successor", async () => {
-  const clock = new ManualClock(1_000);
-  const store = onlyShared(sharedStoreOf(new MemoryStore({ shards: 4 }), clock));
-  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
-  await using first = await Entities.open(system, { store });
-  host(first);
-  await clock.advance(2_000);
-  await using second = await Entities.open(system, { store });
-  host(second);
-  assertEquals(await second.at(Counters, "ada").send(add(1)), 1);
-  await clock.advance(10_000);
-  assertEquals(await second.at(Counters, "ada").send(add(1)), 2);
 });
 
 Deno.test("two clusters that use one store are told of, since they do not reach each other's actors", async () => {

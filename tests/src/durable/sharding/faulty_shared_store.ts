@@ -69,10 +69,10 @@ function removeFence(store: SharedStore): void {
   store.shard = (kind, index) => {
     const shard = shardAt(kind, index);
     const { commit } = Object.getPrototypeOf(shard) as SharedShard;
-    shard.commit = (_claim, batch) => {
+    shard.commit = ({ timeline }, batch) => {
       const { owner } = shard as unknown as { readonly owner: Claim };
       const late = Object.assign(Object.create(Object.getPrototypeOf(batch)), batch, { before: owner.position });
-      return commit.call(shard, owner, late);
+      return commit.call(shard, { ...owner, timeline }, late);
     };
     return shard;
   };

@@ -210,7 +210,7 @@ Deno.test("an owner that some nodes do not reach keeps its shards, and their ask
   for (const { reason } of refused) {
     assertEquals([reason.outcome, `${reason.cause}`], [
       "not-delivered",
-      "Error: The actor is on the node b, which this one does not reach",
+      "Error: The actor is on the node b, which this node cannot reach",
     ]);
   }
   nodes.network.cut("a", "b", false);

@@ -17,7 +17,7 @@ type Fate = "alive" | "ended" | "silent";
 interface Machine {
   readonly id: string;
   readonly listeners: Map<boolean, PeersListener>;
-  readonly offers: Set<string>;
+  readonly offers: Map<string, number>;
   fate: Fate;
 }
 
@@ -40,7 +40,7 @@ export class Network {
 
   /** A new node, or one that starts anew. */
   node(id: string): EntityNode {
-    const machine: Machine = { id, listeners: new Map(), offers: new Set(), fate: "alive" };
+    const machine: Machine = { id, listeners: new Map(), offers: new Map(), fate: "alive" };
     this.#machines.set(id, machine);
     return {
       "~peers": (listener: PeersListener) => {
@@ -93,8 +93,8 @@ export class Network {
         this.#ask(machine, node, listener.isStored, request, {}, false).catch(isNobodysConcern);
         return "sent";
       },
-      offer: (kind) => {
-        machine.offers.add(nameOf(kind));
+      offer: (kind, version) => {
+        machine.offers.set(nameOf(kind), version);
         this.#changed();
       },
       withdraw: (kind) => {
@@ -103,7 +103,8 @@ export class Network {
       },
       hosts: (kind) => {
         const hosts = [...this.#machines.values()].filter(({ offers }) => offers.has(nameOf(kind)));
-        return hosts.filter((other) => this.#hears(machine, other)).map(({ id }) => id);
+        const heard = hosts.filter((other) => this.#hears(machine, other));
+        return new Map(heard.map(({ id, offers }) => [id, offers.get(nameOf(kind))!]));
       },
       isMember: (node) => this.#machines.has(node),
       hasEnded: (node) => this.#machines.get(node)?.fate === "ended",
