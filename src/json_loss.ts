@@ -4,7 +4,7 @@
  */
 
 /** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
-const LEVELS_MAX = 1_000;
+export const LEVELS_MAX = 1_000;
 
 /** Facts that are collected while a value is checked. */
 export interface JsonLook {

@@ -6,6 +6,7 @@
 import type { Handlers, Spawnable } from "../actor.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
+import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
 import type { AnyMessage } from "../message.ts";
@@ -133,6 +134,7 @@ export class Entities implements AsyncDisposable {
   readonly #view: EntitiesView;
   readonly #probe: DurableProbe | undefined;
   readonly #recoveries: Semaphore = new Semaphore(RECOVERIES_MAX);
+  readonly #recordings: Promise<void>[] = [];
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
 
@@ -183,9 +185,10 @@ export class Entities implements AsyncDisposable {
 
   /**
    * Runs actors of a kind in this process. `make` returns an actor with the initial state, which a stored state then
-   * replaces. Pending messages and overdue timers of the kind are delivered now.
+   * replaces; it is called a few times at once, and must have no side effects. Pending messages
+   * and overdue timers of the kind are delivered now.
    *
-   * @throws {TypeError} When the kind is hosted already.
+   * @throws {TypeError} When the kind is hosted already, or its initial state cannot be stored.
    * @throws {RangeError} When an option is wrong.
    */
   host<M extends AnyMessage>(
@@ -217,6 +220,13 @@ export class Entities implements AsyncDisposable {
       ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>)
       : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
     this.#hosted.set(name, hosting);
+    if (hosting instanceof HostedKind) {
+      // Also a release that loads no actor counts for the order of defaults.
+      const recorded = hosting.releases.recordIn(this.#home.store!).catch(
+        ignore("The first load retries, and reports"),
+      );
+      this.#recordings.push(recorded);
+    }
     this.#home.host(hosting);
   }
 
@@ -334,7 +344,7 @@ export class Entities implements AsyncDisposable {
     this.#check("start a projection");
     const hosted = this.#hosted.get(kind.name);
     if (hosted === undefined) throw new TypeError(`Cannot project "${kind.name}": host it first`);
-    if (!("initial" in hosted && hosted.initial instanceof state)) {
+    if (!("initial" in hosted && hosted.initial.sample instanceof state)) {
       throw new TypeError(`Cannot project "${kind.name}": its state is not an instance of ${state.name}`);
     }
     checkKey(name);
@@ -343,7 +353,7 @@ export class Entities implements AsyncDisposable {
       name,
       kind: kind.name,
       into: into as ProjectionPlan["into"],
-      start: new ProjectionStart(this.#home.projectionStore!, name, kind.name, this.#emit),
+      start: new ProjectionStart(this.#home.store!, name, kind.name, this.#emit),
       closed: () => this.#projections.delete(name),
     });
     this.#projections.set(name, projection);
@@ -353,7 +363,7 @@ export class Entities implements AsyncDisposable {
   /** Lists the projections whose progress is stored, by name, whether they are running or not. */
   async projections(): Promise<readonly StoredProjection[]> {
     this.#check("list the projections");
-    return await this.#home.projectionStore?.projections() ?? [];
+    return await this.#home.store?.projections() ?? [];
   }
 
   /**
@@ -366,7 +376,7 @@ export class Entities implements AsyncDisposable {
     this.#check("retire a projection");
     const running = this.#projections.get(checkKey(name));
     await running?.[Symbol.asyncDispose]();
-    const store = this.#home.projectionStore;
+    const store = this.#home.store;
     const isStored = (await store?.projections())?.some((stored) => stored.name === name) ?? false;
     await store?.forgetCursor(name);
     return isStored || running !== undefined;
@@ -387,6 +397,7 @@ export class Entities implements AsyncDisposable {
 
   async #close(): Promise<void> {
     await this.#home.close();
+    await Promise.all(this.#recordings);
     this.#reporter.events.close();
     this.#shown?.[Symbol.dispose]();
     this.#probe?.closed();

@@ -7,6 +7,7 @@ import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../addr.t
 import { showAs } from "../internal/shown.ts";
 import type { AnyMessage } from "../message.ts";
 import { MessageRefusedError } from "../message_errors.ts";
+import { textHash } from "./actor/answers.ts";
 import { Delivery } from "./actor/delivery.ts";
 import { encode } from "./actor/state.ts";
 import type { Routes } from "./host/routes.ts";
@@ -43,7 +44,7 @@ export interface AtOptions {
 /** Returns the idempotency key for the next message of a type that a workflow step sends. */
 export type KeyOf = (type: string) => string;
 
-/** See {@linkcode EntityRef}. */
+/** Implements {@linkcode EntityRef}: copies each message, attaches its idempotency key, and routes it. */
 export class KeyedRef {
   readonly id: string;
   readonly #routes: Routes;
@@ -93,34 +94,25 @@ export class KeyedRef {
     let text: string;
     try {
       typeIn(msg);
-      text = encode(msg, "it")!;
+      text = encode(msg, "the message")!;
     } catch (cause) {
       const messageType = String(msg?.type);
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new MessageRefusedError(`Cannot take "${messageType}": ${why}`, { target: this.id, messageType, cause });
+      throw new MessageRefusedError(`Cannot send "${messageType}" to ${this.id}: ${why}`, {
+        target: this.id,
+        messageType,
+        cause,
+      });
     }
     const copy: AnyMessage = JSON.parse(text);
     const key = this.#idempotencyKey;
     if (key === undefined) return copy;
-    const content = hashOf(text);
+    const content = textHash(text);
     if (typeof key === "string") {
       return new Delivery(copy, { kind: "key", id: `${copy.type} ${key}`, content, keptMs: ANSWER_KEPT_MS });
     }
     return new Delivery(copy, { kind: "key", id: key(copy.type), content, keptMs: STEP_ANSWER_KEPT_MS });
   }
-}
-
-/** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. */
-function hashOf(text: string): string {
-  // Two FNV-1a hashes with different seeds.
-  let a = 0x811c9dc5;
-  let b = 0x9747b28c;
-  for (let at = 0; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    a = Math.imul(a ^ code, 0x01000193);
-    b = Math.imul(b ^ code, 0x01000193) ^ (b >>> 15);
-  }
-  return (a >>> 0).toString(36) + (b >>> 0).toString(36);
 }
 
 showAs("EntityRef", KeyedRef.prototype);

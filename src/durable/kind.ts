@@ -82,8 +82,10 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
 export function checkKindName(name: unknown): string {
   const isFine = typeof name === "string" && name !== "" && name.length <= KIND_LENGTH_MAX && !/[/\0]/.test(name);
   if (isFine && name.isWellFormed()) return name;
-  const shown = String(name).slice(0, KIND_LENGTH_MAX);
-  throw new TypeError(`Cannot call a kind "${shown}": its name has 1 to ${KIND_LENGTH_MAX} characters and no "/"`);
+  const start = String(name).slice(0, KIND_LENGTH_MAX);
+  throw new TypeError(
+    `Cannot name a kind "${start}": the name must have 1 to ${KIND_LENGTH_MAX} characters, and no "/"`,
+  );
 }
 
 /**
@@ -95,15 +97,20 @@ export function typeIn(msg: AnyMessage): string {
   const type: unknown = msg?.type;
   if (typeof type === "string" && !type.includes("\0") && type.isWellFormed()) return type;
   throw new TypeError(
-    "Cannot send what is no message: it must be an object whose `type` is a text of whole characters",
+    `A message must be an object whose type is a well-formed string without \\0, but its type is ${shown(type)}`,
   );
 }
 
 /** Returns the key, or throws if it is invalid. A store could map two malformed keys to the same row. */
 export function checkKey(key: string): string {
   if (typeof key !== "string" || key.includes("\0") || !key.isWellFormed()) {
-    throw new TypeError("Cannot use the key: it must be a text of whole characters, without \\0");
+    throw new TypeError(`A key must be a well-formed string without \\0, but is ${shown(key)}`);
   }
   if (key.length <= KEY_LENGTH_MAX) return key;
   throw new RangeError(`Cannot use a key of ${key.length} characters: the limit is ${KEY_LENGTH_MAX}`);
+}
+
+function shown(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value.slice(0, 100));
+  return typeof value === "object" && value !== null ? "an object" : String(value);
 }

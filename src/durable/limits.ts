@@ -53,6 +53,18 @@ export const ROWS_PER_MACROTASK = 50;
 /** Events after which a snapshot is worth its row, where the state is small. */
 export const EVENTS_PER_SNAPSHOT_MIN = 100;
 
+/**
+ * Characters up to which a state with events counts as small. It then costs so little to encode that it is audited after
+ * every load, and gets a snapshot whenever an event adds a field.
+ */
+export const SMALL_STATE_LENGTH = 4_096;
+
+/** Actors that `host` makes to learn which initial values vary. All show the same side of a coin once in 30,000. */
+export const SAMPLES = 16;
+
+/** Fields of a new actor's state in which an assignment of the default value is noticed, and stores the actor. */
+export const WATCHED_FIELDS_MAX = 100;
+
 /** The default time without a message after which an actor is unloaded. */
 export const IDLE_TIMEOUT_MS = 120_000;
 

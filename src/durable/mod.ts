@@ -48,7 +48,8 @@ export {
   StoreLostError,
 } from "./errors.ts";
 export type { DurableEvent } from "./events.ts";
-export type { HostOptions, MigratedEvent, Migration, StoredFields } from "./actor/hosted_kind.ts";
+export type { HostOptions } from "./actor/hosted_kind.ts";
+export type { MigratedEvent, Migration, StoredFields } from "./actor/migration.ts";
 export type { InMemoryOptions } from "./host/keyed_actors.ts";
 export {
   type Entity,

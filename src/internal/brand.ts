@@ -8,6 +8,12 @@
 
 const isInstance = Function.prototype[Symbol.hasInstance];
 
+/** The names of the classes that an object stands in for. */
+const CLASSES = Symbol.for("@cinema/cinema classes");
+
+/** Minifiers give such short names to different classes in different builds, so they identify none. */
+const MINIFIED_LENGTH_MAX = 2;
+
 /** Lets `value instanceof type` be true for the instances of the class with this name in any copy of the library. */
 export function brand(type: { readonly prototype: object }, name: string): void {
   const mark = Symbol.for(`@cinema/cinema ${name}`);
@@ -15,8 +21,31 @@ export function brand(type: { readonly prototype: object }, name: string): void 
   Object.defineProperty(type, Symbol.hasInstance, {
     value(this: unknown, value: unknown): boolean {
       // Subclasses inherit this method, but need the ordinary check.
-      if (this !== type) return isInstance.call(this as () => void, value);
+      if (this !== type) return isInstance.call(this as () => void, value) || adopt(this as () => void, value);
       return typeof value === "object" && value !== null && mark in value;
     },
   });
+}
+
+/**
+ * Makes an instance of a branded class stand in for one of a subclass that this code cannot import, because only its name
+ * was stored or sent. `classes` are the names of that class and of its parents.
+ */
+export function standInFor(value: object, classes: readonly string[]): void {
+  if (classes.length === 0) return;
+  const constructor = Object.defineProperty(function () {}, "name", { value: classes[0] });
+  const members = { constructor: { value: constructor } };
+  Object.setPrototypeOf(value, Object.create(Object.getPrototypeOf(value), members));
+  Object.defineProperty(value, CLASSES, { value: classes });
+}
+
+/** The names that were given to {@linkcode standInFor}. */
+export function classesStoodInFor(value: object): readonly string[] | undefined {
+  return Reflect.get(value, CLASSES);
+}
+
+/** A stand-in gets the methods of a class when `instanceof` finds that it is one, which is when code may call them. */
+function adopt(type: { readonly name: string; readonly prototype: object }, value: unknown): boolean {
+  if (typeof value !== "object" || value === null || type.name.length <= MINIFIED_LENGTH_MAX) return false;
+  return classesStoodInFor(value)?.includes(type.name) === true && Reflect.setPrototypeOf(value, type.prototype);
 }

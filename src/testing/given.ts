@@ -3,6 +3,7 @@
  * @module
  */
 
+import { EventAudit } from "../durable/actor/audit.ts";
 import {
   type AnyDurable,
   applyEvent,
@@ -13,9 +14,12 @@ import {
   isHandled,
   type PersistedEvent,
   restoreState,
+  startActor,
   stateOf,
 } from "../durable/actor/durable_actor.ts";
-import { copyOf, copyOfReply, stateLike } from "../durable/actor/state.ts";
+import { InitialState } from "../durable/actor/initial_state.ts";
+import { copyForSender, decode, encode } from "../durable/actor/state.ts";
+import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
@@ -127,16 +131,18 @@ export function given<M extends AnyMessage, S extends object>(
   ...events: readonly EventOf<S>[]
 ): GivenActor<M, S> {
   const durable = actor as unknown as AnyDurable;
+  const initial = new InitialState(copyInitial(stateOf(durable)), []);
   for (const { type, ...fields } of events as readonly { readonly type: string }[]) {
-    applyEvent(stateOf(durable), type, copyOf(fields));
+    applyEvent(stateOf(durable), type, decode(encode(fields, `the event "${type}"`)));
   }
+  startActor(durable);
   return {
-    when: (message, options) => handle(durable, message, options ?? {}) as never,
+    when: (message, options) => handle({ actor: durable, initial }, message, options ?? {}) as never,
   };
 }
 
 function handle(
-  actor: AnyDurable,
+  { actor, initial }: { readonly actor: AnyDurable; readonly initial: InitialState },
   message: AnyMessage,
   { key = "key", now = 0 }: WhenOptions,
 ): Handled<object, unknown> {
@@ -146,21 +152,28 @@ function handle(
   const context = new TurnContext(`given/${key}`, { now: () => now }, now);
   const events: PersistedEvent[] = [];
   const state = stateOf(actor);
-  const before = copyOf(state);
+  const before = encodeSnapshot(state);
   try {
-    const reply = copyOfReply(handleMessage(actor, copyOf(message), context, events), message.type);
+    const sent = decode(encode(message, `the message "${message.type}"`)) as AnyMessage;
+    const reply = copyForSender(handleMessage(actor, sent, context, events), `the reply to "${message.type}"`, state);
+    // A state that only its events can restore is not checked, as in a store.
+    const after = events.length === 0 && before !== undefined ? encodeState(state, "the state") : encodeSnapshot(state);
+    if (events.length > 0 && before !== undefined) new EventAudit(before, events).check(textOfState(state), initial);
     const { tells = [], timers = new Map(), isDeleted = false } = context.turn ?? {};
     return {
       reply,
       events: events.map(({ name, text }) => ({ type: name, ...JSON.parse(text) })) as never,
-      state: stateLike(state, copyOf(state)),
+      state: after === undefined ? state : initial.decode(after),
       tells: tells.map(({ target, text }) => ({ kind: kindOf(target), key: keyOf(target), message: JSON.parse(text) })),
       timers: [...timers.values()].filter((timer) => timer !== undefined)
         .map(({ dueAt, text }) => ({ ms: dueAt - now, message: JSON.parse(text) })),
       isDeleted,
     };
   } catch (error) {
-    restoreState(actor, stateLike(state, before));
+    if (before !== undefined && !isUnchanged(state, before)) {
+      restoreState(actor, initial.decode(before));
+      startActor(actor);
+    }
     throw error;
   } finally {
     context.close();

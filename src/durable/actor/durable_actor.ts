@@ -3,11 +3,13 @@
  * @module
  */
 
+import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
 import { type Entity, type JsonSafe, typeIn } from "../kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../limits.ts";
 import type { Workflow } from "../workflow/kind.ts";
-import { copyOf, encode, stateLike } from "./state.ts";
+import { encode } from "./state.ts";
+import { copyInitial } from "./state_codec.ts";
 
 /**
  * The events of a state: one for each of its methods that returns nothing. The method is named by the `type`, and gets
@@ -66,7 +68,7 @@ export type DurableHandlers<M extends AnyMessage> = {
   [K in M as K["type"]]: (
     msg: K,
     ctx: DurableContext<M>,
-  ) => Reply<K> | "no promise: a durable actor decides at once, and what waits belongs to its caller";
+  ) => Reply<K> | "not a promise: the handlers of a durable actor are synchronous";
 };
 
 /** The events of a turn, as the engine stores them. */
@@ -84,6 +86,22 @@ export let stateOf: (actor: AnyDurable) => object;
 /** Replaces the state of an actor with a stored one. */
 export let restoreState: (actor: AnyDurable, state: object) => void;
 
+/** Whether the code of an actor has used `this.state` so far. */
+export let hasReadState: (actor: AnyDurable) => boolean;
+
+/** The state that the next actor is constructed with, in place of its initial one. */
+let loadedState: object | undefined;
+
+/** Makes an actor that has a stored state from the start, so that its constructor and its fields see that. */
+export function makeWith(state: object, make: () => AnyDurable): AnyDurable {
+  loadedState = state;
+  try {
+    return make();
+  } finally {
+    loadedState = undefined;
+  }
+}
+
 /** Like `persist`, for fields that nobody changes afterwards: the state gets them without a copy. */
 export let persistImmutable: (actor: AnyDurable, type: string, fields: object) => void;
 
@@ -99,7 +117,8 @@ export type AnyDurable = DurableActor<never, object>;
  *   and calls its method, now and whenever the actor is started again. Nothing else may change such a state. Methods
  *   that return something only read it.
  *
- * All other fields are lost when the idle actor is unloaded. Handlers are synchronous, see {@linkcode DurableHandlers}.
+ * All other fields are lost when the actor is unloaded. An optional `started()` method can derive them from the state
+ * after each load. Handlers are synchronous, see {@linkcode DurableHandlers}.
  * Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
@@ -145,6 +164,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     };
     persistImmutable = (actor, type, fields) => actor.#record(type, fields, false);
     stateOf = (actor) => actor.#state;
+    hasReadState = (actor) => actor.#hasReadState;
     restoreState = (actor, state) => {
       actor.#state = state;
     };
@@ -154,15 +174,22 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   /** Phantom: the compiler's message if a durable actor is passed to `spawn`, which stores nothing. */
   declare readonly "~messages": "a durable actor is run by entities.host(), which keeps its state";
   #state: S;
+  #hasReadState = false;
   #events: PersistedEvent[] | undefined;
 
-  /** Takes the initial state. It is copied, so many actors can be given the same object. */
+  /**
+   * Takes the initial state. It is copied, so many actors can be given the same object.
+   *
+   * @throws {TypeError} If it has a value that JSON cannot represent, such as `Infinity` or a `Set`.
+   */
   constructor(initial: unknown extends StateCheck<S> ? S : StateCheck<S>) {
-    this.#state = stateLike(initial as S, copyOf(initial as S)) as S;
+    this.#state = (loadedState ?? copyInitial(initial as S)) as S;
+    loadedState = undefined;
   }
 
   /** The stored state. If it has events, it is read-only and changes through `persist`. */
   protected get state(): [EventOf<S>] extends [never] ? S : Frozen<S> {
+    this.#hasReadState = true;
     return this.#state as [EventOf<S>] extends [never] ? S : Frozen<S>;
   }
 
@@ -180,14 +207,16 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   }
 
   #record(type: string, fields: object, needsCopy: boolean): void {
-    if (this.#events === undefined) throw new TypeError(`Cannot persist "${type}": no message is being handled`);
+    if (this.#events === undefined) {
+      throw new TypeError(`Cannot persist "${type}" outside a handler: events are stored with a message`);
+    }
     if (this.#events.length === EVENTS_PER_TURN_MAX) {
-      throw new RangeError(`Cannot persist "${type}": a turn may have ${EVENTS_PER_TURN_MAX} events`);
+      throw new RangeError(`Cannot persist "${type}": the limit is ${EVENTS_PER_TURN_MAX} events in one turn`);
     }
     const text = encode(fields, `the event "${typeIn({ type })}"`)!;
     // What is applied is what is stored, so that it has the same effect when the actor is started again.
     try {
-      applyEvent(this.#state, type, needsCopy ? JSON.parse(text) : fields);
+      checkSynchronous(applyEvent(this.#state, type, needsCopy ? JSON.parse(text) : fields), type);
     } catch (error) {
       withFailedEvent.add(this);
       throw error;
@@ -204,14 +233,11 @@ export function hasFailedEvent(actor: AnyDurable): boolean {
 }
 
 /** Changes a state by the method of an event. */
-export function applyEvent(state: object, name: string, fields: unknown): void {
+export function applyEvent(state: object, name: string, fields: unknown): unknown {
   const method: unknown = Object.hasOwn(Object.prototype, name) ? undefined : state[name as keyof typeof state];
   if (typeof method !== "function") throw new TypeError(`The state has no method for the event "${name}"`);
-  method.call(state, fields);
+  return method.call(state, fields);
 }
-
-/** A handler as the engine sees it. */
-type AnyDurableHandler = (this: AnyDurable, msg: AnyMessage, ctx: DurableContext<never>) => unknown;
 
 /** What no message may ever call. */
 const RESERVED: ReadonlySet<string> = new Set([
@@ -223,31 +249,43 @@ const RESERVED: ReadonlySet<string> = new Set([
   ...Object.getOwnPropertyNames(Object.prototype),
 ]);
 
-const tables: WeakMap<object, ReadonlyMap<string, AnyDurableHandler>> = new WeakMap();
-
-/** The handlers of an actor: the methods of its user's classes, and none of the base class. */
-function durableHandlersOf(actor: AnyDurable): ReadonlyMap<string, AnyDurableHandler> {
-  const prototype = Object.getPrototypeOf(actor) as object;
-  let table = tables.get(prototype);
-  if (table === undefined) {
-    const found = new Map<string, AnyDurableHandler>();
-    for (let at = prototype; at !== DurableActor.prototype; at = Object.getPrototypeOf(at)) {
-      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
-        if (typeof value === "function" && !RESERVED.has(name) && !found.has(name)) found.set(name, value);
-      }
-    }
-    tables.set(prototype, table = found);
-  }
-  return table;
+/** A method of the user's class, or a field that is a function. */
+function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unknown) | undefined {
+  const member = actor[name as keyof AnyDurable] as unknown;
+  return typeof member === "function" ? member as () => unknown : undefined;
 }
 
-/** Whether an actor has a method for a message. */
+/** Whether an actor has a handler for a message. */
 export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
-  return durableHandlersOf(actor).has(type);
+  return !RESERVED.has(type) && methodOf(actor, type) !== undefined;
+}
+
+/** Throws if an actor has a hook of ordinary actors that a durable one cannot have. */
+export function checkHooks(kind: string, actor: AnyDurable): void {
+  const refuse = (why: string): never => {
+    throw new TypeError(`Cannot host "${kind}": ${why}`);
+  };
+  if (methodOf(actor, "stopped") !== undefined) {
+    refuse(
+      "a durable actor has no stopped() hook, because it can be unloaded at any time; move that code to a handler",
+    );
+  }
+  if (methodOf(actor, "terminated") !== undefined) refuse("a durable actor watches nobody; remove terminated()");
+  if ((methodOf(actor, "started")?.length ?? 0) > 0) {
+    refuse("started() of a durable actor gets no context, because it runs on every load; set timers in a handler");
+  }
+  if (Object.hasOwn(actor, "state")) {
+    refuse("its field `state` hides the stored state; pass the initial state to super()");
+  }
+}
+
+/** Calls the actor's `started()`, if it has one. */
+export function startActor(actor: AnyDurable): void {
+  checkSynchronous(methodOf(actor, "started")?.call(actor), "started");
 }
 
 /**
- * Lets an actor handle a message that it has a method for. Adds what it persists to `events`, and returns its reply.
+ * Calls the actor's handler for a message. Adds what it persists to `events`, and returns its reply.
  *
  * @throws What the handler throws, and {@linkcode TypeError} when it returns a promise.
  */
@@ -257,25 +295,21 @@ export function handleMessage(
   context: DurableContext<never>,
   events: PersistedEvent[],
 ): unknown {
+  const { type } = message;
   beginTurn(actor, events);
   try {
-    const result = durableHandlersOf(actor).get(message.type)!.call(actor, message, context);
-    if (typeof (result as PromiseLike<unknown> | undefined)?.then === "function") throw waits(message, result);
-    return result;
+    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type);
   } finally {
     beginTurn(actor, undefined);
   }
 }
 
-/** The error for a handler that returned a promise. The promise's outcome is ignored. */
-function waits({ type }: AnyMessage, result: unknown): TypeError {
-  Promise.resolve(result).catch(isRefusedAlready);
-  return new TypeError(
-    `Cannot take a promise for the reply to "${type}": a durable actor decides at once. What waits belongs to its caller`,
-  );
+function checkSynchronous(result: unknown, method: string): unknown {
+  if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result;
+  Promise.resolve(result).catch(ignore("The promise itself is reported"));
+  const remedy = "do asynchronous work in the caller or in a workflow";
+  throw new TypeError(`${method}() returned a promise, but a durable actor must be synchronous: ${remedy}`);
 }
-
-function isRefusedAlready(): void {}
 
 /**
  * The arguments of a method that returns nothing; `never` for anything else.

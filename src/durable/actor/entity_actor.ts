@@ -6,7 +6,6 @@
 
 import { Actor } from "../../actor.ts";
 import type { Clock } from "../../clock.ts";
-import { Rejection } from "../../errors.ts";
 import { ANY_MESSAGE } from "../../internal/dispatch.ts";
 import { textOf } from "../../internal/error_text.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
@@ -16,32 +15,14 @@ import type { AnyMessage } from "../../message.ts";
 import { type MessageError, UnhandledMessageError } from "../../message_errors.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
 import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
-import { EVENTS_PER_SNAPSHOT_MIN, VALUE_LENGTH_MAX } from "../limits.ts";
-import { isLastPage, type ShardStore } from "../store/store.ts";
-import {
-  type AnsweredRow,
-  AT_START,
-  DELETED,
-  type EventRow,
-  idOf,
-  type StateRow,
-  type TimerRow,
-  type Turn,
-} from "../store/turn.ts";
+import type { ShardStore } from "../store/store.ts";
+import { type AnsweredRow, AT_START, idOf, type TimerRow, type Turn } from "../store/turn.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
+import { answerAgain, encodeAnswer, type TurnResult } from "./answers.ts";
 import { Delivery, type Origin } from "./delivery.ts";
-import {
-  type AnyDurable,
-  applyEvent,
-  handleMessage,
-  hasFailedEvent,
-  isHandled,
-  type PersistedEvent,
-  restoreState,
-  stateOf,
-} from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
-import { checkCarried, checkLength, copyOfReply, decode, hasLostValues, stateLike, stateRow } from "./state.ts";
+import { LoadedActor } from "./loaded_actor.ts";
+import { HeldBy, recover } from "./recovery.ts";
 import { TurnContext } from "./turn_context.ts";
 
 /** What the actors of a shard share. */
@@ -66,11 +47,6 @@ export interface EntityHost {
   /** A part of what is stored cannot be read. */
   unreadable(stream: string, what: string, error: unknown): void;
 }
-
-/** The outcome of a handler, kept until its turn is stored. */
-type Answer =
-  | { readonly kind: "reply"; readonly value: unknown }
-  | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
 /** The ordinary actor that runs the durable one of a stream. With its first message it reads the store. */
 export function runEntity(host: EntityHost, kind: HostedKind, stream: string): Actor<AnyMessage> {
@@ -103,16 +79,7 @@ class EntityActor extends Actor<AnyMessage> {
   /** The import count when the actor was loaded. Another import forces a reload. */
   #imports = 0;
   /** Made when the store is read. */
-  #actor!: AnyDurable;
-  /** The state as it was stored last, where it is stored as a whole; `undefined` once it has events. */
-  #text: string | undefined;
-  /** Whether the store has a state to which events can be added. */
-  #hasState = false;
-  #seq = 0;
-  /** Events since the last snapshot, and their characters. */
-  #eventsSince = 0;
-  #lengthSince = 0;
-  #snapshotLength = 0;
+  #actor!: LoadedActor;
   /** Answers that wait for the gate. */
   #ahead = 0;
   // Most actors have none of these.
@@ -130,8 +97,6 @@ class EntityActor extends Actor<AnyMessage> {
   /** Messages to handle again before any other, and the one that is being handled again. */
   #rolledBack: RolledBack[] | undefined;
   #redoing: RolledBack | undefined;
-  /** Only with the test store: the state that a crash would leave. */
-  #recovered = "";
 
   constructor(host: EntityHost, kind: HostedKind, stream: string) {
     super();
@@ -199,77 +164,17 @@ class EntityActor extends Actor<AnyMessage> {
     const { store, gate } = this.#host;
     if (gate.closed !== undefined) throw gate.closed.cause;
     this.#imports = gate.imports;
-    const { state, snapshot, timers, events: firstEvents } = await store.load(this.#stream);
-    let events = firstEvents;
-    this.#begin();
-    this.#seq = state?.seq ?? 0;
-    const isFromSnapshot = state !== undefined && snapshot !== undefined && this.#restoreSnapshot(snapshot);
-    if (state !== undefined && !isFromSnapshot) {
-      // The events before an unreadable snapshot are still stored, so they are replayed instead.
-      if (snapshot !== undefined) events = await store.eventsAfter(this.#stream, state.seq);
-      this.#restoreBase(state, events.length > 0);
-    }
-    for (;;) {
-      for (const event of events) this.#replay(event);
-      if (isLastPage(events)) break;
-      events = await store.eventsAfter(this.#stream, this.#seq);
-    }
+    const loaded = await store.load(this.#stream);
+    const { timers } = loaded;
+    this.#actor = new LoadedActor(
+      this.#kind,
+      await recover(this.#kind, this.#stream, loaded, this.#host),
+      store.forgets,
+    );
     this.#timers = undefined;
     for (const timer of timers) (this.#timers ??= new Map()).set(timer.name, timer);
     this.#answered?.forgetPending();
-    if (store.forgets) this.#forget();
     this.#isStale = false;
-  }
-
-  /** Returns whether the snapshot could be read. */
-  #restoreSnapshot(snapshot: StateRow): boolean {
-    try {
-      restoreState(this.#actor, this.#kind.readState(snapshot));
-    } catch (error) {
-      this.#host.unreadable(this.#stream, `the snapshot after event ${snapshot.seq}`, error);
-      return false;
-    }
-    this.#seq = snapshot.seq;
-    this.#text = undefined;
-    this.#hasState = true;
-    this.#snapshotLength = snapshot.text.length;
-    return true;
-  }
-
-  /** Restores a plain state, or the one that the first events are applied to. */
-  #restoreBase(state: StateRow, hasEvents: boolean): void {
-    // The tombstone of a deleted actor only provides the sequence number.
-    if (state.text === "") return;
-    this.#hasState = true;
-    this.#snapshotLength = state.text.length;
-    // The base state of an actor with events is usually the initial one, which the actor has already.
-    if (state.text === this.#text && state.version === this.#kind.version) return;
-    try {
-      restoreState(this.#actor, this.#kind.readState(state));
-    } catch (cause) {
-      throw new HeldBy("its state", cause);
-    }
-    this.#text = hasEvents ? undefined : JSON.stringify(stateOf(this.#actor));
-  }
-
-  #replay(event: EventRow): void {
-    try {
-      this.#kind.replay(stateOf(this.#actor), event);
-    } catch (cause) {
-      throw new HeldBy(`event ${event.seq} ("${event.name}")`, cause);
-    }
-    this.#seq = event.seq;
-    this.#text = undefined;
-    this.#eventsSince++;
-    this.#lengthSince += event.text.length;
-  }
-
-  /** Resets the actor to its initial state, but keeps `#seq`. */
-  #begin(): void {
-    this.#actor = this.#kind.make();
-    this.#text = JSON.stringify(stateOf(this.#actor));
-    this.#hasState = false;
-    this.#eventsSince = this.#lengthSince = this.#snapshotLength = 0;
   }
 
   // ------------------------------------------------------------------------------------------------- a message
@@ -291,7 +196,7 @@ class EntityActor extends Actor<AnyMessage> {
         const known = this.#answered?.get(origin.id);
         if (known === undefined && this.#answered?.isInDoubt(origin.id)) return this.#lookUp(delivery, origin.id);
         if (known === undefined || known.until <= this.#host.now()) break;
-        return this.#settle(undefined, answerAgain(origin, known), delivery);
+        return this.#settle(undefined, answerAgain(known, message, origin.content), delivery);
       }
     }
     return this.#handle(message, origin, delivery);
@@ -322,7 +227,7 @@ class EntityActor extends Actor<AnyMessage> {
     const message: AnyMessage = JSON.parse(timer.text);
     // Marked first, because the handler may fail and cause a reload, after which the timer is still due.
     this.#pass(timer);
-    if (!isHandled(this.#actor, message)) return;
+    if (!this.#actor.handles(message)) return;
     const { turn, answer, isTimerLeft } = this.#run(message, { kind: "timer", timer });
     if ("failure" in answer || isTimerLeft) return;
     this.#passedTimers!.delete(timer.name);
@@ -334,7 +239,7 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
-    if (!isHandled(this.#actor, message)) return this.#unhandled(message, received);
+    if (!this.#actor.handles(message)) return this.#unhandled(message, received);
     const { turn, answer, isTimerLeft } = this.#run(message, origin);
     if (isTimerLeft && origin?.kind === "timer") this.#pass(origin.timer);
     if (!("failure" in answer)) return this.#settle(turn, answer, received);
@@ -346,34 +251,28 @@ class EntityActor extends Actor<AnyMessage> {
   /** Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. */
   #run(message: AnyMessage, origin: Origin | undefined): {
     readonly turn: Turn | undefined;
-    readonly answer: Answer | { readonly failure: unknown };
+    readonly answer: TurnResult | { readonly failure: unknown };
     /** See {@linkcode TurnContext.leaveTimer}. */
     readonly isTimerLeft?: boolean;
   } {
-    const actor = this.#actor;
-    const events: PersistedEvent[] = [];
-    const context = this.#newContext(origin);
-    let answer: Answer;
+    let context = this.#newContext(origin);
+    let result: TurnResult;
     try {
-      const reply = handleMessage(actor, message, context, events);
-      answer = { kind: "reply", value: this.#kind.hasImmutableReplies ? reply : copyOfReply(reply, message.type) };
-      if (this.#host.store.forgets && context.turn?.isDeleted !== true) this.#checkEvents(events);
-      this.#gather(context, events);
+      result = this.#actor.handle(message, context);
     } catch (failure) {
       context.close();
-      if (!(failure instanceof Rejection)) {
-        // Any field of the actor may be inconsistent now, so the next message reloads it.
-        this.#isStale = true;
-        return { turn: undefined, answer: { failure } };
-      }
-      this.#rollBack(events.length > 0 || hasFailedEvent(actor));
-      answer = { kind: "rejection", error: failure };
-      return { turn: this.#answeredTurn(this.#newContext(origin), origin, answer), answer };
+      // Any field of the actor may be inconsistent now, so the next message reloads it.
+      this.#isStale = true;
+      return { turn: undefined, answer: { failure } };
     }
-    const turn = this.#answeredTurn(context, origin, answer);
+    if (result.kind === "rejection") {
+      context.close();
+      this.#isStale ||= this.#actor.isSpoilt;
+      this.#actor.writeRevealed(context = this.#newContext(origin));
+    }
+    const turn = this.#answeredTurn(context, origin, result, message);
     context.close();
-    if (this.#host.store.forgets) this.#forget();
-    return { turn, answer, isTimerLeft: context.isTimerLeft };
+    return { turn, answer: result, isTimerLeft: context.isTimerLeft };
   }
 
   /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
@@ -385,11 +284,16 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   /** Adds the answer to the turn if the message has an idempotency key, and updates the cached timers. */
-  #answeredTurn(context: TurnContext, origin: Origin | undefined, answer: Answer): Turn | undefined {
+  #answeredTurn(
+    context: TurnContext,
+    origin: Origin | undefined,
+    answer: TurnResult,
+    message: AnyMessage,
+  ): Turn | undefined {
     if (origin?.kind === "key") {
       const { id, content, keptMs } = origin;
       const at = Math.floor(context.now);
-      const row = { id, content, answer: textFrom(answer), at, until: at + keptMs };
+      const row = { id, content, answer: encodeAnswer(answer, message), at, until: at + keptMs };
       context.open("answer").answered = row;
       (this.#answered ??= new AnsweredKeys()).add(row);
     }
@@ -403,95 +307,10 @@ class EntityActor extends Actor<AnyMessage> {
     return turn;
   }
 
-  /** Adds the changed state, the events and, if due, a snapshot to the turn. */
-  #gather(context: TurnContext, events: readonly PersistedEvent[]): void {
-    if (context.turn?.isDeleted) return this.#delete(context, events);
-    const { version, initial } = this.#kind;
-    const state = stateOf(this.#actor);
-    if (events.length === 0) {
-      if (this.#text === undefined) return;
-      const text = JSON.stringify(state);
-      if (text === this.#text) return;
-      checkLength(text, "the state");
-      checkCarried({ ...state }, "the state");
-      context.open("change the state").state = stateRow(this.#seq, version, text, state, initial);
-      this.#text = text;
-      this.#hasState = true;
-      return;
-    }
-    const turn = context.open("store an event");
-    // The base state is stored with the first event, because later code may have a different initial state.
-    if (!this.#hasState) {
-      turn.state = stateRow(this.#seq, version, this.#text!, JSON.parse(this.#text!), initial);
-    }
-    turn.events = events.map(({ name, text }) => ({
-      seq: ++this.#seq,
-      version,
-      name,
-      text,
-      at: Math.floor(context.now),
-    }));
-    this.#hasState = true;
-    this.#text = undefined;
-    this.#eventsSince += events.length;
-    for (const { text } of events) this.#lengthSince += text.length;
-    // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.
-    const isDue = this.#eventsSince >= EVENTS_PER_SNAPSHOT_MIN && this.#lengthSince >= this.#snapshotLength;
-    if (!isDue && !turn.isCompacted) return;
-    const text = JSON.stringify(state);
-    this.#eventsSince = this.#lengthSince = 0;
-    this.#snapshotLength = text.length;
-    if (text.length > VALUE_LENGTH_MAX || hasLostValues(state, text)) {
-      // A snapshot would be too large, or would lose values. The events are kept, so loading is only slower.
-      turn.isCompacted = false;
-      return;
-    }
-    const row = stateRow(this.#seq, version, text, state, initial);
-    if (turn.isCompacted) turn.state = row;
-    else turn.snapshot = row;
-  }
-
-  /** Deletes the state. If the actor had events, adds the turn's events and a deletion event for projections. */
-  #delete(context: TurnContext, events: readonly PersistedEvent[]): void {
-    const turn = context.open("delete the actor");
-    const { version } = this.#kind;
-    if (this.#seq > 0 || events.length > 0) {
-      turn.events = [...events, { name: DELETED, text: "{}" }]
-        .map(({ name, text }) => ({ seq: ++this.#seq, version, name, text, at: Math.floor(context.now) }));
-      turn.state = { seq: this.#seq, version, text: "", missing: "" };
-    }
-    this.#begin();
-  }
-
-  /** Restores the state from before the turn, after a rejection. */
-  #rollBack(hadEvents: boolean): void {
-    if (hadEvents) this.#isStale = true;
-    else if (this.#text !== undefined && JSON.stringify(stateOf(this.#actor)) !== this.#text) {
-      restoreState(this.#actor, stateLike(this.#kind.initial, JSON.parse(this.#text)));
-    }
-  }
-
-  /** For tests: throws if the state was changed other than by its events. */
-  #checkEvents(events: readonly PersistedEvent[]): void {
-    if (events.length === 0 && this.#text !== undefined) return;
-    const state = stateLike(this.#kind.initial, JSON.parse(this.#recovered));
-    for (const { name, text } of events) applyEvent(state, name, JSON.parse(text));
-    const [expected, found] = [state, stateOf(this.#actor)].map((value) => JSON.stringify(value));
-    if (expected === found) return;
-    throw new TypeError(`The events lead to the state ${expected}, and it is ${found}: only an event may change it`);
-  }
-
-  /** For tests: replaces the actor with one that has only the stored state, as after a crash. */
-  #forget(): void {
-    this.#recovered = JSON.stringify(stateOf(this.#actor));
-    this.#actor = this.#kind.make();
-    restoreState(this.#actor, stateLike(this.#kind.initial, JSON.parse(this.#recovered)));
-  }
-
   // ---------------------------------------------------------------------------------------------- the answer
 
   /** Replies once all changes that the reply may reveal are stored; immediately if none are pending. */
-  #settle(turn: Turn | undefined, answer: Answer, received: AnyMessage | Delivery | undefined): unknown {
+  #settle(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
     if (isFree && answer.kind === "reply") return answer.value;
@@ -545,7 +364,7 @@ class EntityActor extends Actor<AnyMessage> {
       return this.#answerError(this.#recoveryError(cause, received), received);
     }
     if (known === undefined || known.until <= this.#host.now()) throw failure;
-    return this.#settle(undefined, answerAgain(origin, known), received);
+    return this.#settle(undefined, answerAgain(known, (received as Delivery).message, origin.content), received);
   }
 
   /** Rejects or redelivers a message whose turn was not stored. */
@@ -631,10 +450,10 @@ class EntityActor extends Actor<AnyMessage> {
     const target = `/${this.#stream}`;
     const options = { target, messageType, cause };
     if (kind === "refused") {
-      return new NotStoredError(`Cannot store "${messageType}" of ${target}: ${textOf(cause)}`, options);
+      return new NotStoredError(`Cannot store "${messageType}" for ${target}: ${textOf(cause)}`, options);
     }
     return new StoreLostError(
-      `Nobody knows whether "${messageType}" of ${target} was stored: ${textOf(cause)}`,
+      `Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`,
       options,
     );
   }
@@ -654,40 +473,10 @@ class EntityActor extends Actor<AnyMessage> {
   }
 }
 
-/** A part of what is stored cannot be read. */
-class HeldBy extends Error {
-  readonly what: string;
-
-  constructor(what: string, cause: unknown) {
-    super(`Cannot read ${what}`, { cause });
-    this.what = what;
-  }
-}
-
 /** The reply to a stale timer or a duplicate tell. */
-const NOTHING: Answer = { kind: "reply", value: undefined };
+const NOTHING: TurnResult = { kind: "reply", value: undefined };
 
-function give(late: LateReply<unknown>, answer: Answer): void {
+function give(late: LateReply<unknown>, answer: TurnResult): void {
   if (answer.kind === "reply") late.resolve(answer.value);
   else late.reject(answer.error);
-}
-
-/** The answer to a message whose idempotency key came before. */
-function answerAgain({ content }: { readonly content: string }, known: AnsweredRow): Answer {
-  if (known.content === content) return answerFrom(known.answer);
-  const text = "Cannot handle the message: its idempotency key came before with another content";
-  return { kind: "rejection", error: new Rejection<unknown>(text, undefined) };
-}
-
-/** An answer as it is kept beside its idempotency key. */
-function textFrom(answer: Answer): string {
-  if (answer.kind === "reply") return JSON.stringify({ reply: JSON.stringify(answer.value) });
-  const { message, detail } = answer.error;
-  return JSON.stringify({ rejection: message, detail });
-}
-
-function answerFrom(text: string): Answer {
-  const { reply, rejection, detail } = JSON.parse(text);
-  if (rejection === undefined) return { kind: "reply", value: decode(reply) };
-  return { kind: "rejection", error: new Rejection<unknown>(rejection, detail) };
 }

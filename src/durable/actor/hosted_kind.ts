@@ -1,48 +1,16 @@
 /**
- * The configuration of a hosted kind of durable actor, and the migration of data that older code stored.
+ * A kind of durable actor that this process hosts.
  * @module
  */
 
 import { classNameOf } from "../../internal/incarnation.ts";
-import { IDLE_TIMEOUT_MS } from "../limits.ts";
-import type { EventRow, StateRow } from "../store/turn.ts";
-import { type AnyDurable, applyEvent, stateOf } from "./durable_actor.ts";
-import { stateFrom } from "./state.ts";
-
-/** The fields of a state or an event, as older code has stored them. */
-// deno-lint-ignore no-explicit-any -- What older code has stored has no type any more.
-export type StoredFields = Record<string, any>;
-
-/**
- * Converts stored states and events to a new shape. A migration applies once to data stored before it was added, and
- * never to later data.
- *
- * @example A renamed field and a renamed event
- * ```ts
- * import type { Migration } from "@cinema/cinema/durable";
- * import { assertEquals } from "@std/assert";
- *
- * const toCents: Migration = {
- *   state: ({ euros, ...rest }) => ({ ...rest, cents: euros * 100 }),
- *   events: { taken: ({ euros }) => ({ type: "withdrawn", cents: euros * 100 }) },
- * };
- * assertEquals(toCents.state?.({ euros: 5, owner: "ada" }), { cents: 500, owner: "ada" });
- * ```
- */
-export interface Migration {
-  /** Converts an old state to the new shape. */
-  readonly state?: (state: StoredFields) => StoredFields;
-  /** Converters by old event `type`. Each returns one new event, several, or none. */
-  readonly events?: {
-    readonly [type: string]: (fields: StoredFields) => MigratedEvent | readonly MigratedEvent[] | undefined;
-  };
-}
-
-/** An event returned by a {@linkcode Migration}. */
-export interface MigratedEvent extends StoredFields {
-  /** The name of the method of the state. */
-  readonly type: string;
-}
+import { IDLE_TIMEOUT_MS, SAMPLES } from "../limits.ts";
+import type { EventRow } from "../store/turn.ts";
+import { type AnyDurable, applyEvent, checkHooks, DurableActor, stateOf } from "./durable_actor.ts";
+import { InitialState } from "./initial_state.ts";
+import { checkVersion, type MigratedEvent, migrateEvent, type Migration } from "./migration.ts";
+import { Releases } from "./releases.ts";
+import { copyOf } from "./state.ts";
 
 /** How a kind of durable actor is run. */
 export interface HostOptions {
@@ -61,15 +29,23 @@ export interface HostOptions {
   readonly migrations?: readonly Migration[];
 }
 
-/** See the module. */
+interface KindOptions extends HostOptions {
+  readonly isBuiltIn?: boolean;
+}
+
+/** What all actors of a kind have in common in this process. */
 export class HostedKind {
   readonly name: string;
   readonly make: () => AnyDurable;
   /** The class name of its actors, for inspection. */
   readonly className: string;
   readonly idleTimeout: number;
-  /** The initial state, which provides the class and the default fields. Must not be mutated. */
-  readonly initial: object;
+  readonly initial: InitialState;
+  readonly releases: Releases;
+  /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
+  readonly isBuiltIn: boolean;
+  /** The types of the messages whose handlers were seen to change the state only through events. */
+  readonly auditedTypes: Set<string> = new Set();
   /** How many of its actors are in memory. */
   loaded = 0;
   /**
@@ -77,20 +53,35 @@ export class HostedKind {
    * timer counts towards `TIMERS_MAX`.
    */
   timerPassed: ((stream: string) => Promise<void> | undefined) | undefined;
-  /** Whether its handlers return only plain data that nobody changes, so that replies need no check and no copy. */
-  hasImmutableReplies = false;
   readonly #migrations: readonly Migration[];
 
-  /** Makes one actor, to see that the factory works. */
-  constructor(name: string, make: () => AnyDurable, options: HostOptions) {
-    const { idleTimeout = IDLE_TIMEOUT_MS, migrations = [] } = options;
+  /**
+   * Makes a few actors, to check the factory and to learn their initial state.
+   *
+   * @throws {TypeError} If the actor or its initial state is not valid.
+   */
+  constructor(name: string, make: () => AnyDurable, options: KindOptions) {
+    const { idleTimeout = IDLE_TIMEOUT_MS, migrations = [], isBuiltIn = false } = options;
     this.name = name;
     this.make = make;
+    this.isBuiltIn = isBuiltIn;
     this.idleTimeout = checkIdleTimeout(name, idleTimeout);
     this.#migrations = [...migrations];
     const made = make();
+    const others = Array.from({ length: isBuiltIn ? 0 : SAMPLES - 1 }, () => make());
+    if (!(made instanceof DurableActor)) {
+      const remedy = "use hostInMemory() for ordinary actors";
+      throw new TypeError(`Cannot host "${name}": its factory must return a DurableActor, synchronously; ${remedy}`);
+    }
+    if (others.includes(made)) {
+      throw new TypeError(
+        `Cannot host "${name}": its factory returns the same actor each time; create a new one in it`,
+      );
+    }
+    checkHooks(name, made);
     this.className = classNameOf(made.constructor);
-    this.initial = stateOf(made);
+    this.initial = new InitialState(stateOf(made), others.map(stateOf));
+    this.releases = new Releases(name, this.initial, this.#migrations);
   }
 
   /** The version of newly stored data: the number of migrations. */
@@ -98,41 +89,30 @@ export class HostedKind {
     return this.#migrations.length;
   }
 
-  /** Decodes and migrates a state. Throws if it is unreadable. */
-  readState({ text, version, missing }: StateRow): object {
-    let fields = JSON.parse(text) as StoredFields;
-    for (const { state } of this.#since(version)) if (state !== undefined) fields = state(fields);
-    return stateFrom(fields, missing, this.initial);
+  /** Whether a migration asks to rebuild a state of this version from its events. */
+  rebuilds(version: number): boolean {
+    return this.#migrations.some(({ rebuild }, index) => rebuild === true && index >= version);
   }
 
   /** Decodes and migrates an event, which may yield any number of events. */
   readEvent({ name, text, version }: Pick<EventRow, "name" | "text" | "version">): MigratedEvent[] {
+    checkVersion(version, this.#migrations);
     let events: MigratedEvent[] = [{ ...JSON.parse(text), type: name }];
-    for (const { events: changes = {} } of this.#since(version)) {
-      events = events.flatMap((event) => {
-        const { type, ...fields } = event;
-        return Object.hasOwn(changes, type) ? changes[type]!(fields) ?? [] : event;
-      });
+    for (let index = version; index < this.version; index++) {
+      events = events.flatMap((event) => migrateEvent(this.#migrations[index]!, event, index));
     }
     return events;
   }
 
   /** Applies a stored event to a state. */
   replay(state: object, row: Pick<EventRow, "name" | "text" | "version">): void {
-    if (row.version === this.version) return applyEvent(state, row.name, JSON.parse(row.text));
-    for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, fields);
-  }
-
-  /** The migrations that data of this version needs. */
-  #since(version: number): readonly Migration[] {
-    if (version === this.version) return [];
-    if (version < this.version) return this.#migrations.slice(version);
-    throw new Error(`It was written by newer code: after ${version} migrations, and this code has ${this.version}`);
+    if (row.version === this.version) return void applyEvent(state, row.name, JSON.parse(row.text));
+    for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, copyOf(fields));
   }
 }
 
 /** Returns the idle timeout, or throws if it is invalid. */
 export function checkIdleTimeout(kind: string, idleTimeout: number): number {
   if (typeof idleTimeout === "number" && idleTimeout > 0) return idleTimeout;
-  throw new RangeError(`Cannot let "${kind}" rest after ${idleTimeout} ms: idleTimeout must be a number > 0`);
+  throw new RangeError(`Cannot host "${kind}": idleTimeout must be a number greater than 0, but is ${idleTimeout}`);
 }

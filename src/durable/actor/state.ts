@@ -1,13 +1,14 @@
 /**
- * States, events, messages and replies as JSON, and back.
+ * What can be stored: a value that JSON brings back unchanged. Messages, events, replies, rejections and states all
+ * pass the check in this module.
  * @module
  */
 
 import { jsonLoss } from "../../json_loss.ts";
 import { VALUE_LENGTH_MAX } from "../limits.ts";
-import type { StateRow } from "../store/turn.ts";
 
-type Fields = Record<string, unknown>;
+/** An object by its fields. */
+export type Fields = Record<string, unknown>;
 
 /**
  * Writes a value as JSON; `undefined` stays `undefined`. `what` names it in errors.
@@ -16,29 +17,10 @@ type Fields = Record<string, unknown>;
  * @throws {RangeError} When it is too large.
  */
 export function encode(value: unknown, what: string): string | undefined {
-  checkCarried(value, what);
+  checkStorable(value, what);
   const text: string | undefined = JSON.stringify(value);
   if (text !== undefined) checkLength(text, what);
   return text;
-}
-
-/** Throws if a value would not survive a JSON round trip, or is clearly too large. */
-export function checkCarried(value: unknown, what: string): void {
-  const scan = { hasNegativeZero: false, length: 0 };
-  const loss = jsonLoss(value, scan, false);
-  if (loss !== undefined) throw new TypeError(`Cannot store ${what}: ${loss}, which JSON cannot carry`);
-  checkLength(scan, what);
-}
-
-/** Whether a state differs from `text`, its JSON, because values such as `NaN` or `Infinity` were written as `null`. */
-export function hasLostValues(state: object, text: string): boolean {
-  return text.includes("null") && jsonLoss({ ...state }, { hasNegativeZero: false, length: 0 }, false) !== undefined;
-}
-
-/** Throws where a text is too long for a row of the store. */
-export function checkLength({ length }: { readonly length: number }, what: string): void {
-  if (length <= VALUE_LENGTH_MAX) return;
-  throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}`);
 }
 
 /** The inverse of {@linkcode encode}. */
@@ -46,63 +28,80 @@ export function decode(text: string | undefined): unknown {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** A checked copy of the reply to a message. The reply may refer to the state, which later turns change. */
-export function copyOfReply(reply: unknown, messageType: string): unknown {
-  return decode(encode(reply, `the reply to "${messageType}"`));
+/** Throws if a value would not survive a JSON round trip, or is clearly too large. */
+export function checkStorable(value: unknown, what: string): void {
+  const scan = { hasNegativeZero: false, length: 0 };
+  const loss = jsonLoss(value, scan, false);
+  if (loss !== undefined) throw lossError(what, loss);
+  checkLength(scan, what);
 }
 
-/** A copy of a value that JSON can carry. */
+/** Why a part of a value cannot be stored, as in ` is NaN` or `.when is a bigint`; `undefined` if it can. */
+export function lossIn(part: unknown): string | undefined {
+  return jsonLoss([part], { hasNegativeZero: false, length: 0 }, false)?.slice("[0]".length);
+}
+
+/** The error for a value that cannot be stored. `loss` begins with the path of the field. */
+export function lossError(what: string, loss: string): TypeError {
+  return new TypeError(`Cannot store ${what}: ${loss}, which JSON cannot carry; convert it to plain data`);
+}
+
+/** Throws if a text is too long for a row of the store. */
+export function checkLength({ length }: { readonly length: number }, what: string): void {
+  if (length <= VALUE_LENGTH_MAX) return;
+  throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}`);
+}
+
+/** A deep copy of a storable value. Strings are shared, so it is cheaper than a round trip through JSON. */
 export function copyOf<T>(value: T): T {
-  return JSON.parse(JSON.stringify(value)) as T;
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as T;
+  const copy = { ...value } as Fields;
+  for (const name of Object.keys(copy)) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
+  return copy as T;
 }
 
-/** A state of the class of `like`, with the fields of `fields`. */
-export function stateLike(like: object, fields: object): object {
-  const prototype: unknown = Object.getPrototypeOf(like);
-  if (prototype === Object.prototype) return { ...fields };
-  const state = Object.create(prototype as object) as Fields;
-  if (!Object.hasOwn(fields, "__proto__")) return Object.assign(state, fields);
-  // Assigning a field of that name would change the class of the state.
-  return Object.defineProperties(state, Object.getOwnPropertyDescriptors(fields));
-}
-
-/** A state as a row of the store; `initial` is the one that a new actor has. */
-export function stateRow(seq: number, version: number, text: string, state: object, initial: object): StateRow {
-  const missing = missingIn(state as Fields, initial as Fields, []);
-  return { seq, version, text, missing: missing.length === 0 ? "" : JSON.stringify(missing) };
-}
-
-/** The fields of `initial` that `state` does not have, at any depth: they were deleted, and must not come back. */
-function missingIn(state: Fields, initial: Fields, path: readonly string[]): string[][] {
-  const missing: string[][] = [];
-  for (const [name, value] of Object.entries(initial)) {
-    if (typeof value === "function") continue;
-    const stored = state[name];
-    if (stored === undefined) missing.push([...path, name]);
-    else if (isFields(value) && isFields(stored)) missing.push(...missingIn(stored, value, [...path, name]));
-  }
-  return missing;
-}
-
-/** Builds a state of the current class from stored fields. Fields added since then get their initial values. */
-export function stateFrom(fields: Fields, missing: string, initial: object): object {
-  const gone = new Set(missing === "" ? [] : (JSON.parse(missing) as string[][]).map((path) => JSON.stringify(path)));
-  addDefaults(fields, initial as Fields, gone, []);
-  return stateLike(initial, fields);
-}
-
-function addDefaults(state: Fields, initial: Fields, gone: ReadonlySet<string>, path: readonly string[]): void {
-  for (const [name, value] of Object.entries(initial)) {
-    if (typeof value === "function" || value === undefined) continue;
-    const stored = state[name];
-    if (stored !== undefined && !isFields(stored)) continue;
-    const here = [...path, name];
-    if (gone.size > 0 && gone.has(JSON.stringify(here))) continue;
-    if (stored === undefined) state[name] = copyOf(value);
-    else if (isFields(value) && isFields(stored)) addDefaults(stored, value, gone, here);
+/**
+ * A checked copy of something that a handler hands out. It may refer to the actor's `state`, which later turns change.
+ * A state of a class is copied as its fields and getters.
+ */
+export function copyForSender(value: unknown, what: string, state: object): unknown {
+  if (typeof value !== "object" || value === null) return decode(encode(value, what));
+  try {
+    return decode(encode(value, what));
+  } catch (error) {
+    const withFields = replaceState(value, state, new Set());
+    if (withFields === value) throw error;
+    return decode(encode(withFields, what));
   }
 }
 
-function isFields(value: unknown): value is Fields {
+/** Returns `value` itself unless it contains `state`. */
+function replaceState(value: unknown, state: object, seen: Set<unknown>): unknown {
+  if (value === state) return Object.fromEntries(readableNames(state).map((name) => [name, Reflect.get(state, name)]));
+  if (typeof value !== "object" || value === null || seen.has(value)) return value;
+  seen.add(value);
+  const entries = Object.entries(value).map(([name, part]) => [name, replaceState(part, state, seen), part] as const);
+  if (entries.every(([, replaced, part]) => Object.is(replaced, part))) return value;
+  return Array.isArray(value) ? entries.map(([, replaced]) => replaced) : Object.fromEntries(entries);
+}
+
+function readableNames(state: object): string[] {
+  const names = Object.keys(state);
+  for (const [name, { get }] of membersOf(state)) if (get !== undefined) names.push(name);
+  return names;
+}
+
+/** The methods and accessors that an object has from its classes. */
+export function* membersOf(value: object): Generator<[string, PropertyDescriptor]> {
+  // The last prototype is `Object.prototype`, of this realm or another.
+  for (let at = Object.getPrototypeOf(value); at !== null && Object.getPrototypeOf(at) !== null;) {
+    yield* Object.entries(Object.getOwnPropertyDescriptors(at)).filter(([name]) => name !== "constructor");
+    at = Object.getPrototypeOf(at);
+  }
+}
+
+/** Whether a value is an object other than an array. */
+export function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -10,7 +10,7 @@ import type { Semaphore } from "../../internal/semaphore.ts";
 import type { ActorSystem } from "../../system.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
-import type { KeyRange, ProjectionStore } from "../store/store.ts";
+import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
@@ -34,8 +34,8 @@ export interface EntitiesHome extends Routes {
   readonly name: string;
   /** Whether durable actors can be hosted. */
   readonly isStored: boolean;
-  /** Where the progress of projections is kept; undefined without a store. */
-  readonly projectionStore: ProjectionStore | undefined;
+  /** What the store keeps for all shards together; undefined without a store. */
+  readonly store: (ProjectionStore & ReleaseStore) | undefined;
   /** The shards that this process has now. */
   readonly shards: readonly Shard[];
   /** The time of the store, in ms since 1970. */

@@ -5,7 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { virtualTimes } from "../../internal/virtual_time.ts";
-import type { Claim, ExclusiveStore, KeyRange, ProjectionStore } from "../store/store.ts";
+import type { Claim, ExclusiveStore, KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
@@ -60,7 +60,7 @@ export class LocalHome implements EntitiesHome {
     return this.#store !== undefined;
   }
 
-  get projectionStore(): ProjectionStore | undefined {
+  get store(): (ProjectionStore & ReleaseStore) | undefined {
     return this.#store;
   }
 

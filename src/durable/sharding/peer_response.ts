@@ -4,7 +4,7 @@
  */
 
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
-import { isRejection, Rejection } from "../../errors.ts";
+import { isRejection } from "../../errors.ts";
 import {
   ActorFailedError,
   HandlerAbandonedError,
@@ -16,6 +16,7 @@ import {
   UnhandledMessageError,
 } from "../../message_errors.ts";
 import type { Outcome } from "../../outcome.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "../actor/rejections.ts";
 import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../errors.ts";
 
 /** What comes back for a `PeerRequest`. It travels as JSON. */
@@ -24,7 +25,7 @@ export type PeerResponse =
   | { readonly kind: "reply"; readonly value?: unknown }
   /** The message was not delivered. The actor is on node `to`, if known. */
   | { readonly kind: "moved"; readonly to?: string }
-  | { readonly kind: "rejection"; readonly text: string; readonly detail?: unknown }
+  | { readonly kind: "rejection"; readonly text: string; readonly detail?: unknown; readonly of?: ClassOfRejection }
   | {
     readonly kind: "error";
     readonly name: string;
@@ -57,7 +58,8 @@ const ERRORS = {
 export function responseOf(error: unknown): PeerResponse {
   if (isRejection(error)) {
     const { message: text, detail } = error;
-    return { kind: "rejection", text, ...detail === undefined ? {} : { detail } };
+    const of = classOfRejection(error);
+    return { kind: "rejection", text, ...detail === undefined ? {} : { detail }, ...of === undefined ? {} : { of } };
   }
   const cause = causeOf(error);
   if (!(error instanceof MessageError)) {
@@ -73,7 +75,7 @@ export function errorOf(
   about: MessageErrorOptions,
   timeoutMs: number,
 ): Error {
-  if (response.kind === "rejection") return new Rejection<unknown>(response.text, response.detail);
+  if (response.kind === "rejection") return restoreRejection(response.text, response.detail, response.of);
   const { name, text, outcome, cause } = response;
   const options = cause === undefined ? about : { ...about, cause: errorFrom(cause) };
   if (name === "AskTimeoutError") {

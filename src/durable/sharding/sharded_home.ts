@@ -15,7 +15,7 @@ import { durableStoresOf, type ShardOwners } from "../inspection.ts";
 import { LAST_BATCH_MS, SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { SharedStore } from "../store/shared_store.ts";
-import type { KeyRange, ProjectionStore } from "../store/store.ts";
+import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { kindOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import type { PeerResponse } from "./peer_response.ts";
@@ -90,7 +90,7 @@ export class ShardedHome implements EntitiesHome {
     return this.#stored !== undefined;
   }
 
-  get projectionStore(): ProjectionStore | undefined {
+  get store(): (ProjectionStore & ReleaseStore) | undefined {
     return this.#stored?.store;
   }
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Claim, KeyRange, ProjectionStore, ShardStore } from "./store.ts";
+import type { Claim, KeyRange, ProjectionStore, ReleaseStore, ShardStore } from "./store.ts";
 
 /**
  * A store that several nodes share. Each kind of actor has the same number of shards, so that a kind can live on the
@@ -12,7 +12,7 @@ import type { Claim, KeyRange, ProjectionStore, ShardStore } from "./store.ts";
  * A node is alive if it has not left and its last heartbeat is within `LEASE_MS`, by the store's clock. The lease only
  * keeps nodes from taking shards back and forth. The claim alone decides which node may write.
  */
-export interface SharedStore extends ProjectionStore {
+export interface SharedStore extends ProjectionStore, ReleaseStore {
   /** The display name. */
   readonly name: string;
   /** Into how many shards each kind is divided. It is fixed when the store is made. */

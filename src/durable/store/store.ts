@@ -194,8 +194,23 @@ export interface ProjectionStore {
   compactedActors(kind: string): Promise<number>;
 }
 
+/** A release of a kind's code. `text` has its defaults, as JSON; `version` counts its migrations. */
+export interface ReleaseRow {
+  readonly id: string;
+  readonly version: number;
+  readonly text: string;
+}
+
+/** What a store knows of the code that has used it. No claim is needed, because rows are only added. */
+export interface ReleaseStore {
+  /** The releases of a kind, by version and then in the order in which they were added. */
+  releases(kind: string): Promise<readonly ReleaseRow[]>;
+  /** Adds a release, unless the kind has one with this id. */
+  addRelease(kind: string, release: ReleaseRow): Promise<void>;
+}
+
 /** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
-export interface ExclusiveStore extends ShardStore, ProjectionStore {
+export interface ExclusiveStore extends ShardStore, ProjectionStore, ReleaseStore {
   /** Takes the shard over from its previous owner. */
   claim(): Promise<Claim>;
   /**

@@ -89,8 +89,7 @@ export class Workflows implements RunHost {
       happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
-    this.kind = new HostedKind(name, () => new Journal(host), { idleTimeout });
-    this.kind.hasImmutableReplies = true;
+    this.kind = new HostedKind(name, () => new Journal(host), { idleTimeout, isBuiltIn: true });
     this.kind.timerPassed = (stream) => this.#runs.get(keyOf(stream))?.caughtUp();
   }
 

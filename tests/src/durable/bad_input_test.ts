@@ -26,8 +26,8 @@ test("a kind and a key that could be another one's are refused, and too long one
     for (const name of ["", "a/b", "a\0", "half \ud800", "x".repeat(101)]) {
       assertThrows(() => entity<never>(name as never), TypeError);
     }
-    assertThrows(() => entities.at(Plain, "half \ud800"), TypeError, "whole characters");
-    assertThrows(() => entities.at(Plain, "a\0b"), TypeError, "whole characters");
+    assertThrows(() => entities.at(Plain, "half \ud800"), TypeError, "well-formed string");
+    assertThrows(() => entities.at(Plain, "a\0b"), TypeError, "well-formed string");
     assertThrows(() => entities.at(Plain, "x".repeat(10_000)), RangeError, "the limit is 1000");
     assertThrows(
       () => entities.at(Plain, "a", { idempotencyKey: "x".repeat(10_000) }),
@@ -44,8 +44,8 @@ test("what JSON would change is refused before anything has happened, and says w
     const refused = await assertRejects(() => ada.send(add(NaN)), MessageRefusedError, "n is NaN");
     assertEquals(refused.outcome, "not-delivered");
     await assertRejects(() => ada.send({ type: "add", n: 1n } as never), MessageRefusedError, "n is a bigint");
-    await assertRejects(() => ada.send("add" as never), MessageRefusedError, "no message");
-    await assertRejects(() => ada.send({ type: "\0" } as never), MessageRefusedError, "no message");
+    await assertRejects(() => ada.send("add" as never), MessageRefusedError, "A message must be an object");
+    await assertRejects(() => ada.send({ type: "\0" } as never), MessageRefusedError, "A message must be an object");
     await assertRejects(() => ada.send({ type: "toString" } as never), UnhandledMessageError, "no handler");
     assertEquals(await ada.send(add(1)), 1);
   }));
@@ -104,13 +104,13 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
     assertEquals(
       [await causeOf("date"), await causeOf("large"), await causeOf("infinite")],
       [
-        "TypeError: Cannot store the state: value is an object of the class Date, which JSON cannot carry",
+        "TypeError: Cannot store the state: value is an object of the class Date, which JSON cannot carry; convert it to plain data",
         "RangeError: Cannot store the state of 17000011 characters: the limit is 16777216",
         'RangeError: Cannot run "do" after Infinity ms: it must be a finite number >= 0',
       ],
     );
     assertEquals((await causeOf("circle")).startsWith("TypeError"), true);
-    assertEquals((await causeOf("promise")).startsWith("TypeError: Cannot take a promise"), true);
+    assertEquals((await causeOf("promise")).startsWith("TypeError: do() returned a promise"), true);
     assertEquals(await odd.send({ type: "do", what: "texts" }), "half \ud800, \0 and \u2028");
     assertEquals(await odd.send({ type: "do", what: "later" }), "function");
     assertEquals((await causeOf("too late")).includes("the turn is over"), true);

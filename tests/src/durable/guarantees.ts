@@ -93,7 +93,7 @@ guarantee(
     await live(store, async (entities) => {
       assertEquals(await Promise.all([at(entities, "k").send(add(1)), at(entities, "k").send(add(1))]), [1, 1]);
       await assertRejects(() => at(entities, "r").send(add(13)), Rejection, "Bad luck");
-      await assertRejects(() => at(entities, "k").send(add(2)), Rejection, "another content");
+      await assertRejects(() => at(entities, "k").send(add(2)), Rejection, "other content");
     }, clock);
     await live(store, async (entities) => {
       assertEquals(await at(entities, "k").send(add(1)), 1);

@@ -17,6 +17,7 @@ import {
   type KeyRange,
   type Loaded,
   type RecordedEvent,
+  type ReleaseRow,
   type StoredProjection,
 } from "../store.ts";
 import {
@@ -58,6 +59,7 @@ export class MemoryShard implements ExclusiveStore {
   readonly #tells: Map<string, TellRow> = new Map();
   /** The events of all actors, in the order of their ids. */
   readonly #history: RecordedEvent[] = [];
+  readonly #releases: Map<string, readonly ReleaseRow[]> = new Map();
   readonly #cursors: Map<string, number> = new Map();
   readonly #runs: MemoryRuns = new MemoryRuns();
   readonly #endedAt: number[] = [];
@@ -232,6 +234,15 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve([...this.#cursors.keys()].sort(compareText).map((name) => ({ name, isHoldingBack: false })));
   }
 
+  releases(kind: string): Promise<readonly ReleaseRow[]> {
+    return Promise.resolve(this.#releases.get(kind) ?? []);
+  }
+
+  addRelease(kind: string, release: ReleaseRow): Promise<void> {
+    addRelease(this.#releases, kind, release);
+    return Promise.resolve();
+  }
+
   compactedActors(): Promise<number> {
     return Promise.resolve(0);
   }
@@ -276,6 +287,13 @@ export class MemoryShard implements ExclusiveStore {
       else kept.timers.set(name, timer);
     }
   }
+}
+
+/** Adds a release to those of its kind, unless it is among them. */
+export function addRelease(releases: Map<string, readonly ReleaseRow[]>, kind: string, release: ReleaseRow): void {
+  const known = releases.get(kind) ?? [];
+  if (known.some(({ id }) => id === release.id)) return;
+  releases.set(kind, [...known, release].sort((a, b) => a.version - b.version));
 }
 
 const EMPTY: Kept = { state: undefined, snapshot: undefined, events: [], answered: new Map(), timers: new Map() };

@@ -8,9 +8,16 @@ import { LEASE_MS } from "../../limits.ts";
 import type { Batch } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
-import { type Claim, type Commit, type KeyRange, newClaimId, type StoredProjection } from "../store.ts";
+import {
+  type Claim,
+  type Commit,
+  type KeyRange,
+  newClaimId,
+  type ReleaseRow,
+  type StoredProjection,
+} from "../store.ts";
 import { storeTime } from "../store_time.ts";
-import { type MemoryCommons, MemoryShard } from "./shard.ts";
+import { addRelease, type MemoryCommons, MemoryShard } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
 export class SharedMemory implements SharedStore {
@@ -20,6 +27,7 @@ export class SharedMemory implements SharedStore {
   readonly #now: () => number;
   readonly #timeline: string = newClaimId();
   readonly #shards: Map<string, OwnedMemoryShard> = new Map();
+  readonly #releases: Map<string, readonly ReleaseRow[]> = new Map();
   /** The time of each node's last heartbeat. */
   readonly #renewedAt: Map<string, number> = new Map();
 
@@ -73,6 +81,15 @@ export class SharedMemory implements SharedStore {
 
   async forgetCursor(projection: string): Promise<void> {
     await Promise.all(this.#shards.values().map((shard) => shard.forgetCursor(projection)));
+  }
+
+  releases(kind: string): Promise<readonly ReleaseRow[]> {
+    return Promise.resolve(this.#releases.get(kind) ?? []);
+  }
+
+  addRelease(kind: string, release: ReleaseRow): Promise<void> {
+    addRelease(this.#releases, kind, release);
+    return Promise.resolve();
   }
 
   compactedActors(): Promise<number> {

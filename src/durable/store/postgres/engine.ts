@@ -6,7 +6,7 @@
 import type { Clock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
-import type { Commit, KeyRange, StoredProjection } from "../store.ts";
+import type { Commit, KeyRange, ReleaseRow, StoredProjection } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
 import { Batcher } from "./batcher.ts";
 import type { Row } from "./client.ts";
@@ -95,6 +95,15 @@ export class PostgresEngine implements SharedStore {
 
   async forgetCursor(projection: string): Promise<void> {
     await this.ask("retire a projection", sql.FORGET_CURSOR, projection);
+  }
+
+  async releases(kind: string): Promise<readonly ReleaseRow[]> {
+    const rows = await this.ask("read the releases", sql.RELEASES, kind);
+    return rows.map(([id, version, text]) => ({ id: `${id}`, version: Number(version), text: `${text}` }));
+  }
+
+  async addRelease(kind: string, { id, version, text }: ReleaseRow): Promise<void> {
+    await this.ask("add a release", sql.ADD_RELEASE, kind, id, version, text);
   }
 
   async compactedActors(kind: string): Promise<number> {

@@ -48,6 +48,10 @@ alter table cinema.tell add column version int not null default 0, add column tr
 -- The newest version of code that has owned the shard.
 alter table cinema.shard add version int not null default 0;
 
+-- The defaults of each release of a kind's code. "n" is the order in which they came.
+create table cinema.release(kind text collate "C" not null, id text collate "C" not null, n int not null,
+  version int not null, text text not null, primary key (kind, id));
+
 -- One row for each workflow, derived from its journal. "version" and "error" are JSON.
 create table cinema.run(stream text collate "C" primary key, shard text collate "C" not null, kind text not null,
   status text not null, version text not null, started_at bigint not null, ended_at bigint, error text not null);

@@ -99,3 +99,14 @@ export const DROP_LINES: string = statement(
 );
 /** Forgets the lines of imports whose process was killed. */
 export const DROP_OLD_LINES = "delete from cinema.incoming where begun_at < now() - interval '1 day'";
+
+/** The releases of a kind, oldest first. */
+export const RELEASES: string = statement(
+  "select id, version, text from cinema.release where kind = $1 order by version, n, id",
+);
+
+/** Adds a release after the others of its kind. */
+export const ADD_RELEASE: string = statement(
+  `insert into cinema.release(kind, id, n, version, text) select $1::text, $2::text, count(*), $3::int, $4::text
+  from cinema.release where kind = $1::text on conflict do nothing`,
+);

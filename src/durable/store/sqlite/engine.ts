@@ -18,6 +18,7 @@ import {
   type Loaded,
   newClaimId,
   type RecordedEvent,
+  type ReleaseRow,
   type StoredProjection,
 } from "../store.ts";
 import {
@@ -219,6 +220,15 @@ export class SqliteEngine implements ExclusiveStore {
   async projections(): Promise<readonly StoredProjection[]> {
     const rows = await this.#read(["projections", 0], 2);
     return rows.map(([name, isHoldingBack]) => ({ name: name!, isHoldingBack: isHoldingBack === "1" }));
+  }
+
+  async releases(kind: string): Promise<readonly ReleaseRow[]> {
+    const rows = await this.#read(["releases", 0, kind], 3);
+    return rows.map(([id, version, text]) => ({ id: id!, version: Number(version), text: text! }));
+  }
+
+  async addRelease(kind: string, { id, version, text }: ReleaseRow): Promise<void> {
+    await this.#write(new Steps().add("addRelease", kind, id, version, text));
   }
 
   async compactedActors(kind: string): Promise<number> {

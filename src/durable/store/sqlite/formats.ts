@@ -45,6 +45,10 @@ const FORMAT_2: readonly string[] = [
   "alter table tell add column tries integer not null default 0",
   "alter table tell add column at integer not null default 0",
 
+  // The defaults of each release of a kind's code. `n` is the order in which they came.
+  `create table release(kind text not null, id text not null, n integer not null, version integer not null,
+    text text not null, primary key (kind, id))`,
+
   // One row for each workflow, derived from its journal. `version` and `error` are JSON.
   `create table run(stream text primary key, kind text not null, status text not null, version text not null,
     started_at integer not null, ended_at integer, error text not null) without rowid`,

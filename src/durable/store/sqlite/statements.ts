@@ -94,6 +94,9 @@ const SQL = {
   cursor: "select id from cursor where projection = ?",
   projections: `select projection, exists(select 1 from obsolete cross join event using (stream, seq)
     where event.id > cursor.id) from cursor order by projection`,
+  releases: "select id, version, text from release where kind = ? order by version, n, id",
+  addRelease: `insert into release(kind, id, n, version, text) values(?, ?, (select count(*) from release), ?, ?)
+    on conflict do nothing`,
   compactedActors: `select count(*) from state where stream >= ? and stream < ? and seq > 0 and text <> ''
     and not exists(select 1 from event where event.stream = state.stream and event.seq = 1)`,
   // -------------------------------------------------------------------------------------------- housekeeping

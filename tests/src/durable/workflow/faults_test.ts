@@ -433,7 +433,7 @@ test("what makes no sense is refused with a reason", async () => {
     [(_, { receive }) => receive("note", { timeout: -1 }), 'Cannot wait -1 ms for "note": timeout must be >= 0'],
     [
       () => Promise.resolve(new Map()),
-      "Cannot store its result: it is an object of the class Map, which JSON cannot carry",
+      "Cannot store its result: it is an object of the class Map, which JSON cannot carry; convert it to plain data",
     ],
     [
       () => Promise.resolve("x".repeat(2_000_000)),

@@ -100,7 +100,7 @@ test("a failure between steps, and a result that cannot be kept, hold the workfl
     }, "held: its code has failed: Cannot read properties of undefined (reading 'x')"],
     [
       async (_, { step }) => await step("a", () => new Date(0) as unknown as string),
-      'held: Cannot store the result of "a": it is an object of the class Date, which JSON cannot carry',
+      'held: Cannot store the result of "a": it is an object of the class Date, which JSON cannot carry; convert it to plain data',
     ],
     [
       async (_, { step }) => await step("a", () => "x".repeat(10_000_000)),

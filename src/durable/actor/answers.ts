@@ -1,0 +1,86 @@
+/**
+ * The answer to a message as it is kept beside its idempotency key, so that a duplicate gets the same.
+ * @module
+ */
+
+import { isRejection, Rejection } from "../../errors.ts";
+import type { AnyMessage } from "../../message.ts";
+import type { AnsweredRow } from "../store/turn.ts";
+import { type ClassOfRejection, classOfRejection, restoreRejection } from "./rejections.ts";
+import { decode } from "./state.ts";
+
+/** What a handler has answered. */
+export type TurnResult =
+  | { readonly kind: "reply"; readonly value: unknown }
+  | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
+
+/** The JSON of an `AnsweredRow`. Format 1 has only `reply`, `rejection` and `detail`. */
+interface StoredAnswer {
+  /** JSON, so that `undefined` and `null` stay apart. */
+  readonly reply?: string;
+  readonly rejection?: string;
+  readonly detail?: unknown;
+  readonly of?: ClassOfRejection | undefined;
+  /** The {@linkcode contentHash} of the message. */
+  readonly content?: string;
+}
+
+const KEY_CONFLICT = "its idempotency key was used before for a message with other content";
+
+/** How nodes of format 1 say it. */
+const KEY_CONFLICT_1 = "its idempotency key came before with another content";
+
+/** Whether an error says that a message was not handled, because its key belongs to a different message. */
+export function isKeyConflict(error: unknown): boolean {
+  return isRejection(error) && [KEY_CONFLICT, KEY_CONFLICT_1].some((text) => error.message.includes(text));
+}
+
+/** The text of the row that keeps the answer to `message`. */
+export function encodeAnswer(result: TurnResult, message: AnyMessage): string {
+  const content = contentHash(message);
+  const stored: StoredAnswer = result.kind === "reply"
+    ? { reply: JSON.stringify(result.value), content }
+    : { rejection: result.error.message, detail: result.error.detail, of: classOfRejection(result.error), content };
+  return JSON.stringify(stored);
+}
+
+/** The answer to a message whose key is known. `sentHash` is the {@linkcode textHash} of the message as it was sent. */
+export function answerAgain(known: AnsweredRow, message: AnyMessage, sentHash: string): TurnResult {
+  const { reply, rejection, detail, of, content }: StoredAnswer = JSON.parse(known.answer);
+  if (known.content !== sentHash && content !== contentHash(message)) {
+    const text = `Cannot handle "${message.type}": ${KEY_CONFLICT}; use a new key for a new message`;
+    return { kind: "rejection", error: new Rejection<unknown>(text, undefined) };
+  }
+  if (rejection === undefined) return { kind: "reply", value: decode(reply) };
+  return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
+}
+
+/** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. Stored rows depend on it. */
+export function textHash(text: string): string {
+  // Two FNV-1a hashes with different seeds.
+  let a = 0x811c9dc5;
+  let b = 0x9747b28c;
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    a = Math.imul(a ^ code, 0x01000193);
+    b = Math.imul(b ^ code, 0x01000193) ^ (b >>> 15);
+  }
+  return (a >>> 0).toString(36) + (b >>> 0).toString(36);
+}
+
+/** A hash that is equal for equal content, whatever the order of the fields. Stored rows depend on it. */
+export function contentHash(value: unknown): string {
+  return textHash(sortedText(value));
+}
+
+function sortedText(value: unknown): string {
+  if (typeof value === "string") return `${value.length}"${value}`;
+  if (typeof value !== "object" || value === null) return `${value},`;
+  if (Array.isArray(value)) return `[${value.map(sortedText).join("")}]`;
+  let text = "{";
+  for (const name of Object.keys(value).sort()) {
+    const field = (value as Record<string, unknown>)[name];
+    if (field !== undefined) text += sortedText(name) + sortedText(field);
+  }
+  return `${text}}`;
+}

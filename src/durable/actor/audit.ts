@@ -1,0 +1,82 @@
+/**
+ * Finds changes that a restart would not bring back: those of a state that bypass its events, and those of an object
+ * that is no longer a part of the state.
+ * @module
+ */
+
+import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
+import type { InitialState } from "./initial_state.ts";
+import { differences, pathText } from "./paths.ts";
+import { type EncodedState, textOfState } from "./state_codec.ts";
+
+/** A state as it once was, and the events since. Together they must lead to the state in memory. */
+export class EventAudit {
+  readonly #from: EncodedState;
+  readonly #events: PersistedEvent[];
+
+  constructor(from: EncodedState, events: readonly PersistedEvent[] = []) {
+    this.#from = from;
+    this.#events = [...events];
+  }
+
+  /** Adds the events of a turn. */
+  add(events: readonly PersistedEvent[]): void {
+    for (const event of events) this.#events.push(event);
+  }
+
+  /** Throws unless the events lead to the state with this JSON. */
+  check(text: string, initial: InitialState): void {
+    let expected = this.#from.text;
+    if (this.#events.length > 0) {
+      const state = initial.decode(this.#from);
+      for (const { name, text } of this.#events) applyEvent(state, name, JSON.parse(text));
+      expected = textOfState(state);
+    }
+    if (expected === text) return;
+    for (const path of differences(JSON.parse(expected), JSON.parse(text))) {
+      throw new TypeError(
+        `Cannot store the state: ${pathText(path)} is not what its events lead to. Only the method of an event may ` +
+          "change it, and that must take times and random values from the event",
+      );
+    }
+  }
+}
+
+/** The objects at the top of a state that an actor saw when it started. Its fields may still refer to them. */
+export class SeenParts {
+  /** `content` is what a part held when it was found to have left the state. */
+  readonly #parts: Map<string, { readonly part: object; content?: readonly unknown[] }> = new Map();
+
+  /** `seen` is the state that the actor saw, and `state` the one that it has. */
+  constructor(seen: object, state: object) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(seen))) {
+      if (typeof value === "object" && value !== null) this.#parts.set(name, { part: value });
+    }
+    this.check(state);
+  }
+
+  /** Throws if one of them was changed after it left the state. */
+  check(state: object): void {
+    for (const [name, seen] of this.#parts) {
+      if (Reflect.get(state, name) === seen.part) continue;
+      const content = Object.entries(seen.part).flat();
+      const before = seen.content ??= content;
+      if (before.length === content.length && before.every((value, at) => Object.is(value, content[at]))) continue;
+      if (contains(state, seen.part, new Set())) this.#parts.delete(name);
+      else {
+        throw new TypeError(
+          `Cannot store a change of ${name}: a field of the actor keeps it from an earlier state. ` +
+            `Use this.state.${name} in each handler`,
+        );
+      }
+    }
+  }
+}
+
+function contains(parent: object, part: object, seen: Set<object>): boolean {
+  if (seen.has(parent)) return false;
+  seen.add(parent);
+  return Object.values(parent).some((value) =>
+    value === part || (typeof value === "object" && value !== null && contains(value, part, seen))
+  );
+}

@@ -1,0 +1,85 @@
+/**
+ * Migrations: how code converts what older code has stored.
+ * @module
+ */
+
+import { ignore } from "../../internal/ignore.ts";
+import { checkStorable, type Fields, isFields } from "./state.ts";
+import { decodeFields, encodeState } from "./state_codec.ts";
+
+/** The fields of a state or an event, as older code has stored them. */
+// deno-lint-ignore no-explicit-any -- What older code has stored has no type any more.
+export type StoredFields = Record<string, any>;
+
+/**
+ * Converts stored states and events to a new shape. A migration applies once to data stored before it was added, and
+ * never to later data.
+ *
+ * @example A renamed field and a renamed event
+ * ```ts
+ * import type { Migration } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const toCents: Migration = {
+ *   state: ({ euros, ...rest }) => ({ ...rest, cents: euros * 100 }),
+ *   events: { taken: ({ euros }) => ({ type: "withdrawn", cents: euros * 100 }) },
+ * };
+ * assertEquals(toCents.state?.({ euros: 5, owner: "ada" }), { cents: 500, owner: "ada" });
+ * ```
+ */
+export interface Migration {
+  /** Converts an old state to the new shape. */
+  readonly state?: (state: StoredFields) => StoredFields;
+  /** Converters by old event `type`. Each returns one new event, several, or none. */
+  readonly events?: {
+    readonly [type: string]: (fields: StoredFields) => MigratedEvent | readonly MigratedEvent[] | undefined;
+  };
+  /**
+   * Whether each actor computes its state anew from all of its events, once. Use it when a new field should count the
+   * past, or when the method of an event was wrong. An actor whose first events were removed by a compaction keeps its
+   * state, which is reported as the event `"unreadable"`.
+   *
+   * @default {false}
+   */
+  readonly rebuild?: boolean;
+}
+
+/** An event returned by a {@linkcode Migration}. */
+export interface MigratedEvent extends StoredFields {
+  /** The name of the method of the state. */
+  readonly type: string;
+}
+
+/** Throws if data of this version was stored by code with more migrations. */
+export function checkVersion(version: number, migrations: readonly Migration[]): void {
+  if (version <= migrations.length) return;
+  throw new Error(`It was written by newer code, which has ${version} migrations; this code has ${migrations.length}`);
+}
+
+/** Applies the migration with this index to a state, and checks the result. */
+export function migrateState({ state }: Migration, fields: Fields, index: number): Fields {
+  const what = `the result of migrations[${index}].state`;
+  const migrated = checkResult(state!(fields), what);
+  const { text, links } = encodeState(migrated, what);
+  // A copy, because the result may contain a constant that all actors would share. An undefined field is absent.
+  return decodeFields(text, links);
+}
+
+/** Applies the migration with this index to an event, and checks the result. */
+export function migrateEvent({ events = {} }: Migration, event: MigratedEvent, index: number): MigratedEvent[] {
+  const { type, ...fields } = event;
+  if (!Object.hasOwn(events, type)) return [event];
+  const what = `the result of migrations[${index}].events.${type}`;
+  return [events[type]!(fields) ?? []].flat().map((migrated) => {
+    checkStorable(checkResult(migrated, what), what);
+    if (typeof migrated.type === "string") return migrated;
+    throw new TypeError(`Cannot use ${what}: an event needs a type, such as { type: "${type}", ...fields }`);
+  });
+}
+
+function checkResult(result: unknown, what: string): Fields {
+  if (!isFields(result)) throw new TypeError(`Cannot use ${what}: it must be an object, but is ${result}`);
+  if (typeof result["then"] !== "function") return result;
+  Promise.resolve(result).catch(ignore("The promise itself is reported"));
+  throw new TypeError(`Cannot use ${what}: it is a promise, and migrations must be synchronous`);
+}

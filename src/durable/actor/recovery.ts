@@ -1,0 +1,157 @@
+/**
+ * Computes an actor's state from its rows: the last whole state, upgraded to the running code, and the events after it.
+ * @module
+ */
+
+import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
+import type { EventRow, StateRow } from "../store/turn.ts";
+import { type AnyDurable, stateOf } from "./durable_actor.ts";
+import type { HostedKind } from "./hosted_kind.ts";
+import { type Path, setAt, valueAt } from "./paths.ts";
+import type { Upgraded } from "./releases.ts";
+import { copyOf } from "./state.ts";
+import { type EncodedState, encodeSnapshot, encodeState, type Notes, notesOf } from "./state_codec.ts";
+
+/** Where an actor is read from. */
+export interface RecoverySource {
+  readonly store: ShardStore;
+  /** Reports a part of an actor's data that cannot be read. */
+  unreadable(stream: string, what: string, error: unknown): void;
+}
+
+/** What the store has of an actor. */
+export interface Recovered {
+  /** A new actor, with its initial state. */
+  readonly fresh: AnyDurable;
+  /** The number of its last event. */
+  readonly seq: number;
+  /** Whether it can be rebuilt, because no compaction has removed its first events. */
+  readonly isComplete: boolean;
+  /** Undefined if it has no state. */
+  readonly stored?: StoredState;
+}
+
+/** The state of an actor, and where it came from. */
+export interface StoredState {
+  readonly state: object;
+  /** The notes and the length of the last whole state. */
+  readonly notes: Notes;
+  readonly length: number;
+  /** Whether events come between its base and the state. */
+  readonly hasEvents: boolean;
+  /** How many events followed the last whole state, and their characters. */
+  readonly since: { events: number; length: number };
+  /** What an upgrade has made of it, to be stored with the next turn. */
+  readonly upgrade: (EncodedState & { readonly seq: number; readonly isBase: boolean }) | undefined;
+}
+
+/** A part of what is stored cannot be read, so the actor is held. */
+export class HeldBy extends Error {
+  readonly what: string;
+
+  constructor(what: string, cause: unknown) {
+    super(`Cannot read ${what}`, { cause });
+    this.what = what;
+  }
+}
+
+/** The whole state from which the events are replayed. */
+interface Start extends Upgraded {
+  readonly row: StateRow;
+  readonly notes: Notes;
+}
+
+/**
+ * Recovers an actor. `loaded` is the first read of its rows.
+ *
+ * @throws {HeldBy} If the running code cannot read them.
+ */
+export async function recover(
+  kind: HostedKind,
+  stream: string,
+  loaded: Loaded,
+  source: RecoverySource,
+): Promise<Recovered> {
+  const { state: base, snapshot } = loaded;
+  const last = snapshot ?? base;
+  const notes = last && notesOf(last);
+  const ready = kind.releases.ready(notes?.release);
+  if (ready !== undefined) await ready;
+  const fresh = kind.make();
+  // The tombstone of a deleted actor only provides the sequence number.
+  if (base === undefined || base.text === "") return { fresh, seq: base?.seq ?? 0, isComplete: true };
+  const isComplete = base.seq === 0 || notesOf(base).isOrigin === true;
+  const own = stateOf(fresh);
+  const isRebuilt = kind.rebuilds(last!.version);
+  let start: Start | undefined;
+  try {
+    start = { ...kind.releases.upgrade(last!, notes!, own), row: last!, notes: notes! };
+  } catch (cause) {
+    // The events before an unreadable snapshot are replayed instead, unless newer code has written it.
+    if (snapshot === undefined || snapshot.version > kind.version) throw new HeldBy("its state", cause);
+    source.unreadable(stream, `the snapshot after event ${snapshot.seq}`, cause);
+  }
+  if (isRebuilt && !isComplete) {
+    source.unreadable(stream, "its first events", new Error("They were compacted, so its state is not rebuilt"));
+  }
+  if (start === undefined || (isRebuilt && isComplete)) start = fromBase(kind, base, own, start);
+
+  const { fields, row, deleted } = start;
+  const state = kind.initial.stateFrom(fields);
+  // A new field begins with its default, wherever the snapshot fell. So the replay must leave no trace in it.
+  const defaults = start.added.map((path): [Path, unknown] => [path, copyOf(valueAt(fields, path))]);
+  const since = { events: 0, length: 0 };
+  let { seq } = row;
+  let events: readonly EventRow[] = row === last ? loaded.events : await source.store.eventsAfter(stream, seq);
+  for (;;) {
+    for (const event of events) {
+      replay(kind, state, event);
+      since.events++;
+      since.length += event.text.length;
+      seq = event.seq;
+    }
+    if (isLastPage(events)) break;
+    events = await source.store.eventsAfter(stream, seq);
+  }
+
+  let upgrade: StoredState["upgrade"];
+  let isLoose = start.notes.isLoose;
+  if ((start.isChanged || isRebuilt) && !kind.isBuiltIn) {
+    let encoded = encodeSnapshot(state);
+    if (encoded !== undefined && defaults.length > 0 && since.events > 0) {
+      for (const [path, value] of defaults) setAt(state, path, value);
+      encoded = encodeSnapshot(state);
+    }
+    if (encoded !== undefined) upgrade = { ...encoded, seq, isBase: seq === base.seq };
+    else {
+      // Its events have made a value that only a replay can restore. So the state before them is stored instead.
+      const before = kind.initial.stateFrom(kind.releases.upgrade(row, start.notes, own).fields);
+      upgrade = { ...encodeState(before, "the state"), seq: row.seq, isBase: row === base };
+      isLoose = true;
+    }
+  }
+  const stored = { state, notes: { ...start.notes, deleted, isLoose }, length: row.text.length, since, upgrade };
+  return { fresh, seq, isComplete, stored: { ...stored, hasEvents: seq > base.seq } };
+}
+
+/** The start for a replay of all events. Values that the actor drew after its base was stored come from `latest`. */
+function fromBase(kind: HostedKind, base: StateRow, own: object, latest: Start | undefined): Start {
+  for (const path of kind.initial.drawn) {
+    const value = valueAt(latest?.fields, path);
+    if (value !== undefined) setAt(own, path, value);
+  }
+  try {
+    const notes = notesOf(base);
+    return { ...kind.releases.upgrade(base, notes, own), row: base, notes, added: [] };
+  } catch (cause) {
+    throw new HeldBy("its state", cause);
+  }
+}
+
+function replay(kind: HostedKind, state: object, event: EventRow): void {
+  try {
+    kind.replay(state, event);
+  } catch (cause) {
+    throw new HeldBy(`event ${event.seq} ("${event.name}")`, cause);
+  }
+}

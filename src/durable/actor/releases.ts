@@ -1,0 +1,188 @@
+/**
+ * Brings a stored state up to the running code, as if its actor had been loaded by every release in between. For that,
+ * the store keeps the defaults of each release that added or removed a field, or added a migration.
+ * @module
+ */
+
+import { hash } from "../../internal/rendezvous.ts";
+import type { ReleaseRow, ReleaseStore } from "../store/store.ts";
+import type { StateRow } from "../store/turn.ts";
+import type { InitialState } from "./initial_state.ts";
+import { checkVersion, migrateState, type Migration } from "./migration.ts";
+import { fieldsIn, isWithin, type Path, setAt, valueAt } from "./paths.ts";
+import { copyOf, type Fields, isFields } from "./state.ts";
+import { decodeFields, type Notes } from "./state_codec.ts";
+
+/** The code of a kind, as far as its stored states depend on it. */
+interface Release {
+  readonly id: string;
+  /** How many migrations it has. */
+  readonly version: number;
+  /** Its initial state. */
+  readonly defaults: Fields;
+  /** The fields for which each actor needs a default of its own. */
+  readonly drawn: readonly Path[];
+}
+
+/** A stored state in the shape that the running code expects. */
+export interface Upgraded {
+  readonly fields: Fields;
+  readonly deleted: readonly Path[];
+  /** Whether a migration or a default has changed it. */
+  readonly isChanged: boolean;
+  /** The fields that got a default, and that the code which stored the following events cannot have set. */
+  readonly added: readonly Path[];
+}
+
+/** Follows a field through a migration. No stored value equals it. */
+const TRACER = "\0traced field\0";
+
+/** The releases of one kind. */
+export class Releases {
+  readonly #kind: string;
+  readonly #migrations: readonly Migration[];
+  readonly #running: Release;
+  #store: ReleaseStore | undefined;
+  /** Oldest first; undefined until the store has answered. */
+  #recorded: readonly Release[] | undefined;
+  #recording: Promise<void> | undefined;
+  /** The ids that the store was asked for. */
+  readonly #sought: Set<string | undefined> = new Set([undefined]);
+
+  constructor(kind: string, initial: InitialState, migrations: readonly Migration[]) {
+    this.#kind = kind;
+    this.#migrations = migrations;
+    const drawn = [...initial.drawn];
+    const defaults: Fields = {};
+    const names: string[] = [];
+    for (const [path, value] of fieldsIn(initial.sample)) {
+      if (drawn.some((parent) => parent.length < path.length && isWithin(path, parent))) continue;
+      setAt(defaults, path, isFields(value) ? {} : value);
+      names.push(JSON.stringify(path));
+    }
+    // A changed default makes no new release, because an actor gets the first one that there was for its field.
+    const shape = `${migrations.length}${names.sort()}`;
+    const id = hash(shape).toString(36) + hash(`${shape}.`).toString(36);
+    this.#running = { id, version: migrations.length, defaults, drawn };
+  }
+
+  /** The id of the running release; undefined for a kind whose releases are not recorded. */
+  get id(): string | undefined {
+    return this.#store && this.#running.id;
+  }
+
+  /** Adds the running release to the store, and reads the earlier ones. */
+  recordIn(store: ReleaseStore): Promise<void> {
+    this.#store = store;
+    return this.#recording ??= this.#record(store).finally(() => this.#recording = undefined);
+  }
+
+  /** Resolves when a state of the release `id` can be upgraded; undefined if that is so now. */
+  ready(id: string | undefined): Promise<void> | undefined {
+    if (this.#store === undefined) return undefined;
+    if (this.#recorded !== undefined && (this.#sought.has(id) || this.#find(id) !== undefined)) return undefined;
+    // Another node or an import may have added it since.
+    return this.recordIn(this.#store).then(() => void this.#sought.add(id));
+  }
+
+  /**
+   * Applies the migrations and defaults of the later releases to a stored state.
+   *
+   * @param own The initial state that was made for this actor, which provides the drawn defaults.
+   */
+  upgrade(row: StateRow, notes: Notes, own: object): Upgraded {
+    checkVersion(row.version, this.#migrations);
+    let fields = decodeFields(row.text, notes);
+    let { deleted } = notes;
+    if (notes.release === this.#running.id) return { fields, deleted, isChanged: false, added: [] };
+    const writer = this.#find(notes.release);
+    let added: Path[] = [];
+    let { version } = row;
+    let isMigrated = false;
+    let isChanged = false;
+    for (const release of this.#after(writer, version)) {
+      for (; version < release.version; version++) {
+        const migration = this.#migrations[version]!;
+        if (migration.state === undefined) continue;
+        const trace = (path: Path) => placesAfter(migration, fields, path);
+        added = added.flatMap((path) => trace(path) ?? []);
+        deleted = deleted.flatMap((path) => trace(path) ?? [path]);
+        fields = migrateState(migration, fields, version);
+        isMigrated = true;
+      }
+      for (const path of addDefaults(fields, release, { own, deleted })) {
+        isChanged = true;
+        if (writer !== undefined && !notes.isLoose && isInRecord(path, writer)) added.push(path);
+      }
+    }
+    return { fields, deleted, added, isChanged: isChanged || (isMigrated && JSON.stringify(fields) !== row.text) };
+  }
+
+  async #record(store: ReleaseStore): Promise<void> {
+    const { id, version, defaults, drawn } = this.#running;
+    let rows = await store.releases(this.#kind);
+    if (!rows.some((row) => row.id === id)) {
+      await store.addRelease(this.#kind, { id, version, text: JSON.stringify({ defaults, drawn }) });
+      rows = await store.releases(this.#kind);
+    }
+    this.#recorded = rows.map(releaseFrom);
+  }
+
+  #find(id: string | undefined): Release | undefined {
+    return this.#recorded?.find((release) => release.id === id);
+  }
+
+  /** The releases that a state has yet to pass, ending with the running one. After a rollback it is the only one. */
+  #after(writer: Release | undefined, version: number): Release[] {
+    const recorded = this.#recorded ?? [];
+    const running = this.#find(this.#running.id);
+    if (running === undefined) return [this.#running];
+    const between = recorded.slice(writer === undefined ? 0 : recorded.indexOf(writer) + 1, recorded.indexOf(running));
+    return [...between.filter((release) => release.version >= version), running];
+  }
+}
+
+function releaseFrom({ id, version, text }: ReleaseRow): Release {
+  return { ...JSON.parse(text), id, version };
+}
+
+/** Gives a state the fields of a release that it lacks and has not deleted, and returns their paths. */
+function addDefaults(
+  fields: Fields,
+  { defaults, drawn }: Release,
+  { own, deleted }: { readonly own: object; readonly deleted: readonly Path[] },
+): Path[] {
+  const added: Path[] = [];
+  const isDeleted = new Set(deleted.map((path) => JSON.stringify(path)));
+  for (const [path, recorded] of fieldsIn(defaults)) {
+    if (valueAt(fields, path) !== undefined || !isFields(valueAt(fields, path.slice(0, -1)))) continue;
+    if (isDeleted.has(JSON.stringify(path))) continue;
+    const isDrawn = drawn.some((parent) => isWithin(path, parent));
+    const value = isDrawn ? valueAt(own, path) : recorded;
+    // Only the running code can draw a value. If its field has another name or type now, a later release provides it.
+    if (typeof value !== typeof recorded) continue;
+    // The fields of an object follow, one by one.
+    setAt(fields, path, isFields(value) && !isDrawn ? {} : copyOf(value));
+    if (!added.some((parent) => isWithin(path, parent))) added.push(path);
+  }
+  return added;
+}
+
+/** Whether a field belongs to an object in which the release noticed new fields, unlike an empty dictionary. */
+function isInRecord(path: Path, { defaults }: Release): boolean {
+  const parent = valueAt(defaults, path.slice(0, -1));
+  return path.length === 1 || (isFields(parent) && Object.keys(parent).length > 0);
+}
+
+/** Where a migration puts a field; undefined if it drops the field or computes something from it. */
+function placesAfter({ state }: Migration, fields: Fields, path: Path): Path[] | undefined {
+  const traced = copyOf(fields);
+  setAt(traced, path, TRACER);
+  try {
+    const places = [...fieldsIn(state!(traced))].filter(([, value]) => value === TRACER).map(([place]) => place);
+    return places.length === 0 ? undefined : places;
+  } catch {
+    // It needs a real value. If it fails for that too, the migration proper reports it.
+    return undefined;
+  }
+}

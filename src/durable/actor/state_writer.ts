@@ -1,0 +1,216 @@
+/**
+ * Turns what a handler did to a state into the rows of its turn: the whole state, or events and now and then a snapshot.
+ * @module
+ */
+
+import { EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } from "../limits.ts";
+import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
+import { EventAudit } from "./audit.ts";
+import { type PersistedEvent, stateOf } from "./durable_actor.ts";
+import type { HostedKind } from "./hosted_kind.ts";
+import type { FieldNames } from "./initial_state.ts";
+import type { Path } from "./paths.ts";
+import type { Recovered } from "./recovery.ts";
+import {
+  encodeChange,
+  type EncodedState,
+  encodeNotes,
+  encodeSnapshot,
+  encodeState,
+  type Notes,
+  textOfState,
+} from "./state_codec.ts";
+import type { TurnContext } from "./turn_context.ts";
+
+/** Knows what the store has of one actor's state, and writes what it lacks. */
+export class StateWriter {
+  /** Whether the store has a state of this actor. */
+  isStored: boolean;
+  /** The state after the last turn; undefined once it has events. */
+  whole: EncodedState | undefined;
+  readonly #kind: HostedKind;
+  readonly #auditsEveryTurn: boolean;
+  #seq: number;
+  /** Whether no event has led to its base state. */
+  #isComplete: boolean;
+  #deleted: readonly Path[] = [];
+  /** A state that senders may learn of, and that the store does not have yet. It goes with the next turn. */
+  #owed: Pick<Turn, "state"> | Pick<Turn, "snapshot"> | undefined;
+  /** The events since the last whole state, their characters, and those of that state. */
+  #eventsSince = 0;
+  #lengthSince = 0;
+  #snapshotLength = 0;
+  /**
+   * The fields of the last whole state. An event that adds another causes a snapshot, because a later release may give
+   * that field a default, and must not take it for a new one. `"unknown"` for a row that names no release; `"loose"`
+   * for one that is marked so.
+   */
+  #names: FieldNames | "unknown" | "loose" | undefined;
+  #audit: EventAudit | undefined;
+  #isFirstTurn = true;
+  /** The type of the current message, if its turn is audited. */
+  #auditedType: string | undefined;
+
+  constructor(kind: HostedKind, { fresh, seq, isComplete, stored }: Recovered, auditsEveryTurn: boolean) {
+    this.#kind = kind;
+    this.#auditsEveryTurn = auditsEveryTurn;
+    this.#seq = seq;
+    this.#isComplete = isComplete;
+    this.isStored = stored !== undefined;
+    if (kind.isBuiltIn) this.#names = "loose";
+    if (stored === undefined) {
+      this.whole = encodeState(stateOf(fresh), "the initial state");
+      kind.initial.learn(this.whole.text);
+      return;
+    }
+    const { state, notes, length, hasEvents, since, upgrade } = stored;
+    this.#deleted = notes.deleted;
+    this.#snapshotLength = length;
+    if (notes.isLoose) this.#names = "loose";
+    else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
+    if (hasEvents) this.#names ??= kind.initial.namesIn(state);
+    else this.whole = upgrade ?? { text: textOfState(state), links: notes };
+    if (upgrade?.seq !== seq) [this.#eventsSince, this.#lengthSince] = [since.events, since.length];
+    if (upgrade === undefined) return;
+    const row = {
+      ...this.#rowOf(state, upgrade, { isBase: upgrade.isBase, isLoose: notes.isLoose }),
+      seq: upgrade.seq,
+    };
+    this.#owed = upgrade.isBase ? { state: row } : { snapshot: row };
+  }
+
+  /**
+   * Prepares for a message. A state with events is audited at each snapshot, with the first message of each type in this
+   * process, and with the first message after a load if it is small.
+   */
+  begin(state: object, messageType: string): void {
+    const { isBuiltIn, auditedTypes } = this.#kind;
+    const isFirst = this.#isFirstTurn && this.#snapshotLength + this.#lengthSince <= SMALL_STATE_LENGTH;
+    const isAudited = this.#auditsEveryTurn || (!isBuiltIn && (isFirst || !auditedTypes.has(messageType)));
+    this.#auditedType = isAudited ? messageType : undefined;
+    if (!isAudited || this.whole !== undefined) return;
+    if (this.#audit === undefined || this.#auditsEveryTurn) this.#audit = auditFrom(encodeSnapshot(state));
+  }
+
+  /** Has the initial state stored with the next turn, although it has not changed. */
+  oweInitialState(): void {
+    this.#owed = { state: this.#initialRow() };
+  }
+
+  /** Adds the state that is owed to the store, if any. */
+  writeOwed(context: TurnContext): void {
+    if (this.#owed === undefined) return;
+    Object.assign(context.open("store the state"), this.#owed);
+    this.#owed = undefined;
+    this.isStored = true;
+  }
+
+  /**
+   * Adds the changes of a handler to its turn.
+   *
+   * @throws {TypeError | RangeError} If a restart would not load this state.
+   */
+  write(context: TurnContext, state: object, events: readonly PersistedEvent[]): void {
+    this.writeOwed(context);
+    if (events.length === 0 && this.whole !== undefined) return this.#writeWhole(context, state);
+    const hasSnapshot = events.length > 0 && this.#writeEvents(context, state, events);
+    this.#isFirstTurn = false;
+    if (this.#auditedType === undefined) return;
+    if (!hasSnapshot) this.#audit?.check(textOfState(state), this.#kind.initial);
+    this.#kind.auditedTypes.add(this.#auditedType);
+  }
+
+  /** If the actor had events, adds those of the turn and one for projections. Returns the last sequence number. */
+  writeDeletion(context: TurnContext, events: readonly PersistedEvent[]): number {
+    if (this.#seq === 0 && events.length === 0) return 0;
+    const turn = context.open("delete the actor");
+    turn.events = this.#eventRows([...events, { name: DELETED, text: "{}" }], context);
+    turn.state = { seq: this.#seq, version: this.#kind.version, text: "", missing: "" };
+    return this.#seq;
+  }
+
+  #writeWhole(context: TurnContext, state: object): void {
+    this.#kind.initial.shape(state);
+    const whole = encodeChange(state, this.whole!);
+    if (whole === undefined) return;
+    context.open("change the state").state = this.#rowOf(state, whole, { isBase: true });
+    this.whole = whole;
+    this.isStored = true;
+    if (!this.#kind.isBuiltIn) this.#names = undefined;
+  }
+
+  /** Returns whether a snapshot was due. */
+  #writeEvents(context: TurnContext, state: object, events: readonly PersistedEvent[]): boolean {
+    const turn = context.open("store an event");
+    const { isBuiltIn, initial } = this.#kind;
+    const base = this.whole;
+    if (base !== undefined) {
+      // The base state is stored with the first event, because later code may have a different initial state.
+      if (!this.isStored) turn.state = this.#initialRow();
+      if (!isBuiltIn || this.#auditsEveryTurn) this.#audit = new EventAudit(base);
+      this.#names ??= initial.namesIn(JSON.parse(base.text));
+      this.#snapshotLength = base.text.length;
+      this.whole = undefined;
+      this.isStored = true;
+    }
+    turn.events = this.#eventRows(events, context);
+    this.#audit?.add(events);
+    this.#eventsSince += events.length;
+    for (const { text } of events) this.#lengthSince += text.length;
+    // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.
+    const isDue = turn.isCompacted || this.#names === "unknown" ||
+      (this.#eventsSince >= EVENTS_PER_SNAPSHOT_MIN && this.#lengthSince >= this.#snapshotLength);
+    const hasNewField = !isDue && typeof this.#names === "object" && initial.hasOtherNames(state, this.#names);
+    if (isDue || hasNewField) this.#writeSnapshot(turn, state, hasNewField);
+    return isDue || hasNewField;
+  }
+
+  #writeSnapshot(turn: Turn, state: object, isForNewField: boolean): void {
+    const { isBuiltIn, initial } = this.#kind;
+    const encoded = encodeSnapshot(state);
+    const text = encoded?.text ?? textOfState(state);
+    this.#audit?.check(text, initial);
+    this.#audit = isBuiltIn ? undefined : auditFrom(encoded);
+    this.#eventsSince = this.#lengthSince = 0;
+    this.#snapshotLength = text.length;
+    const isSmall = text.length <= SMALL_STATE_LENGTH;
+    if (encoded === undefined) {
+      // It is too large, or would lose values. The events are kept, so loading is only slower.
+      turn.isCompacted = false;
+      if (!isSmall) this.#names = "loose";
+      return;
+    }
+    // A large state must not be stored again for each field that an event adds.
+    const isLoose = (isForNewField && !isSmall) || undefined;
+    this.#names = isLoose || isBuiltIn ? "loose" : initial.namesIn(state);
+    if (turn.isCompacted) this.#isComplete = false;
+    turn[turn.isCompacted ? "state" : "snapshot"] = this.#rowOf(state, encoded, { isBase: turn.isCompacted, isLoose });
+  }
+
+  #eventRows(events: readonly PersistedEvent[], context: TurnContext): EventRow[] {
+    const { version } = this.#kind;
+    return events.map(({ name, text }) => ({ seq: ++this.#seq, version, name, text, at: Math.floor(context.now) }));
+  }
+
+  #initialRow(): StateRow {
+    return this.#rowOf(this.#kind.initial.sample, this.whole!, { isBase: true });
+  }
+
+  #rowOf(state: object, { text, links }: EncodedState, as: { isBase: boolean } & Pick<Notes, "isLoose">): StateRow {
+    const { initial, releases, version } = this.#kind;
+    const seq = this.#seq;
+    const missing = encodeNotes({
+      deleted: this.#deleted = initial.deletedFrom(state, this.#deleted),
+      release: releases.id,
+      isLoose: as.isLoose,
+      isOrigin: (as.isBase && seq > 0 && this.#isComplete) || undefined,
+      same: links?.same,
+      bare: links?.bare,
+    });
+    return { seq, version, text, missing };
+  }
+}
+
+function auditFrom(encoded: EncodedState | undefined): EventAudit | undefined {
+  return encoded && new EventAudit(encoded);
+}
