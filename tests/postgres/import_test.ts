@@ -7,7 +7,7 @@ import type { PostgresJsClient } from "../../src/durable/store/postgres/client.t
 import type { ManualClock } from "../../src/testing/mod.ts";
 import { add, Kept, live, Plain } from "../src/durable/accounts.ts";
 import { inFolder } from "../src/durable/engines.ts";
-import { assertRefusesDamage, formsOfSample } from "../src/durable/exports.ts";
+import { assertMergesReleases, assertRefusesDamage, formsOfSample } from "../src/durable/exports.ts";
 import { inStore } from "./clients.ts";
 
 const clock = systemClock as ManualClock;
@@ -75,6 +75,9 @@ Deno.test("PostgresStore.import() takes a compressed export, with the versions a
       assert (select (version, tries, at) = (-1, 4, 5) from "${schema}".tell);
     end $$`);
   }));
+
+Deno.test("PostgresStore.import() keeps the order of a kind's releases", () =>
+  inStore(({ store, engine }) => assertMergesReleases(store, engine)));
 
 Deno.test("PostgresStore.import() is refused while a process uses the store: it would know nothing of what came", () =>
   inStore(({ store }) =>

@@ -3,14 +3,15 @@
  *
  * ```text
  * {"format":"cinema-durable","version":2,"unicode":"é€😀"}
+ * {"kind":"counter","release":"1x2y","version":0,"data":{"defaults":{"total":0},"drawn":[]},"order":1}
  * {"kind":"counter","key":"visits","state":{"total":3},"seq":0,"version":0}
  * {"kind":"account","key":"ada","snapshot":{"cents":70},"seq":120,"version":0}
  * {"kind":"account","key":"ada","answered":"withdraw 17","content":"1x2y","answer":{"reply":"70"},"at":0,"until":0}
  * {"kind":"account","key":"ada","timer":"remind","dueAt":1767225600000,"message":{"type":"remind"}}
- * {"kind":"account","key":"ada","event":"withdrawn","seq":1,"at":0,"version":0,"data":{"cents":30},"order":1}
- * {"projection":"totals","order":2}
- * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":3}
- * {"end":true,"lines":9}
+ * {"kind":"account","key":"ada","event":"withdrawn","seq":1,"at":0,"version":0,"data":{"cents":30},"order":2}
+ * {"projection":"totals","order":3}
+ * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":4}
+ * {"end":true,"lines":10}
  * ```
  *
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
@@ -21,6 +22,7 @@
  * @module
  */
 
+import type { ReleaseRow } from "./store.ts";
 import {
   type AnsweredRow,
   type EventRow,
@@ -49,6 +51,12 @@ export class ExportWriter {
   /** The first line. */
   start(): string {
     return this.#line(`"format":"cinema-durable","version":${EXPORT_VERSION},"unicode":"${UNICODE_SAMPLE}"`);
+  }
+
+  /** A release of a kind's code. Those of a kind must come oldest first. */
+  release(kind: string, { id, version, text }: ReleaseRow): string {
+    const release = `"release":${JSON.stringify(id)},"version":${version},"data":${text}`;
+    return this.#orderedLine(`"kind":${JSON.stringify(kind)},${release}`);
   }
 
   /** A state or a snapshot. */

@@ -20,8 +20,8 @@ const INT_MAX = 2_147_483_647;
 export const LINE_FEED = 10;
 
 /**
- * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell` or
- * `projection`. `n` numbers the events, or the tells.
+ * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`,
+ * `projection` or `release`. `n` numbers the events, or the tells. The `stream` of a release is its kind.
  */
 export type IncomingRow = readonly [
   line: number,
@@ -173,6 +173,10 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
     }
     const kind = fields.string("kind", KIND_LENGTH_MAX);
     if (kind === "" || kind.includes("/")) throw fields.error("kind", 'a name without "/"');
+    if (fields.has("release")) {
+      const [id, version] = [fields.string("release", NAME_LENGTH_MAX), fields.integer("version", 0, INT_MAX)];
+      return [line, "release", kind, id, 0, version, null, null, fields.json("data", Infinity), null, null, null];
+    }
     const stream = `${kind}/${fields.string("key", KEY_LENGTH_MAX)}`;
     for (const part of ["state", "snapshot"]) {
       if (!fields.has(part)) continue;

@@ -5,6 +5,7 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { StoreError } from "../../../src/durable/mod.ts";
+import type { ReleaseStore } from "../../../src/durable/store/store.ts";
 
 interface Importer {
   import(lines: ReadableStream<Uint8Array>): Promise<void>;
@@ -59,6 +60,18 @@ export async function formsOfSample(): Promise<Record<string, Bytes>> {
     "UTF-16 and gzip": await gzip(utf16(`\ufeff${TEXT}`, true)),
     "other order of unordered lines": utf8([SAMPLE[0], ...SAMPLE.slice(3, -1), SNAPSHOT, STATE, SAMPLE[7]].join("\n")),
   };
+}
+
+/** Checks that imported releases keep their order, and displace those of the store only if no actor depends on them. */
+export async function assertMergesReleases(store: Importer, engine: ReleaseStore): Promise<void> {
+  const importing = (lines: string[]) => store.import(new Blob([[START_1, ...lines, END_1].join("\n")]).stream());
+  const release = (id: string, n: number) => `{"kind":"k","release":"${id}","version":0,"data":{"n":${n}}}`;
+  for (const id of ["hosted", "both"]) await engine.addRelease("k", { id, version: 0, text: '{"n":0}' });
+  await importing([release("oldest", 1), release("both", 1), STATE]);
+  await importing([release("z", 2), release("both", 2), release("y", 2)]);
+  await engine.addRelease("k", { id: "a", version: 0, text: '{"n":3}' });
+  const found = (await engine.releases("k")).map(({ id, text }) => `${id} ${JSON.parse(text).n}`);
+  assertEquals(found, ["oldest 1", "both 1", "hosted 0", "z 2", "y 2", "a 3"]);
 }
 
 /** Checks that a store refuses each kind of damage with its cause and line. */

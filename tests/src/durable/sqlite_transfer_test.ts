@@ -9,7 +9,7 @@ import { needs } from "../../support/permissions.ts";
 import { Kept, live, Plain } from "./accounts.ts";
 import { add } from "./accounts.ts";
 import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
-import { assertRefusesDamage, formsOfSample, SAMPLE } from "./exports.ts";
+import { assertMergesReleases, assertRefusesDamage, formsOfSample, SAMPLE } from "./exports.ts";
 
 needs("read", "write");
 
@@ -104,6 +104,13 @@ Deno.test("SqliteStore.import() takes an export as people save it, in pieces of 
     for (const [name, bytes] of forms) {
       await assertRejects(() => store.import(new Blob([bytes]).stream()), StoreError, "already has data", name);
     }
+  }));
+
+Deno.test("The releases of a kind are imported and exported in their order", () =>
+  withStores(async (one, two) => {
+    await assertMergesReleases(one, engineOf(one));
+    await two.import(one.export());
+    assertEquals(await engineOf(two).releases("k"), await engineOf(one).releases("k"));
   }));
 
 Deno.test("An export that was filtered on purpose is imported once its count of lines is removed", () =>
@@ -313,7 +320,10 @@ Deno.test("SqliteStore.compact() keeps the states and what projections were not 
     });
     await store.close();
     const left = (await Deno.stat(path)).size;
-    assert(left < 0.7 * size, `${left} of ${size} bytes are left`);
+    // Each table and index keeps a page even when it is empty.
+    await (await SqliteStore.open(`${folder}/empty.db`)).close();
+    const empty = (await Deno.stat(`${folder}/empty.db`)).size;
+    assert(left - empty < 0.5 * (size - empty), `${left} of ${size} bytes are left`);
   }));
 
 Deno.test("A timer beyond the safe integers is loaded, exported and imported", () =>

@@ -52,6 +52,18 @@ begin
   if found then
     raise exception 'Line %: %', wrong.line, wrong.why using errcode = '${INVALID}';
   end if;
+  -- The releases of a kind without actors go before any that were only hosted. Others keep their order.
+  insert into cinema.release select stream, name,
+      (select coalesce(min(n), 0) from cinema.release) - row_number() over (order by line desc), version, text
+    from cinema.incoming as i where import = this_import and part = 'release'
+      and not exists (select from cinema.state as t where t.stream >= i.stream || '/' and t.stream < i.stream || '0')
+    on conflict (kind, id) do update set n = excluded.n, text = excluded.text;
+  insert into cinema.release select stream, name, (select count(*) from cinema.release where kind = i.stream)
+      + row_number() over (partition by stream order by line) - 1, version, text
+    from cinema.incoming as i where import = this_import and part = 'release'
+      and not exists (select from cinema.release where kind = i.stream and id = i.name);
+  -- All other lines belong to a shard.
+  delete from cinema.incoming where import = this_import and part = 'release';
   insert into cinema.shard select distinct shard, 0, '', 0, null from cinema.incoming where import = this_import
     on conflict do nothing;
   perform from cinema.shard where shard in (select shard from cinema.incoming where import = this_import)

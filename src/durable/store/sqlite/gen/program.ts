@@ -668,6 +668,10 @@ class ExportWriter {
 start() {
 return this.#line(\`"format":"cinema-durable","version":\${EXPORT_VERSION},"unicode":"\${UNICODE_SAMPLE}"\`);
 }
+release(kind, { id, version, text }) {
+const release = \`"release":\${JSON.stringify(id)},"version":\${version},"data":\${text}\`;
+return this.#orderedLine(\`"kind":\${JSON.stringify(kind)},\${release}\`);
+}
 state(part, stream, { seq, version, text, missing }) {
 const more = missing === "" ? "" : \`,"missing":\${missing}\`;
 return this.#line(\`\${about(stream)},"\${part}":\${text || "null"},"seq":\${seq},"version":\${version}\${more}\`);
@@ -774,6 +778,12 @@ return new PagedQuery(database, sql).rows([], first, Infinity);
 }
 const writer = new ExportWriter();
 yield writer.start();
+const releases = rows("kind, version, n, id, /* large */ text", "release", "", 0, 0, "");
+for (const [kind, version, , id, text] of releases)yield writer.release(kind, {
+id,
+version,
+text
+});
 for (const part of [
 "state",
 "snapshot"
@@ -970,6 +980,26 @@ null
 }
 const kind = fields.string("kind", KIND_LENGTH_MAX);
 if (kind === "" || kind.includes("/")) throw fields.error("kind", 'a name without "/"');
+if (fields.has("release")) {
+const [id, version] = [
+fields.string("release", NAME_LENGTH_MAX),
+fields.integer("version", 0, INT_MAX)
+];
+return [
+line,
+"release",
+kind,
+id,
+0,
+version,
+null,
+null,
+fields.json("data", Infinity),
+null,
+null,
+null
+];
+}
 const stream = \`\${kind}/\${fields.string("key", KEY_LENGTH_MAX)}\`;
 for (const part of [
 "state",
@@ -1218,7 +1248,7 @@ const known = [
 "timer"
 ].map((table)=>\`exists(select 1 from \${table} where \${table}.stream = this.stream)\`);
 const taken = \`select min(line) as line, 'the store already has data of ' || stream as why from incoming as this
-where part not in ('projection', 'tell') group by stream having \${known.join(" or ")}\`;
+where part not in ('projection', 'release', 'tell') group by stream having \${known.join(" or ")}\`;
 refuse(taken, "Exists");
 }
 return {
@@ -1233,7 +1263,14 @@ check();
 const { position } = first("select position from shard");
 const next = position + 1 + Math.ceil(reader.events / EVENT_ID_STEP);
 const from = (position + 1) * EVENT_ID_STEP;
-run(\`insert into cursor select name, \${from} + n - 1 from incoming where part = 'projection'
+run(\`insert into release select stream, name,
+(select coalesce(min(n), 0) from release) - row_number() over (order by line desc), version, text
+from incoming as this where part = 'release'
+and not exists(select 1 from state where stream >= this.stream || '/' and stream < this.stream || '0')
+on conflict do update set n = excluded.n, text = excluded.text\`, \`insert into release select stream, name,
+(select count(*) from release) + row_number() over (order by line) - 1, version, text
+from incoming as this where part = 'release'
+and not exists(select 1 from release where kind = this.stream and id = this.name)\`, \`insert into cursor select name, \${from} + n - 1 from incoming where part = 'projection'
 and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'", \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
 where part = 'event' order by line\`, \`insert into tell select \${next}, n, stream, text, version, tries, at from incoming where part = 'tell'\`, \`insert or replace into obsolete select stream, seq from incoming as this where part = 'state' and seq > 0
 and exists(select 1 from event where event.stream = this.stream and event.seq <= this.seq)\`, \`insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming

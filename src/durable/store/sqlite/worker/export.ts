@@ -38,6 +38,10 @@ function* linesOf(database: DatabaseSync): Generator<string> {
   const writer = new ExportWriter();
   yield writer.start();
 
+  type Release = [string, number, number, string, string];
+  const releases = rows<Release>("kind, version, n, id, /* large */ text", "release", "", 0, 0, "");
+  for (const [kind, version, , id, text] of releases) yield writer.release(kind, { id, version, text });
+
   type State = [string, number, number, string, string];
   for (const part of ["state", "snapshot"] as const) {
     const states = rows<State>("stream, seq, version, missing, /* large */ text", part, "");

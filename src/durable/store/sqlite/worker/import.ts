@@ -90,7 +90,7 @@ export function newImport(database: DatabaseSync): Import {
       `exists(select 1 from ${table} where ${table}.stream = this.stream)`
     );
     const taken = `select min(line) as line, 'the store already has data of ' || stream as why from incoming as this
-      where part not in ('projection', 'tell') group by stream having ${known.join(" or ")}`;
+      where part not in ('projection', 'release', 'tell') group by stream having ${known.join(" or ")}`;
     refuse(taken, "Exists");
   }
 
@@ -107,6 +107,16 @@ export function newImport(database: DatabaseSync): Import {
         const next = position + 1 + Math.ceil(reader.events / EVENT_ID_STEP);
         const from = (position + 1) * EVENT_ID_STEP;
         run(
+          // The releases of a kind without actors go before any that were only hosted. Others keep their order.
+          `insert into release select stream, name,
+              (select coalesce(min(n), 0) from release) - row_number() over (order by line desc), version, text
+            from incoming as this where part = 'release'
+              and not exists(select 1 from state where stream >= this.stream || '/' and stream < this.stream || '0')
+            on conflict do update set n = excluded.n, text = excluded.text`,
+          `insert into release select stream, name,
+              (select count(*) from release) + row_number() over (order by line) - 1, version, text
+            from incoming as this where part = 'release'
+              and not exists(select 1 from release where kind = this.stream and id = this.name)`,
           // If the store has other events, an imported projection starts over, because it may not have seen them.
           `insert into cursor select name, ${from} + n - 1 from incoming where part = 'projection'
             and not exists(select 1 from event) on conflict do nothing`,
