@@ -156,7 +156,15 @@ export class Rejection<out T = undefined> extends CinemaError {
   constructor(message: string, ...detail: undefined extends T ? [detail?: T] : [detail: T]) {
     super(message);
     this.detail = detail[0] as T;
+    rejectionListener?.(this);
   }
+}
+
+let rejectionListener: ((rejection: Rejection<unknown>) => void) | undefined;
+
+/** Sets the function that sees each new `Rejection`. Workflows use it to learn which ones their code has made. */
+export function onNewRejection(listener: (rejection: Rejection<unknown>) => void): void {
+  rejectionListener = listener;
 }
 
 /** Whether a thrown value is a `Rejection`. Safe for any value, even a proxy that throws on access. */

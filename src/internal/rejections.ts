@@ -6,6 +6,9 @@
 /** Returns true to suppress an unhandled rejection. May be called more than once for the same rejection. */
 type Claim = (promise: Promise<unknown>, reason: unknown) => boolean;
 
+/** Learns that a rejected promise has got a handler after all. */
+type Handled = (reason: unknown, promise: Promise<unknown>) => void;
+
 /** As much of `process` as is used here. */
 interface Process {
   readonly versions?: { readonly node?: string; readonly bun?: string };
@@ -18,7 +21,7 @@ interface Process {
  * Offers each unhandled rejection to `claim`; unclaimed ones get the runtime's default treatment. `handled` is called
  * when a promise gets a handler later.
  */
-export function interceptRejections(claim: Claim, handled: (reason: unknown) => void): void {
+export function interceptRejections(claim: Claim, handled: Handled): void {
   // Deno has a `process` too, and so have some bundles for browsers.
   const process = "Deno" in globalThis ? undefined : (globalThis as unknown as { process?: Process }).process;
   if (process?.versions?.node === undefined) return onWeb(claim, handled);
@@ -30,7 +33,7 @@ export function interceptRejections(claim: Claim, handled: (reason: unknown) => 
     return true;
   };
   const handledLate = (promise: Promise<unknown>): boolean => {
-    if (reasons.has(promise)) handled(reasons.get(promise));
+    if (reasons.has(promise)) handled(reasons.get(promise), promise);
     return reasons.delete(promise);
   };
   if (process.versions.bun === undefined) onNode(process, claimAndNote, handledLate);
@@ -38,14 +41,17 @@ export function interceptRejections(claim: Claim, handled: (reason: unknown) => 
 }
 
 /** The events are cast, because the types of a worker and those of Bun do not know them. */
-function onWeb(claim: Claim, handled: (reason: unknown) => void): void {
+function onWeb(claim: Claim, handled: Handled): void {
   globalThis.addEventListener?.("unhandledrejection", (event) => {
     const { promise, reason } = event as PromiseRejectionEvent;
     if (!claim(promise, reason)) return;
     event.preventDefault();
     event.stopImmediatePropagation();
   });
-  globalThis.addEventListener?.("rejectionhandled", (event) => handled((event as PromiseRejectionEvent).reason));
+  globalThis.addEventListener?.("rejectionhandled", (event) => {
+    const { reason, promise } = event as PromiseRejectionEvent;
+    handled(reason, promise);
+  });
 }
 
 /**

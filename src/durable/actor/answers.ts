@@ -6,6 +6,7 @@
 import { isRejection, Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { AnsweredRow } from "../store/turn.ts";
+import type { Origin } from "./delivery.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "./rejections.ts";
 import { decode } from "./state.ts";
 
@@ -23,6 +24,22 @@ interface StoredAnswer {
   readonly of?: ClassOfRejection | undefined;
   /** The {@linkcode contentHash} of the message. */
   readonly content?: string;
+  /** Whether the message has changed nothing. Only noted for a sender that asks. */
+  readonly isRead?: true | undefined;
+}
+
+/** The only field of a reply that says that its message has changed nothing. A node of format 1 never says so. */
+const READ = "~read";
+
+/** The result for a sender that asked whether its message has changed nothing, if that is so. */
+export function wrapRead(result: TurnResult): TurnResult {
+  return result.kind === "reply" ? { kind: "reply", value: { [READ]: { reply: result.value } } } : result;
+}
+
+/** The handler's reply, and whether the message is known to have changed nothing. */
+export function unwrapRead(value: unknown): { readonly reply: unknown; readonly isRead: boolean } {
+  const read = (value as { readonly [READ]?: { readonly reply: unknown } } | null | undefined)?.[READ];
+  return read === undefined ? { reply: value, isRead: false } : { reply: read.reply, isRead: true };
 }
 
 const KEY_CONFLICT = "its idempotency key was used before for a message with other content";
@@ -36,23 +53,28 @@ export function isKeyConflict(error: unknown): boolean {
 }
 
 /** The text of the row that keeps the answer to `message`. */
-export function encodeAnswer(result: TurnResult, message: AnyMessage): string {
+export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = false): string {
   const content = contentHash(message);
   const stored: StoredAnswer = result.kind === "reply"
-    ? { reply: JSON.stringify(result.value), content }
+    ? { reply: JSON.stringify(result.value), content, isRead: isRead || undefined }
     : { rejection: result.error.message, detail: result.error.detail, of: classOfRejection(result.error), content };
   return JSON.stringify(stored);
 }
 
-/** The answer to a message whose key is known. `sentHash` is the {@linkcode textHash} of the message as it was sent. */
-export function answerAgain(known: AnsweredRow, message: AnyMessage, sentHash: string): TurnResult {
-  const { reply, rejection, detail, of, content }: StoredAnswer = JSON.parse(known.answer);
-  if (known.content !== sentHash && content !== contentHash(message)) {
+/** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
+export function answerAgain(
+  known: AnsweredRow,
+  message: AnyMessage,
+  origin: Extract<Origin, { kind: "key" }>,
+): TurnResult {
+  const { reply, rejection, detail, of, content, isRead }: StoredAnswer = JSON.parse(known.answer);
+  if (known.content !== origin.content && content !== contentHash(message)) {
     const text = `Cannot handle "${message.type}": ${KEY_CONFLICT}; use a new key for a new message`;
     return { kind: "rejection", error: new Rejection<unknown>(text, undefined) };
   }
-  if (rejection === undefined) return { kind: "reply", value: decode(reply) };
-  return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
+  if (rejection !== undefined) return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
+  const result = { kind: "reply", value: decode(reply) } as const;
+  return isRead && origin.marksReads ? wrapRead(result) : result;
 }
 
 /** A 64-bit hash that detects accidental reuse of a key. It is not cryptographic. Stored rows depend on it. */

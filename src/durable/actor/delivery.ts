@@ -10,9 +10,15 @@ import type { TellId, TimerRow } from "../store/turn.ts";
 export type Origin =
   /**
    * An idempotency key, whose answer is kept for `keptMs`. `content` is a hash that detects reuse of the key for
-   * another message.
+   * another message. With `marksReads`, the reply says if the message has changed nothing; see `unwrapRead`.
    */
-  | { readonly kind: "key"; readonly id: string; readonly content: string; readonly keptMs: number }
+  | {
+    readonly kind: "key";
+    readonly id: string;
+    readonly content: string;
+    readonly keptMs: number;
+    readonly marksReads?: boolean;
+  }
   /** A timer of the actor itself is due. */
   | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt"> }
   /** Another actor has sent it within its turn. */

@@ -18,7 +18,7 @@ import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
 import type { ShardStore } from "../store/store.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, type Turn } from "../store/turn.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
-import { answerAgain, encodeAnswer, type TurnResult } from "./answers.ts";
+import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
 import { Delivery, type Origin } from "./delivery.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { LoadedActor } from "./loaded_actor.ts";
@@ -196,7 +196,7 @@ class EntityActor extends Actor<AnyMessage> {
         const known = this.#answered?.get(origin.id);
         if (known === undefined && this.#answered?.isInDoubt(origin.id)) return this.#lookUp(delivery, origin.id);
         if (known === undefined || known.until <= this.#host.now()) break;
-        return this.#settle(undefined, answerAgain(known, message, origin.content), delivery);
+        return this.#settle(undefined, answerAgain(known, message, origin), delivery);
       }
     }
     return this.#handle(message, origin, delivery);
@@ -270,9 +270,12 @@ class EntityActor extends Actor<AnyMessage> {
       this.#isStale ||= this.#actor.isSpoilt;
       this.#actor.writeRevealed(context = this.#newContext(origin));
     }
-    const turn = this.#answeredTurn(context, origin, result, message);
+    const isRead = origin?.kind === "key" && origin.marksReads === true && this.#actor.hasOnlyRead;
+    const isKept = result.kind === "reply" || !this.#kind.isTemporary?.(result.error);
+    if (origin?.kind === "key" && isKept) this.#keepAnswer(context, origin, encodeAnswer(result, message, isRead));
+    const turn = this.#finishedTurn(context);
     context.close();
-    return { turn, answer: result, isTimerLeft: context.isTimerLeft };
+    return { turn, answer: isRead ? wrapRead(result) : result, isTimerLeft: context.isTimerLeft };
   }
 
   /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
@@ -283,21 +286,16 @@ class EntityActor extends Actor<AnyMessage> {
     return context;
   }
 
-  /** Adds the answer to the turn if the message has an idempotency key, and updates the cached timers. */
-  #answeredTurn(
-    context: TurnContext,
-    origin: Origin | undefined,
-    answer: TurnResult,
-    message: AnyMessage,
-  ): Turn | undefined {
-    if (origin?.kind === "key") {
-      const { id, content, keptMs } = origin;
-      const at = Math.floor(context.now);
-      const row = { id, content, answer: encodeAnswer(answer, message), at, until: at + keptMs };
-      context.open("answer").answered = row;
-      (this.#answered ??= new AnsweredKeys()).add(row);
-    }
-    const { turn } = context;
+  /** Adds the answer to a message with an idempotency key to its turn. */
+  #keepAnswer(context: TurnContext, { id, content, keptMs }: Extract<Origin, { kind: "key" }>, answer: string): void {
+    const at = Math.floor(context.now);
+    const row = { id, content, answer, at, until: at + keptMs };
+    context.open("answer").answered = row;
+    (this.#answered ??= new AnsweredKeys()).add(row);
+  }
+
+  /** The turn of a handler that has returned. Updates the cached timers. */
+  #finishedTurn({ turn }: TurnContext): Turn | undefined {
     if (turn?.isDeleted) this.#timers = undefined;
     turn?.timers?.forEach((timer, name) => {
       if (timer !== undefined) (this.#timers ??= new Map()).set(name, timer);
@@ -364,7 +362,7 @@ class EntityActor extends Actor<AnyMessage> {
       return this.#answerError(this.#recoveryError(cause, received), received);
     }
     if (known === undefined || known.until <= this.#host.now()) throw failure;
-    return this.#settle(undefined, answerAgain(known, (received as Delivery).message, origin.content), received);
+    return this.#settle(undefined, answerAgain(known, (received as Delivery).message, origin), received);
   }
 
   /** Rejects or redelivers a message whose turn was not stored. */

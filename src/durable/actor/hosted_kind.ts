@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { Rejection } from "../../errors.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
 import { IDLE_TIMEOUT_MS, SAMPLES } from "../limits.ts";
 import type { EventRow } from "../store/turn.ts";
@@ -31,7 +32,17 @@ export interface HostOptions {
 
 interface KindOptions extends HostOptions {
   readonly isBuiltIn?: boolean;
+  /** Whether a rejection only says "not now", and so is not kept under the idempotency key of its message. */
+  readonly isTemporary?: (rejection: Rejection<unknown>) => boolean;
+  /** Whether a state of a built-in kind has events that a node of format 1 does not know; see `EXTENDED_VERSION`. */
+  readonly isExtended?: (state: object) => boolean;
 }
+
+/**
+ * The version of the snapshots of such a state. A node of format 1 skips them, replays the events instead, and holds the
+ * actor at the first one that it does not know.
+ */
+export const EXTENDED_VERSION = 1;
 
 /** What all actors of a kind have in common in this process. */
 export class HostedKind {
@@ -44,6 +55,8 @@ export class HostedKind {
   readonly releases: Releases;
   /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
   readonly isBuiltIn: boolean;
+  readonly isTemporary: KindOptions["isTemporary"];
+  readonly isExtended: KindOptions["isExtended"];
   /** The types of the messages whose handlers were seen to change the state only through events. */
   readonly auditedTypes: Set<string> = new Set();
   /** How many of its actors are in memory. */
@@ -65,6 +78,8 @@ export class HostedKind {
     this.name = name;
     this.make = make;
     this.isBuiltIn = isBuiltIn;
+    this.isTemporary = options.isTemporary;
+    this.isExtended = options.isExtended;
     this.idleTimeout = checkIdleTimeout(name, idleTimeout);
     this.#migrations = [...migrations];
     const made = make();

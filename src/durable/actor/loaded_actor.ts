@@ -31,6 +31,8 @@ import type { TurnContext } from "./turn_context.ts";
 export class LoadedActor {
   /** Whether a rejected turn has applied events to the state, so that the actor must be loaded again. */
   isSpoilt = false;
+  /** Whether the last handler that replied has changed nothing and sent nothing. */
+  hasOnlyRead = false;
   readonly #kind: HostedKind;
   /** For tests: whether only what is stored outlives a turn. */
   readonly #forgets: boolean;
@@ -75,8 +77,10 @@ export class LoadedActor {
       return result;
     }
     this.#seenParts?.check(this.#state);
+    const hasEffects = context.turn !== undefined;
     if (context.turn?.isDeleted) this.#delete(context, events);
     else writer.write(context, this.#state, events);
+    this.hasOnlyRead = !hasEffects && events.length === 0 && writer.whole === whole;
     if (this.#forgets) this.#replaceState(this.#writer.whole ?? encodeSnapshot(this.#state));
     return result;
   }

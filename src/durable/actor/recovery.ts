@@ -6,7 +6,7 @@
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import type { EventRow, StateRow } from "../store/turn.ts";
 import { type AnyDurable, stateOf } from "./durable_actor.ts";
-import type { HostedKind } from "./hosted_kind.ts";
+import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import { type Path, setAt, valueAt } from "./paths.ts";
 import type { Upgraded } from "./releases.ts";
 import { copyOf } from "./state.ts";
@@ -72,7 +72,7 @@ export async function recover(
   loaded: Loaded,
   source: RecoverySource,
 ): Promise<Recovered> {
-  const { state: base, snapshot } = loaded;
+  const [base, snapshot] = [readable(loaded.state, kind), readable(loaded.snapshot, kind)];
   const last = snapshot ?? base;
   const notes = last && notesOf(last);
   const ready = kind.releases.ready(notes?.release);
@@ -132,6 +132,11 @@ export async function recover(
   }
   const stored = { state, notes: { ...start.notes, deleted, isLoose }, length: row.text.length, since, upgrade };
   return { fresh, seq, isComplete, stored: { ...stored, hasEvents: seq > base.seq } };
+}
+
+/** A row without the version that only keeps older nodes from reading it. */
+function readable(row: StateRow | undefined, kind: HostedKind): StateRow | undefined {
+  return kind.isBuiltIn && row?.version === EXTENDED_VERSION ? { ...row, version: kind.version } : row;
 }
 
 /** The start for a replay of all events. Values that the actor drew after its base was stored come from `latest`. */

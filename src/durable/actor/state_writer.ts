@@ -7,7 +7,7 @@ import { EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } from "../limits.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
 import { EventAudit } from "./audit.ts";
 import { type PersistedEvent, stateOf } from "./durable_actor.ts";
-import type { HostedKind } from "./hosted_kind.ts";
+import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import type { FieldNames } from "./initial_state.ts";
 import type { Path } from "./paths.ts";
 import type { Recovered } from "./recovery.ts";
@@ -184,7 +184,9 @@ export class StateWriter {
     const isLoose = (isForNewField && !isSmall) || undefined;
     this.#names = isLoose || isBuiltIn ? "loose" : initial.namesIn(state);
     if (turn.isCompacted) this.#isComplete = false;
-    turn[turn.isCompacted ? "state" : "snapshot"] = this.#rowOf(state, encoded, { isBase: turn.isCompacted, isLoose });
+    const row = this.#rowOf(state, encoded, { isBase: turn.isCompacted, isLoose });
+    if (turn.isCompacted) turn.state = row;
+    else turn.snapshot = this.#kind.isExtended?.(state) ? { ...row, version: EXTENDED_VERSION } : row;
   }
 
   #eventRows(events: readonly PersistedEvent[], context: TurnContext): EventRow[] {
