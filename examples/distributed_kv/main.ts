@@ -53,7 +53,7 @@ async function run({ id, seeds, hostname, port, key, database }: CommandLine & {
   await node.startServer();
   say(id, `listening on ${node.addr}; type help`);
   if (seeds.length === 0) keeper?.start();
-  else say(id, `joining through ${seeds.join(", ")}`);
+  else say(id, `joining through ${seeds.join(", ")}; Ctrl-C gives up`);
   await node.join(seeds);
   // Nodes with and without a database would each see other values.
   const isInMemory = node.lookupActor(STORE) !== undefined;

@@ -18,7 +18,7 @@ export function lineOf(event: ClusterEvent): string | undefined {
     case "joined":
       return `joined through ${event.seed}`;
     case "unreachable":
-      return `${event.addr} cannot be reached: trying again in ${event.retryInMs / 1_000} s`;
+      return `${event.addr} cannot be reached: trying again in ${(event.retryInMs / 1_000).toFixed(1)} s`;
     case "registered":
       return `${event.name} is on ${event.node}`;
     case "unregistered":

@@ -1,4 +1,5 @@
-// The example programs that need a PostgreSQL. They start ten processes, so only `deno task test:postgres` runs them.
+// The examples on PostgreSQL, beside what they lose without it. They start many processes, so only
+// `deno task test:postgres` runs them.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Program, runProgram } from "../support/program.ts";
@@ -46,4 +47,14 @@ Deno.test("distributed_kv/main.ts with --database does not join nodes that keep 
   const { code, stderr } = await runProgram("--allow-net", "--ignore-env", ...args);
   assertEquals(code, 1);
   assertStringIncludes(stderr, "start all nodes with --database, or none");
+});
+
+Deno.test("session_cache/main.ts without a database loses the sessions of a killed process, and no others", async () => {
+  const { code, stdout, stderr } = await runProgram("--allow-net", "--allow-run", "examples/session_cache/main.ts");
+  assertEquals([code, stderr], [0, ""]);
+  assertEquals(stdout.trimEnd().split("\n").slice(-3), [
+    "  node-1> get sid: no session",
+    "  node-1> put sid rye: kept by node-1",
+    "  node-1> get bob: rum from node-1",
+  ]);
 });
