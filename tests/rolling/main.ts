@@ -12,6 +12,7 @@ import { assertEquals } from "@std/assert";
 import { ClusterNode } from "../../cluster/mod.ts";
 import { ActorSystem } from "../../mod.ts";
 import { Entities, MemoryStore } from "../../src/durable/mod.ts";
+import { checkOut } from "../support/check_out.ts";
 import { hostWorkload, INITIAL, send } from "../support/consistency/workload.ts";
 import { type NodeLine, NodeProcess } from "../support/node_process.ts";
 
@@ -22,16 +23,6 @@ const PROGRAM = "tests/support/node_program.ts";
 
 /** Which code a process runs. */
 type Version = "old" | "new";
-
-/** Checks a commit out into a folder, with the program of this checkout: it uses only what both have. */
-async function checkOut(commit: string, folder: string): Promise<void> {
-  const shell = new Deno.Command("sh", {
-    args: ["-c", 'git archive --format=tar "$1" | tar -x -C "$2"', "sh", commit, folder],
-  });
-  const { success, stderr } = await shell.output();
-  if (!success) throw new Error(`Cannot check out ${commit}: ${new TextDecoder().decode(stderr)}`);
-  for (const file of [PROGRAM, "tests/support/to_lines.ts"]) await Deno.copyFile(file, `${folder}/${file}`);
-}
 
 /** The processes of a cluster, by their ids. */
 class Fleet implements AsyncDisposable {
@@ -133,7 +124,7 @@ const folder = await Deno.makeTempDir({ prefix: "cinema-" });
 let passed = 0;
 let failed = 0;
 try {
-  await checkOut(commit, folder);
+  await checkOut(commit, folder, [PROGRAM, "tests/support/to_lines.ts"]);
   for (const [from, to] of [["old", "new"], ["new", "old"]] as const) {
     for (const key of [undefined, "a key of at least 32 characters."]) {
       const what = `${from} processes are replaced by ${to} ones${key === undefined ? "" : ", with a key"}`;

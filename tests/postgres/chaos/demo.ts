@@ -93,7 +93,7 @@ async function main(): Promise<boolean> {
       hosts: "shop",
       client: "npm:postgres",
       skewMs: 0,
-      server,
+      database: server.url,
       onEvent,
       onProblem: console.error,
     });

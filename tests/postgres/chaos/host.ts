@@ -4,9 +4,9 @@
  * @module
  */
 
-import { ASK_MS, type Reply, type Request, type Result } from "../../support/consistency/workload.ts";
+import { ASK_MS, type Projected, type Reply, type Request, type Result } from "../../support/consistency/workload.ts";
 import { TcpProxy } from "../../support/proxy.ts";
-import { freePort, type PostgresServer } from "../server.ts";
+import { freePort } from "../server.ts";
 import type { Output, Setup } from "./node.ts";
 import { toLines } from "../../support/to_lines.ts";
 
@@ -19,8 +19,8 @@ const HANG_MS = ASK_MS + 10_000;
 const SHUTDOWN_MS = 60_000;
 
 /** What a {@linkcode Host} needs. */
-export interface HostOptions extends Pick<Setup, "id" | "hosts" | "client" | "skewMs"> {
-  readonly server: PostgresServer;
+export interface HostOptions extends Pick<Setup, "id" | "hosts" | "client" | "skewMs" | "database" | "isPooled"> {
+  readonly onProjected?: (batch: readonly Projected[]) => void;
   readonly onEvent: (kind: string) => void;
   readonly onProblem: (text: string) => void;
 }
@@ -32,6 +32,8 @@ export class Host implements AsyncDisposable {
   readonly fromPeers: TcpProxy;
   /** It reaches PostgreSQL through this. */
   readonly toStore: TcpProxy;
+  /** The folder of the code that its next process runs. */
+  checkout = ".";
   readonly #options: HostOptions;
   readonly #port: number = freePort();
   readonly #asks: Map<number, (result: Result<unknown>) => void> = new Map();
@@ -47,7 +49,9 @@ export class Host implements AsyncDisposable {
     this.id = options.id;
     this.#options = options;
     this.fromPeers = new TcpProxy({ hostname: "127.0.0.1", port: this.#port });
-    this.toStore = new TcpProxy({ hostname: "127.0.0.1", port: options.server.port }, { isNode: false });
+    this.toStore = new TcpProxy({ hostname: "127.0.0.1", port: Number(new URL(options.database).port) }, {
+      isNode: false,
+    });
   }
 
   /** Whether clients can send requests to it. Those to a stopped process wait in its input. */
@@ -58,13 +62,14 @@ export class Host implements AsyncDisposable {
   /** Starts the process unless it runs, and resolves when it serves or has failed. */
   async start(seeds: readonly string[]): Promise<void> {
     if (this.#process !== undefined) return;
-    const { id, hosts, client, skewMs, server } = this.#options;
-    const database = Object.assign(new URL(server.url), { host: this.toStore.addr }).href;
+    const { id, hosts, client, skewMs, isPooled = false } = this.#options;
+    const database = Object.assign(new URL(this.#options.database), { host: this.toStore.addr }).href;
     const addr = `127.0.0.1:${this.#port}`;
-    const setup: Setup = { id, hosts, addr, advertise: this.fromPeers.addr, seeds, database, client, skewMs };
+    const setup: Setup = { id, hosts, addr, advertise: this.fromPeers.addr, seeds, database, isPooled, client, skewMs };
     this.fromPeers.listen();
     const args = [...RUN, "tests/postgres/chaos/node.ts", JSON.stringify(setup)];
-    this.#process = new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" }).spawn();
+    this.#process = new Deno.Command(Deno.execPath(), { args, cwd: this.checkout, stdin: "piped", stdout: "piped" })
+      .spawn();
     const ready = Promise.withResolvers<void>();
     this.#ended = this.#read(this.#process, ready.resolve);
     await Promise.race([ready.promise, this.#ended]);
@@ -136,6 +141,7 @@ export class Host implements AsyncDisposable {
     for await (const line of toLines(process.stdout)) {
       const output: Output = JSON.parse(line);
       if ("number" in output) this.#asks.get(output.number)?.(output.result);
+      else if ("projected" in output) this.#options.onProjected?.(output.projected);
       else if (output.event !== "ready") this.#options.onEvent(output.event);
       else {
         this.#input = process.stdin.getWriter();

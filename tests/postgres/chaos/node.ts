@@ -9,8 +9,14 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { hostShop } from "../../../examples/shop/shop.ts";
-import { hostWorkload, type Result, send } from "../../support/consistency/workload.ts";
-import { CLIENTS } from "../clients.ts";
+import {
+  hostWorkload,
+  projectCounters,
+  type Projected,
+  type Result,
+  send,
+} from "../../support/consistency/workload.ts";
+import { CLIENTS, postgresJs } from "../clients.ts";
 import { toLines } from "../../support/to_lines.ts";
 
 /** The argument of the process, as JSON. */
@@ -21,16 +27,20 @@ export interface Setup {
   readonly advertise: string;
   readonly seeds: readonly string[];
   readonly database: string;
+  /** Whether `database` leads to PgBouncer. */
+  readonly isPooled?: boolean;
   /** The package of the PostgreSQL client. */
   readonly client: string;
   /** By how much the wall clock of this process is wrong. */
   readonly skewMs: number;
 }
 
-/** A line of its output: an answer, or the kind of an event. The first event is `"ready"`. */
-export type Output = { readonly number: number; readonly result: Result<unknown> } | { readonly event: string };
+/** A line of its output: an answer, a batch of its projection, or the kind of an event. The first event is `"ready"`. */
+export type Output = { readonly number: number; readonly result: Result<unknown> } | {
+  readonly projected: readonly Projected[];
+} | { readonly event: string };
 
-const { id, hosts, addr, advertise, seeds, database, client, skewMs }: Setup = JSON.parse(Deno.args[0]!);
+const { id, hosts, addr, advertise, seeds, database, isPooled, client, skewMs }: Setup = JSON.parse(Deno.args[0]!);
 const print = (output: Output) => console.log(JSON.stringify(output));
 
 const trueNow = Date.now;
@@ -43,17 +53,27 @@ async function printEvents(entities: Entities): Promise<void> {
 
 {
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
-  await using store = await PostgresStore.open(CLIENTS[client]!(database).client);
+  const isUnprepared = isPooled && client === "npm:postgres";
+  const pool = isUnprepared ? postgresJs(database, { prepare: false, "max_pipeline": 1 }) : CLIENTS[client]!(database);
+  await using store = await PostgresStore.open(pool.client);
   await using node = new ClusterNode(id, addr, { advertise, preset: "local" });
   await node.join(seeds, { firstAfter: 2_000 });
   await using entities = await Entities.open(system, { store, node });
-  if (hosts === "workload") hostWorkload(entities);
-  else hostShop(entities, () => Promise.resolve());
+  if (hosts === "workload") {
+    hostWorkload(entities);
+    projectCounters(entities, (projected) => print({ projected }));
+  } else hostShop(entities, () => Promise.resolve());
   print({ event: "ready" });
   printEvents(entities);
+  const pending = new Set<Promise<unknown>>();
   for await (const line of toLines(Deno.stdin.readable)) {
     const { number, request } = JSON.parse(line);
-    send(entities, request).then((result) => print({ number, result }));
+    const answered: Promise<unknown> = send(entities, request).then((
+      result,
+    ) => (print({ number, result }), pending.delete(answered)));
+    pending.add(answered);
   }
+  // A server answers the requests that it has before it closes its entities.
+  await Promise.all(pending);
 }
 Deno.exit();

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { type Contents, INITIAL, type Operation, type Result, type Target } from "./workload.ts";
+import { type Contents, INITIAL, type Operation, type Projected, type Result, type Target } from "./workload.ts";
 
 /** An actor as it was read when all faults had healed. */
 export interface Final extends Target {
@@ -32,6 +32,63 @@ export function check(history: readonly Operation[], finals: readonly Final[]): 
     if (kind === "account") accounts.push(contents);
   }
   return [...problems, ...checkBalance(accounts)];
+}
+
+/** Returns a sentence for each tell that overtook an earlier one between the same two accounts. */
+export function* checkTellOrder(history: readonly Operation[], finals: readonly Final[]): Generator<string> {
+  const logs = logsOf(finals, "account");
+  const debitedAt = new Map(logs.values().flatMap((log) => log.map((id, at) => [id, at])));
+  const senders = new Map(
+    history.flatMap(({ key, message }) =>
+      message.type === "transfer" && message.afterMs === undefined ? [[message.id, key]] : []
+    ),
+  );
+  for (const log of logs.values()) {
+    const last = new Map<string, number>();
+    for (const id of log.map((credit) => -credit).filter((id) => senders.has(id) && debitedAt.has(id))) {
+      const before = last.get(senders.get(id)!) ?? id;
+      if (debitedAt.get(before)! > debitedAt.get(id)!) yield `transfer ${before} was credited before the earlier ${id}`;
+      last.set(senders.get(id)!, id);
+    }
+  }
+}
+
+/**
+ * Compares what a projection got with the logs of the counters: all events and no others, in order within each batch,
+ * and each under one uid. `mayBeLost` has the operations that a failover may have undone.
+ */
+export function* checkProjected(
+  batches: readonly (readonly Projected[])[],
+  finals: readonly Final[],
+  mayBeLost: ReadonlySet<number>,
+): Generator<string> {
+  const places = new Map(logsOf(finals, "counter").values().flatMap((log) => log.map((id, at) => [id, at])));
+  const events = batches.flat();
+  const byId = Map.groupBy(events, ({ id }) => id);
+  for (const id of places.keys()) if (!byId.has(id)) yield `add ${id} was never projected`;
+  for (const [id, copies] of byId) {
+    if (mayBeLost.has(id)) continue;
+    if (!places.has(id)) yield `add ${id} was projected, and is not stored`;
+    if (new Set(copies.flatMap(({ uid }) => uid ?? [])).size > 1) yield `add ${id} was projected under several uids`;
+  }
+  for (const [uid, copies] of Map.groupBy(events, ({ uid }) => uid)) {
+    if (uid !== undefined && copies.some(({ id }) => id !== copies[0]!.id)) yield `several events have the uid ${uid}`;
+  }
+  for (const run of batches.flatMap((batch) => [...Map.groupBy(batch, ({ key }) => key).values()])) {
+    if (run.some(({ id }) => mayBeLost.has(id))) continue;
+    const first = places.get(run[0]!.id)!;
+    if (run.some(({ id }, at) => places.get(id) !== first + at)) {
+      yield `the adds ${run.map(({ id }) => id)} came out of order`;
+    }
+  }
+}
+
+function logsOf(finals: readonly Final[], of: Target["kind"]): Map<string, readonly number[]> {
+  return new Map(
+    finals.flatMap(({ kind, key, contents }) =>
+      kind === of && typeof contents !== "string" ? [[key, contents.log]] : []
+    ),
+  );
 }
 
 /** The second half of a transfer, which may happen at any time after the transfer has started. */

@@ -45,8 +45,22 @@ interface Transfer extends Message<Reply> {
   readonly id: number;
   readonly amount: number;
   readonly to: string;
+  /** Leaves the credit to a timer, which it shares with the transfers that already wait. */
+  readonly afterMs?: number;
 }
-type Command = Read | Dump | Write | Add | Transfer;
+interface Release extends Message {
+  readonly type: "release";
+}
+type Command = Read | Dump | Write | Add | Transfer | Release;
+
+/** An event of a counter, as a projection got it. */
+export interface Projected {
+  readonly key: string;
+  /** The id of the operation. */
+  readonly id: number;
+  /** Undefined on a node of format 1. */
+  readonly uid: string | undefined;
+}
 
 /** One actor. */
 export interface Target {
@@ -95,12 +109,12 @@ function replyOf({ value, log }: { value: number; log: readonly number[] }, hasC
 }
 
 /** Registers and accounts have a plain state. */
-class Plain extends DurableActor<Command, Contents> {
+class Plain extends DurableActor<Command, Contents & { waiting: { id: number; amount: number; to: string }[] }> {
   read(): Reply {
     return replyOf(this.state, false);
   }
   dump(): Contents {
-    return this.state;
+    return { value: this.state.value, log: [...this.state.log] };
   }
   write({ id, value, expected = this.state.value }: Write): Reply {
     return expected === this.state.value ? this.#change(id, value) : this.read();
@@ -108,10 +122,16 @@ class Plain extends DurableActor<Command, Contents> {
   add({ id, amount }: Add): Reply {
     return this.#change(id, this.state.value + amount);
   }
-  transfer({ id, amount, to }: Transfer, ctx: DurableContext<Command>): Reply {
+  transfer({ id, amount, to, afterMs }: Transfer, ctx: DurableContext<Command>): Reply {
     if (amount > this.state.value) return this.read();
-    ctx.tell(KINDS.account, to, { type: "add", id: -id, amount });
+    if (afterMs === undefined) ctx.tell(KINDS.account, to, { type: "add", id: -id, amount });
+    else if (this.state.waiting.push({ id, amount, to }) === 1) ctx.runLater(afterMs, { type: "release" });
     return this.#change(id, this.state.value - amount);
+  }
+  release(_: Release, ctx: DurableContext<Command>): void {
+    for (const { id, amount, to } of this.state.waiting.splice(0)) {
+      ctx.tell(KINDS.account, to, { type: "add", id: -id, amount });
+    }
   }
   #change(id: number, value: number): Reply {
     this.state.value = value;
@@ -145,10 +165,17 @@ class Counter extends DurableActor<Read | Dump | Add, Sum> {
 
 /** Lets a node host all three kinds. Counters and accounts are soon idle, and then read from the store again. */
 export function hostWorkload(entities: Entities): void {
-  const plain = () => new Plain({ value: INITIAL, log: [] });
+  const plain = () => new Plain({ value: INITIAL, log: [], waiting: [] });
   entities.host(KINDS.register, plain);
   entities.host(KINDS.account, plain, { idleTimeout: 2_000 });
   entities.host(entity<Read | Dump | Add>("counter"), () => new Counter(new Sum()), { idleTimeout: 500 });
+}
+
+/** Passes the events of the counters on, a batch at a time. */
+export function projectCounters(entities: Entities, into: (batch: readonly Projected[]) => void): void {
+  entities.project("audit", KINDS.counter, Sum, (events) => {
+    into(events.flatMap(({ key, uid, event }) => event.type === "added" ? { key, uid, id: event.id } : []));
+  });
 }
 
 /** One of some items. */
