@@ -29,7 +29,7 @@ import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
-import { streamOf } from "./store/turn.ts";
+import { streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
 import { type WorkflowHost, workflowRef } from "./workflow/ref.ts";
 import { planOf } from "./workflow/workflows.ts";
@@ -168,6 +168,7 @@ export class Entities implements AsyncDisposable {
       clock: system.clock,
       emit: entities.#emit,
       probe: entities.#probe,
+      messageVersion: (kind) => entities.#messageVersion(kind),
       recoveries: entities.#recoveries,
     };
     entities.#home = await homeOf(context, options);
@@ -401,6 +402,12 @@ export class Entities implements AsyncDisposable {
     this.#reporter.events.close();
     this.#shown?.[Symbol.dispose]();
     this.#probe?.closed();
+  }
+
+  /** Only code that hosts a kind knows its migrations. */
+  #messageVersion(kind: string): number {
+    const hosting = this.#hosted.get(kind);
+    return hosting instanceof HostedKind ? hosting.messages.version : UNKNOWN_VERSION;
   }
 
   #check(action: string): void {

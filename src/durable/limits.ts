@@ -100,6 +100,30 @@ export const DELIVERIES_MAX = 1_000;
  */
 export const TIMERS_MAX = 500;
 
+/** Characters in the name of a timer: enough for an id. It shares an entry of an index with the key of its actor. */
+export const TIMER_NAME_LENGTH_MAX = 200;
+
+/** Timers of one actor. All of them are read whenever it is loaded. */
+export const TIMERS_PER_ACTOR_MAX = 10_000;
+
+/** Failed timers of a shard that are retried at a time, so that most of `TIMERS_MAX` is left to the others. */
+export const TIMER_RETRIES_AT_A_TIME = 100;
+
+/** Failed timers, and failed tells, that a shard keeps in memory. Further ones are retried once a minute. */
+export const RETRIES_MAX = 20_000;
+
+/** Characters of those messages, for the same reason. */
+export const RETRIES_LENGTH_MAX = 16_777_216;
+
+/** Messages to one actor that wait for its overdue timer, while that waits for an earlier tell. */
+export const DEFERRED_MAX = 10_000;
+
+/** Ms by which a timer may be late when the wall clock has jumped ahead. Each check wakes an idle process. */
+export const TIME_CHECK_MS = 5_000;
+
+/** Ms that a program has to host a kind before its waiting timers and tells are reported. */
+export const HOSTING_GRACE_MS = 5_000;
+
 /** The back-off of a failed delivery, step or projection. */
 export const RETRY: Backoff = { minMs: 1_000, maxMs: 60_000 };
 

@@ -36,6 +36,8 @@ export {
   type FieldsOf,
   type Frozen,
   type StateCheck,
+  type TellOptions,
+  type TimerOptions,
 } from "./actor/durable_actor.ts";
 export { Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
 export type { AtOptions, EntityRef } from "./entity_ref.ts";

@@ -58,6 +58,8 @@ export class Reporter {
     this.#probe?.failed(event.kind, kindOf(stream));
     if (isObserved) return;
     const error = cause === undefined ? new CinemaError(text) : new CinemaError(`${text}: ${textOf(cause)}`, { cause });
+    // Its own stack would only show the way to this line.
+    error.stack = `${error}`;
     const addr = KeyedRef.of(NOWHERE, stream);
     queueMicrotask(() => runtimeOf(this.#system).unobserved({ addr, reason: "failed", error, isFatal: false }));
   }

@@ -19,12 +19,30 @@ export type Origin =
     readonly keptMs: number;
     readonly marksReads?: boolean;
   }
-  /** A timer of the actor itself is due. */
-  | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt"> }
-  /** Another actor has sent it within its turn. */
-  | { readonly kind: "tell"; readonly id: TellId };
+  /** A timer of the actor itself is due. One that `isGivenUp` has used up its tries, and is only deleted. */
+  | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt">; readonly isGivenUp?: boolean }
+  | TellOrigin;
 
-/** See the module. */
+/** Another actor has sent the message within its turn. Nodes of earlier versions send only the id. */
+export interface TellOrigin {
+  readonly kind: "tell";
+  readonly id: TellId;
+  /** When it was sent, and its version, as in its row. */
+  readonly at?: number;
+  readonly version?: number;
+  /** The tell of the same shard that the actor must have taken just before, because that may not be stored yet. */
+  readonly after?: string | undefined;
+  /** Whether it has used up its tries, and is only deleted. */
+  readonly isGivenUp?: boolean | undefined;
+}
+
+/** The reply to a tell that has come before its turn. */
+export const SEND_AGAIN = "~send again";
+
+/** The messages of `doSend` and `trySend`, whose failures reach no caller. */
+export const unawaited: WeakSet<AnyMessage | Delivery> = new WeakSet();
+
+/** A message that must be handled only once, with its origin. */
 export class Delivery {
   /** The type of the message. */
   readonly type: string;

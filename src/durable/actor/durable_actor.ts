@@ -24,6 +24,23 @@ export type EventOf<S> = {
     : never;
 }[keyof S & string];
 
+/** Options of {@linkcode DurableContext.tell}. */
+export interface TellOptions {
+  /**
+   * How often the handler may fail before the message is reported and dropped. Failures of the store do not count, and
+   * the count starts again when the process does or the shard moves.
+   *
+   * @default {Infinity}
+   */
+  readonly tries?: number | undefined;
+}
+
+/** Options of {@linkcode DurableContext.runLater}. */
+export interface TimerOptions extends TellOptions {
+  /** Tells this timer from others with the same message type, such as one for each reservation. */
+  readonly name?: string | undefined;
+}
+
 /**
  * The context of a durable actor's handler. Its effects are stored atomically with the turn's state changes.
  *
@@ -35,19 +52,20 @@ export interface DurableContext<in M extends AnyMessage> {
   /** The time of the turn, in ms since 1970. It is virtual if the system's clock is. */
   readonly now: number;
   /**
-   * Sends `msg` to this actor after `ms` ms. The timer survives restarts. There is one timer per message `type`, so a
-   * later call replaces an earlier one.
+   * Sends `msg` to this actor after `ms` ms; at once if `ms` is negative. The timer survives restarts. There is one
+   * timer per message `type` and `name`, so a later call replaces an earlier one.
    *
-   * @throws {RangeError} If `ms` is not a finite number >= 0.
+   * @throws {RangeError} If `ms` is not a finite number.
    */
-  runLater(ms: number, msg: M): void;
-  /** Cancels the {@linkcode DurableContext.runLater} timer for this message type. */
-  cancelLater(type: M["type"]): void;
+  runLater(ms: number, msg: M, options?: TimerOptions): void;
+  /** Cancels the {@linkcode DurableContext.runLater} timer with this message type and name, if there is one. */
+  cancelLater(type: M["type"], name?: string): void;
   /**
    * Sends a message to a durable actor, possibly this one, once the turn is stored. It is handled exactly once, even
-   * across restarts. If its handler fails, it is retried with backoff. A `Rejection` counts as handled.
+   * across restarts, and after this actor's earlier tells to the same receiver. If its handler fails, it is reported
+   * and retried with backoff, while later ones go ahead. A `Rejection` is reported, and counts as handled.
    */
-  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>): void;
+  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>, options?: TellOptions): void;
   /**
    * Starts a workflow once the turn is stored. Only the first start of a key has an effect. Derive the key from the
    * message or the state, so that it stays the same if the turn runs again.

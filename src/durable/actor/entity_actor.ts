@@ -14,19 +14,22 @@ import { LateReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";
 import { type MessageError, UnhandledMessageError } from "../../message_errors.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
+import type { EarlierTells } from "../host/earlier_tells.ts";
 import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
+import { DEFERRED_MAX } from "../limits.ts";
 import type { ShardStore } from "../store/store.ts";
-import { type AnsweredRow, AT_START, idOf, type TimerRow, type Turn } from "../store/turn.ts";
+import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
-import { Delivery, type Origin } from "./delivery.ts";
+import { Delivery, type Origin, SEND_AGAIN, type TellOrigin, unawaited } from "./delivery.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { LoadedActor } from "./loaded_actor.ts";
 import { HeldBy, recover } from "./recovery.ts";
-import { TurnContext } from "./turn_context.ts";
+import { Timers } from "./timers.ts";
+import { TurnContext, type TurnHost } from "./turn_context.ts";
 
 /** What the actors of a shard share. */
-export interface EntityHost {
+export interface EntityHost extends TurnHost {
   readonly store: ShardStore;
   readonly gate: Gate;
   readonly clock: Clock;
@@ -36,14 +39,16 @@ export interface EntityHost {
   readonly isClosing: boolean;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
-  /** The time of the store, in ms since 1970. */
-  now(): number;
+  /** The tells that an overdue timer must wait for; undefined in a cluster. */
+  readonly earlierTells: EarlierTells | undefined;
   /** Redelivers a message whose turn was not stored, when its actor is stopping or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
   /** Tells an actor, if it is running. */
   notify(stream: string, message: AnyMessage): void;
   /** A turn was stored: its messages and timers can go out. */
   stored(turn: Turn, position: number): void;
+  /** A message that nobody waits for was rejected or lost. */
+  dropped(stream: string, source: "timer" | "doSend", message: AnyMessage, error: unknown): void;
   /** A part of what is stored cannot be read. */
   unreadable(stream: string, what: string, error: unknown): void;
 }
@@ -53,7 +58,7 @@ export function runEntity(host: EntityHost, kind: HostedKind, stream: string): A
   return new EntityActor(host, kind, stream);
 }
 
-/** A message whose turn was rolled back, with the reply that its sender waits for. */
+/** A message whose turn was rolled back or deferred, with the reply that its sender waits for. */
 interface RolledBack {
   readonly received: AnyMessage | Delivery;
   readonly late: LateReply<unknown>;
@@ -83,13 +88,10 @@ class EntityActor extends Actor<AnyMessage> {
   /** Answers that wait for the gate. */
   #ahead = 0;
   // Most actors have none of these.
-  #timers: Map<string, TimerRow> | undefined;
+  #timers: Timers | undefined;
   #answered: AnsweredKeys | undefined;
-  /**
-   * Due timers that remain after their handler ran, because it failed or called `leaveTimer`. Tracked so that they do
-   * not fire again before every message.
-   */
-  #passedTimers: Map<string, number> | undefined;
+  /** The id of the last tell that it took from each shard, unless a turn has failed to be stored since. */
+  #lastTells: Map<string | undefined, string> | undefined;
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
   /** Messages that are being handled by the actor's successor. */
@@ -97,6 +99,8 @@ class EntityActor extends Actor<AnyMessage> {
   /** Messages to handle again before any other, and the one that is being handled again. */
   #rolledBack: RolledBack[] | undefined;
   #redoing: RolledBack | undefined;
+  /** Messages that wait for an overdue timer, which waits for an earlier tell. */
+  #deferred: RolledBack[] | undefined;
 
   constructor(host: EntityHost, kind: HostedKind, stream: string) {
     super();
@@ -109,7 +113,7 @@ class EntityActor extends Actor<AnyMessage> {
   override async stopped(): Promise<void> {
     const { isClosing, gate } = this.#host;
     if (this.#ahead > 0) await gate.idle();
-    while (this.#rolledBack !== undefined) {
+    while (this.#rolledBack !== undefined || this.#deferred !== undefined) {
       if (isClosing) await this.#redo();
       // A successor may be running already, and only one instance may write.
       else for (const { late, received } of this.#takeRolledBack()) this.#again(late, received);
@@ -127,12 +131,16 @@ class EntityActor extends Actor<AnyMessage> {
     // The store is behind: no more messages are taken, so that the mailbox fills and senders wait.
     if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
     if (this.#isStale || this.#imports !== this.#host.gate.imports) return this.#recoverFor(received);
-    if (this.#timers !== undefined && !(received instanceof Delivery && received.origin.kind === "timer")) {
-      // Due timers run before later messages, even if they became due while no process was running.
-      for (const timer of this.#dueTimers()) {
-        // An earlier timer may have cancelled or replaced this one.
-        if (this.#timers?.get(timer.name) === timer) this.#handleDue(timer);
-        if (this.#isStale) return this.#recoverFor(received);
+    const row = received instanceof Delivery && received.origin.kind !== "key" ? received.origin : undefined;
+    if (row?.kind === "tell" && row.after !== undefined && row.after !== this.#lastTells?.get(row.id.shard)) {
+      return SEND_AGAIN;
+    }
+    if (row === undefined && this.#deferred !== undefined) return this.#defer(received, this.#deferred);
+    if (this.#timers !== undefined) {
+      const waiting = this.#runTimersBefore(row, this.#timers);
+      if (this.#isStale) return this.#recoverFor(received);
+      if (waiting !== undefined) {
+        return this.#awaitEarlierTells(received, waiting, row?.kind === "tell" ? row : undefined);
       }
     }
     return received instanceof Delivery ? this.#deliver(received) : this.#handle(received, undefined, received);
@@ -163,18 +171,32 @@ class EntityActor extends Actor<AnyMessage> {
   async #recover(): Promise<void> {
     const { store, gate } = this.#host;
     if (gate.closed !== undefined) throw gate.closed.cause;
+    this.#isStale = true;
     this.#imports = gate.imports;
     const loaded = await store.load(this.#stream);
-    const { timers } = loaded;
     this.#actor = new LoadedActor(
       this.#kind,
       await recover(this.#kind, this.#stream, loaded, this.#host),
       store.forgets,
     );
-    this.#timers = undefined;
-    for (const timer of timers) (this.#timers ??= new Map()).set(timer.name, timer);
+    const migrated = this.#migrateTimers(loaded.timers);
+    if (loaded.timers.length === 0) this.#timers = undefined;
+    else (this.#timers ??= new Timers()).reset(loaded.timers);
     this.#answered?.forgetPending();
     this.#isStale = false;
+    if (migrated === undefined) return;
+    this.#timers!.apply(migrated);
+    this.#settle(migrated, NOTHING, undefined);
+  }
+
+  /** The turn that stores the timers which a migration changes, if there are any. */
+  #migrateTimers(stored: readonly TimerRow[]): Turn | undefined {
+    try {
+      const timers = this.#kind.messages.readTimers(stored);
+      return timers && Object.assign(new Turn(this.#stream), { timers });
+    } catch (cause) {
+      throw new HeldBy("its timers", cause);
+    }
   }
 
   // ------------------------------------------------------------------------------------------------- a message
@@ -184,13 +206,9 @@ class EntityActor extends Actor<AnyMessage> {
     const { message, origin } = delivery;
     switch (origin.kind) {
       case "timer":
-        // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
-        if (this.#timers?.get(origin.timer.name)?.dueAt === origin.timer.dueAt) break;
-        return this.#settle(undefined, NOTHING, delivery);
+        return this.#deliverTimer(delivery, origin);
       case "tell":
-        // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
-        if (!this.#handling?.has(idOf(origin.id))) break;
-        return this.#settle(undefined, NOTHING, delivery);
+        return this.#deliverTell(delivery, origin);
       case "key": {
         // If the key was answered but is not cached, the store rejects the turn.
         const known = this.#answered?.get(origin.id);
@@ -200,6 +218,36 @@ class EntityActor extends Actor<AnyMessage> {
       }
     }
     return this.#handle(message, origin, delivery);
+  }
+
+  #deliverTimer(delivery: Delivery, origin: Extract<Origin, { kind: "timer" }>): unknown {
+    const timer = this.#timers?.get(origin.timer.name);
+    // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
+    if (timer?.dueAt !== origin.timer.dueAt) return this.#settle(undefined, NOTHING, delivery);
+    if (origin.isGivenUp) return this.#discard(delivery);
+    this.#timers!.pass(timer);
+    return this.#handle(JSON.parse(timer.text), origin, delivery);
+  }
+
+  #deliverTell(delivery: Delivery, origin: TellOrigin): unknown {
+    let message: AnyMessage | undefined;
+    try {
+      message = this.#kind.messages.read(delivery.message, origin.version ?? UNKNOWN_VERSION);
+    } catch (cause) {
+      throw this.#recoveryError(new HeldBy("the stored message", cause), delivery);
+    }
+    const id = idOf(origin.id);
+    (this.#lastTells ??= new Map()).set(origin.id.shard, id);
+    // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
+    if (this.#handling?.has(id)) return this.#settle(undefined, NOTHING, delivery);
+    return message === undefined || origin.isGivenUp
+      ? this.#discard(delivery)
+      : this.#handle(message, origin, delivery);
+  }
+
+  /** Deletes the row of a timer or a tell without handling it. */
+  #discard(delivery: Delivery): unknown {
+    return this.#settle(this.#finishedTurn(this.#newContext(delivery.origin)), NOTHING, delivery);
   }
 
   /** Asks the store whether a message was answered before the actor was in memory, and then handles it. */
@@ -212,36 +260,70 @@ class EntityActor extends Actor<AnyMessage> {
     return this[ANY_MESSAGE](delivery);
   }
 
-  #dueTimers(): TimerRow[] {
-    const due: TimerRow[] = [];
-    let now: number | undefined;
-    for (const timer of this.#timers!.values()) {
-      if (timer.dueAt === AT_START || this.#passedTimers?.get(timer.name) === timer.dueAt) continue;
-      if (timer.dueAt <= (now ??= this.#host.now())) due.push(timer);
+  /**
+   * Runs the timers that were due before a message was sent, even if no process was running then. Stops when the actor
+   * must be loaded again, or at a timer that must wait for an earlier tell, which it returns.
+   */
+  #runTimersBefore(row: Exclude<Origin, { kind: "key" }> | undefined, timers: Timers): TimerRow | undefined {
+    const { earlierTells, isClosing } = this.#host;
+    const { mark } = timers;
+    let sentAt = row?.kind === "timer" ? row.timer.dueAt - 1 : row?.at;
+    for (let timer; !this.#isStale && (timer = timers.firstDue(mark)) !== undefined;) {
+      if (timer.dueAt > (sentAt ??= this.#host.now())) break;
+      // The delivery of a timer has waited already, and the tells of one shard come in their order.
+      if (row?.kind !== "timer" && earlierTells?.exist(this.#stream, timer.dueAt, row?.id)) {
+        // No tell will come before the end, so only a message that the store keeps can wait for it.
+        return isClosing && row === undefined ? undefined : timer;
+      }
+      timers.pass(timer);
+      this.#runTimer(timer);
     }
-    return due.length < 2 ? due : due.sort((a, b) => a.dueAt - b.dueAt);
+    return undefined;
   }
 
   /** Runs a due timer ahead of another message. If it fails, its regular delivery retries it and reports the error. */
-  #handleDue(timer: TimerRow): void {
+  #runTimer(timer: TimerRow): void {
     const message: AnyMessage = JSON.parse(timer.text);
-    // Marked first, because the handler may fail and cause a reload, after which the timer is still due.
-    this.#pass(timer);
     if (!this.#actor.handles(message)) return;
     const { turn, answer, isTimerLeft } = this.#run(message, { kind: "timer", timer });
     if ("failure" in answer || isTimerLeft) return;
-    this.#passedTimers!.delete(timer.name);
+    if (answer.kind === "rejection") this.#host.dropped(this.#stream, "timer", message, answer.error);
     this.#settle(turn, answer, undefined);
   }
 
-  #pass({ name, dueAt }: Pick<TimerRow, "name" | "dueAt">): void {
-    (this.#passedTimers ??= new Map()).set(name, dueAt);
+  /** Puts a message off until the tells before `timer` are handled. They come through the mailbox, which must go on. */
+  #awaitEarlierTells(received: AnyMessage | Delivery, timer: TimerRow, tell: TellOrigin | undefined): unknown {
+    const handled = this.#host.earlierTells!.handled(this.#stream, timer.dueAt, tell?.id);
+    const refuse = ({ late, received }: RolledBack, cause: unknown) =>
+      this.#reject(late, received, this.#notStoredError({ kind: "refused", cause }, received));
+    if (tell !== undefined) {
+      const late = this.#replyTo(received);
+      handled.then(() => late.resolve(SEND_AGAIN), (cause) => refuse({ late, received }, cause));
+      return late;
+    }
+    const deferred: RolledBack[] = this.#deferred = [];
+    handled.then(() => this.#deferred === deferred && this.#redoSoon(), (cause) => {
+      // A closing actor handles them when it stops.
+      if (this.#deferred !== deferred || this.#host.isClosing) return;
+      this.#deferred = undefined;
+      for (const waiting of deferred) refuse(waiting, cause);
+    });
+    return this.#defer(received, deferred);
+  }
+
+  #defer(received: AnyMessage | Delivery, deferred: RolledBack[]): LateReply<unknown> {
+    if (deferred.length >= DEFERRED_MAX) {
+      const cause = new Error(`${DEFERRED_MAX} messages already wait for an overdue timer and the tells before it`);
+      return this.#answerError(this.#notStoredError({ kind: "refused", cause }, received), received);
+    }
+    const late = this.#replyTo(received);
+    deferred.push({ late, received });
+    return late;
   }
 
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
     if (!this.#actor.handles(message)) return this.#unhandled(message, received);
-    const { turn, answer, isTimerLeft } = this.#run(message, origin);
-    if (isTimerLeft && origin?.kind === "timer") this.#pass(origin.timer);
+    const { turn, answer } = this.#run(message, origin);
     if (!("failure" in answer)) return this.#settle(turn, answer, received);
     const failed = this.#fail(answer.failure, received);
     if (origin?.kind !== "key") return failed;
@@ -259,6 +341,7 @@ class EntityActor extends Actor<AnyMessage> {
     let result: TurnResult;
     try {
       result = this.#actor.handle(message, context);
+      if (result.kind === "reply" && context.turn?.timers) (this.#timers ??= new Timers()).check(context.turn);
     } catch (failure) {
       context.close();
       // Any field of the actor may be inconsistent now, so the next message reloads it.
@@ -296,11 +379,7 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** The turn of a handler that has returned. Updates the cached timers. */
   #finishedTurn({ turn }: TurnContext): Turn | undefined {
-    if (turn?.isDeleted) this.#timers = undefined;
-    turn?.timers?.forEach((timer, name) => {
-      if (timer !== undefined) (this.#timers ??= new Map()).set(name, timer);
-      else this.#timers?.delete(name);
-    });
+    if (turn !== undefined) this.#timers?.apply(turn);
     if (this.#timers?.size === 0) this.#timers = undefined;
     return turn;
   }
@@ -329,7 +408,8 @@ class EntityActor extends Actor<AnyMessage> {
         if (turn.answered !== undefined) this.#answered?.stored(turn.answered);
         this.#host.stored(turn, outcome.position);
       }
-      give(late, answer);
+      if (answer.kind === "reply") late.resolve(answer.value);
+      else this.#reject(late, received, answer.error);
     });
     return late;
   }
@@ -372,18 +452,25 @@ class EntityActor extends Actor<AnyMessage> {
     turn: Turn | undefined,
     received: AnyMessage | Delivery | undefined,
   ): void {
-    // A timer that `#handleDue` ran is still in the store, and will be delivered again.
+    // The next tell must not be taken in the place of one that is to come again.
+    this.#lastTells = undefined;
+    // A timer that `#runTimer` ran is still in the store, and will be delivered again.
     if (received === undefined) return;
     if ("cause" in outcome && outcome.cause instanceof ShardLostError) return void this.#forward(late, received);
-    if ("cause" in outcome) return late.reject(this.#notStoredError(outcome, received));
+    if ("cause" in outcome) return this.#reject(late, received, this.#notStoredError(outcome, received));
     if (outcome.kind === "handled") {
       // A duplicate tell needs no answer.
       if (turn?.answered === undefined) return late.resolve(undefined);
       this.#answered!.doubt();
     }
-    if ((this.#rolledBack ??= []).push({ late, received }) === 1) {
-      this.#host.notify(this.#stream, new Reminder("~redo"));
-    }
+    this.#redoSoon().push({ late, received });
+  }
+
+  /** Has the rolled-back and deferred messages handled before any other. Returns the former, to add to. */
+  #redoSoon(): RolledBack[] {
+    if (this.#rolledBack !== undefined) return this.#rolledBack;
+    this.#host.notify(this.#stream, new Reminder("~redo"));
+    return this.#rolledBack = [];
   }
 
   /** Handles rolled-back messages again. If some are rolled back once more, a nested call handles those first. */
@@ -404,8 +491,8 @@ class EntityActor extends Actor<AnyMessage> {
   }
 
   #takeRolledBack(): RolledBack[] {
-    const taken = this.#rolledBack ?? [];
-    this.#rolledBack = undefined;
+    const taken = [...this.#rolledBack ?? [], ...this.#deferred ?? []];
+    this.#rolledBack = this.#deferred = undefined;
     return taken;
   }
 
@@ -426,7 +513,7 @@ class EntityActor extends Actor<AnyMessage> {
   #again(late: LateReply<unknown>, received: AnyMessage | Delivery): void {
     const forwarded = this.#forwarded ??= new Set();
     const again = this.#host.again(this.#stream, received, late.signal)
-      .then((reply) => late.resolve(reply), (error) => late.reject(error))
+      .then((reply) => late.resolve(reply), (error) => this.#reject(late, received, error))
       .finally(() => forwarded.delete(again));
     forwarded.add(again);
   }
@@ -466,15 +553,16 @@ class EntityActor extends Actor<AnyMessage> {
   #answerError(error: MessageError, received: AnyMessage | Delivery): LateReply<unknown> {
     if (received instanceof Delivery && received.origin.kind !== "key") throw error;
     const late = this.#replyTo(received);
-    late.reject(error);
+    this.#reject(late, received, error);
     return late;
+  }
+
+  /** Gives an error to the sender of a message, or reports it if the sender waits for no reply. */
+  #reject(late: LateReply<unknown>, received: AnyMessage | Delivery | undefined, error: unknown): void {
+    if (received !== undefined && unawaited.has(received)) this.#host.dropped(this.#stream, "doSend", received, error);
+    late.reject(error);
   }
 }
 
 /** The reply to a stale timer or a duplicate tell. */
 const NOTHING: TurnResult = { kind: "reply", value: undefined };
-
-function give(late: LateReply<unknown>, answer: TurnResult): void {
-  if (answer.kind === "reply") late.resolve(answer.value);
-  else late.reject(answer.error);
-}

@@ -12,6 +12,7 @@ import { InitialState } from "./initial_state.ts";
 import { checkVersion, type MigratedEvent, migrateEvent, type Migration } from "./migration.ts";
 import { Releases } from "./releases.ts";
 import { copyOf } from "./state.ts";
+import { StoredMessages } from "./stored_messages.ts";
 
 /** How a kind of durable actor is run. */
 export interface HostOptions {
@@ -22,7 +23,7 @@ export interface HostOptions {
    */
   readonly idleTimeout?: number;
   /**
-   * The migrations of the state and its events, oldest first. Only append to this list: the store may still have data
+   * The migrations of the state, its events and pending messages, oldest first. Only append to this list: the store may still have data
    * that needs the earlier entries.
    *
    * @default {[]}
@@ -53,6 +54,7 @@ export class HostedKind {
   readonly idleTimeout: number;
   readonly initial: InitialState;
   readonly releases: Releases;
+  readonly messages: StoredMessages;
   /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
   readonly isBuiltIn: boolean;
   readonly isTemporary: KindOptions["isTemporary"];
@@ -97,6 +99,7 @@ export class HostedKind {
     this.className = classNameOf(made.constructor);
     this.initial = new InitialState(stateOf(made), others.map(stateOf));
     this.releases = new Releases(name, this.initial, this.#migrations);
+    this.messages = new StoredMessages(this.#migrations);
   }
 
   /** The version of newly stored data: the number of migrations. */

@@ -4,7 +4,8 @@
  */
 
 import { ignore } from "../../internal/ignore.ts";
-import { checkStorable, type Fields, isFields } from "./state.ts";
+import type { AnyMessage } from "../../message.ts";
+import { checkStorable, copyOf, encode, type Fields, isFields } from "./state.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
 
 /** The fields of a state or an event, as older code has stored them. */
@@ -12,7 +13,7 @@ import { decodeFields, encodeState } from "./state_codec.ts";
 export type StoredFields = Record<string, any>;
 
 /**
- * Converts stored states and events to a new shape. A migration applies once to data stored before it was added, and
+ * Converts stored states, events and pending messages to a new shape. A migration applies once to data stored before it was added, and
  * never to later data.
  *
  * @example A renamed field and a renamed event
@@ -35,6 +36,11 @@ export interface Migration {
     readonly [type: string]: (fields: StoredFields) => MigratedEvent | readonly MigratedEvent[] | undefined;
   };
   /**
+   * Converters for the messages of pending timers and tells, by old `type`. Each returns the new message, or nothing to
+   * drop it. A tell from a process that does not host this kind is delivered as it was sent.
+   */
+  readonly messages?: { readonly [type: string]: (fields: StoredFields) => MigratedEvent | undefined };
+  /**
    * Whether each actor computes its state anew from all of its events, once. Use it when a new field should count the
    * past, or when the method of an event was wrong. An actor whose first events were removed by a compaction keeps its
    * state, which is reported as the event `"unreadable"`.
@@ -44,9 +50,9 @@ export interface Migration {
   readonly rebuild?: boolean;
 }
 
-/** An event returned by a {@linkcode Migration}. */
+/** An event or message returned by a {@linkcode Migration}. */
 export interface MigratedEvent extends StoredFields {
-  /** The name of the method of the state. */
+  /** The name of the method of the state, or of the handler. */
   readonly type: string;
 }
 
@@ -75,6 +81,23 @@ export function migrateEvent({ events = {} }: Migration, event: MigratedEvent, i
     if (typeof migrated.type === "string") return migrated;
     throw new TypeError(`Cannot use ${what}: an event needs a type, such as { type: "${type}", ...fields }`);
   });
+}
+
+/** Applies the migration with this index to the message of a timer or a tell, and checks the result. */
+export function migrateMessage(
+  { messages = {} }: Migration,
+  message: AnyMessage,
+  index: number,
+): AnyMessage | undefined {
+  if (!Object.hasOwn(messages, message.type)) return message;
+  // A copy, because a delivery may be migrated again.
+  const { type, ...fields } = copyOf(message);
+  const migrated = messages[type]!(fields);
+  if (migrated === undefined) return undefined;
+  const what = `the result of migrations[${index}].messages.${type}`;
+  const text = encode(checkResult(migrated, what), what)!;
+  if (typeof migrated.type === "string") return JSON.parse(text);
+  throw new TypeError(`Cannot use ${what}: a message needs a type, such as { type: "${type}", ...fields }`);
 }
 
 function checkResult(result: unknown, what: string): Fields {

@@ -6,14 +6,23 @@
 import { currentInstrument } from "../../internal/instrument.ts";
 import type { AnyMessage, Message } from "../../message.ts";
 import { checkKey, type Entity, type Kind, typeIn } from "../kind.ts";
-import { type AnsweredId, AT_START, keyOf, streamOf, Turn } from "../store/turn.ts";
-import type { DurableContext } from "./durable_actor.ts";
+import { TIMER_NAME_LENGTH_MAX } from "../limits.ts";
+import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
+import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
 import { encode } from "./state.ts";
 
-/** See the module. */
+/** What a turn needs to know of its process. */
+export interface TurnHost {
+  /** The time of the store, in ms since 1970. */
+  now(): number;
+  /** The version of a message that is stored now for an actor of a kind. */
+  messageVersion?(kind: string): number;
+}
+
+/** The context of one turn. It collects what the handler asks for, and refuses further calls once that has returned. */
 export class TurnContext implements DurableContext<AnyMessage> {
   readonly #stream: string;
-  readonly #clock: { now(): number };
+  readonly #host: TurnHost;
   readonly #dueAtMin: number;
   #now: number | undefined;
   #turn: Turn | undefined;
@@ -21,10 +30,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
   #isTimerLeft = false;
 
   /** Timers are due at `dueAtMin` at the earliest: a test's clock begins at 0, which a store reads as `AT_START`. */
-  constructor(stream: string, clock: { now(): number }, dueAtMin: number = AT_START + 1) {
+  constructor(stream: string, host: TurnHost, dueAtMin: number = AT_START + 1) {
     this.#dueAtMin = dueAtMin;
     this.#stream = stream;
-    this.#clock = clock;
+    this.#host = host;
   }
 
   get key(): string {
@@ -33,7 +42,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
 
   /** One time for the whole turn. Most turns do not look at it. */
   get now(): number {
-    return this.#now ??= this.#clock.now();
+    return this.#now ??= this.#host.now();
   }
 
   /** What the turn writes; undefined where that is nothing so far. */
@@ -46,13 +55,15 @@ export class TurnContext implements DurableContext<AnyMessage> {
     return this.#isTimerLeft;
   }
 
-  runLater(ms: number, msg: AnyMessage): void {
-    if (!(typeof ms === "number" && ms >= 0 && ms < Infinity)) {
-      throw new RangeError(`Cannot run "${msg?.type}" after ${ms} ms: it must be a finite number >= 0`);
+  runLater(ms: number, msg: AnyMessage, options?: TimerOptions): void {
+    if (!Number.isFinite(ms)) {
+      throw new RangeError(`Cannot run "${msg?.type}" later: the delay must be a finite number of ms, but is ${ms}`);
     }
-    const name = typeIn(msg);
-    const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + ms));
-    const timer = { name, dueAt, text: encode(msg, `the message "${name}"`)! };
+    const type = typeIn(msg);
+    const name = timerName(type, checkName(options?.name));
+    const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + Math.max(0, ms)));
+    const version = this.#host.messageVersion?.(kindOf(this.#stream)) ?? 0;
+    const timer = { name, dueAt, text: encode(msg, `the message "${type}"`)!, version, tries: triesIn(options) };
     const turn = this.open("start a timer");
     if (!turn.isDeleted) (turn.timers ??= new Map()).set(name, timer);
   }
@@ -85,13 +96,16 @@ export class TurnContext implements DurableContext<AnyMessage> {
     this.open("forget answers").spent = spent;
   }
 
-  cancelLater(type: string): void {
-    (this.open("cancel a timer").timers ??= new Map()).set(type, undefined);
+  cancelLater(type: string, name?: string): void {
+    (this.open("cancel a timer").timers ??= new Map()).set(timerName(type, checkName(name)), undefined);
   }
 
-  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>): void {
+  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>, options?: TellOptions): void {
     const text = encode(msg, `the message "${typeIn(msg)}"`)!;
-    (this.open("send a message").tells ??= []).push({ target: streamOf(kind.name, checkKey(key)), text });
+    const target = streamOf(kind.name, checkKey(key));
+    const version = this.#host.messageVersion?.(kind.name) ?? 0;
+    const tell = { target, text, version, tries: triesIn(options), at: Math.floor(this.now) };
+    (this.open("send a message").tells ??= []).push(tell);
   }
 
   start(kind: Kind, key: string, input: unknown): void {
@@ -121,4 +135,23 @@ export class TurnContext implements DurableContext<AnyMessage> {
   close(): void {
     this.#isOver = true;
   }
+}
+
+/** The largest number that the column of a store takes. */
+const TRIES_MAX = 2 ** 31 - 1;
+
+/** The limit of tries as it is stored. */
+function triesIn({ tries = Infinity }: TellOptions = {}): number {
+  if (tries === Infinity) return 0;
+  if (Number.isInteger(tries) && tries >= 1) return Math.min(tries, TRIES_MAX);
+  throw new RangeError(`Cannot limit the tries of a message: tries must be a whole number >= 1, but is ${tries}`);
+}
+
+function checkName(name: string | undefined): string | undefined {
+  if (name === undefined) return undefined;
+  if (typeof name === "string" && name.length <= TIMER_NAME_LENGTH_MAX && !name.includes("\0") && name.isWellFormed()) {
+    return name;
+  }
+  const rule = `a well-formed string of at most ${TIMER_NAME_LENGTH_MAX} characters, without \\0`;
+  throw new TypeError(`Cannot name a timer ${String(name).slice(0, 50)}: the name must be ${rule}`);
 }

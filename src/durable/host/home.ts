@@ -24,6 +24,8 @@ export interface HomeContext {
   readonly emit: (event: DurableEvent) => void;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
+  /** The version of a message that is stored now for an actor of a kind. */
+  readonly messageVersion: (kind: string) => number;
   /** Limits how many actors are loaded concurrently. */
   readonly recoveries: Semaphore;
 }

@@ -30,13 +30,13 @@ export class LocalHome implements EntitiesHome {
   readonly #keyed: Map<string, InMemoryActors> = new Map();
 
   private constructor(context: HomeContext, store?: { readonly engine: ExclusiveStore; readonly claim: Claim }) {
-    const { system, clock, emit, probe, recoveries } = context;
+    const { clock, emit } = context;
     this.#context = context;
     this.now = storeTime(clock);
     if (store === undefined) return;
     const { engine, claim } = store;
     const closed = (error: unknown) => emit({ kind: "closed", error });
-    const shard = new Shard({ system, clock, store: engine, claim, now: this.now, emit, closed, probe, recoveries });
+    const shard = new Shard({ ...context, store: engine, claim, now: this.now, closed });
     engine.onImport((imported) => shard.imported(imported));
     this.#store = engine;
     this.#shard = shard;

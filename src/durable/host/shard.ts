@@ -4,31 +4,32 @@
  */
 
 import type { Addr, SendOptions } from "../../addr.ts";
-import type { Clock, ClockTimer } from "../../clock.ts";
-import { Rejection } from "../../errors.ts";
+import type { Clock } from "../../clock.ts";
 import { CLASS_NAME, type Described, LABEL } from "../../internal/described.ts";
-import { ignore } from "../../internal/ignore.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
-import { virtualTimes } from "../../internal/virtual_time.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
-import { Delivery } from "../actor/delivery.ts";
+import { Delivery, type TellOrigin } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
 import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HANDOVER_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
-import { type Claim, type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
-import { AT_START, idOf, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
+import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
+import { AT_START, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
 import type { Operation } from "../workflow/ref.ts";
 import { type WorkflowPlan, Workflows } from "../workflow/workflows.ts";
-import { Backlog } from "./backlog.ts";
+import { DueTimers } from "./due_timers.ts";
+import { EarlierTells } from "./earlier_tells.ts";
 import { Gate, type Writer } from "./gate.ts";
-import { closedError, LivingActors } from "./living_actors.ts";
+import { closedError, DurableActors } from "./living_actors.ts";
+import { Outbox } from "./outbox.ts";
 import { type HistoryStore, type ProjectionPlan, RunningProjection } from "./projection.ts";
+import { deliveryFailed } from "./retries.ts";
 import type { Routes } from "./routes.ts";
+import { Unhosted } from "./unhosted.ts";
 
 /** A kind that this process hosts: a kind of durable actor, or of workflow. */
 export type Hosting = HostedKind | WorkflowPlan;
@@ -41,6 +42,8 @@ export interface Sharing {
   readonly routes: Routes;
   /** Limits the due timers of all shards of its kind together. */
   readonly dueTimers: Semaphore;
+  /** The outboxes of all shards, if this process is alone and so has all of them. */
+  readonly earlierTells: EarlierTells | undefined;
   /** Where projections read events. */
   readonly history: HistoryStore;
   /** Writes to the store for as long as this node has its lease. */
@@ -62,15 +65,14 @@ export interface ShardOptions {
   readonly recoveries: Semaphore;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
+  /** The version of a message that is stored now for an actor of a kind. */
+  readonly messageVersion: (kind: string) => number;
   readonly emit: (event: DurableEvent) => void;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
-
-/** A cursor that sorts after all `AT_START` timers. */
-const AFTER_STARTS: DueTimer = { dueAt: AT_START, stream: "\u{10ffff}", name: "", text: "" };
 
 /** Runs everything that one claim covers: actors, their tells and timers, workflows and projections. */
 export class Shard implements EntityHost {
@@ -82,22 +84,24 @@ export class Shard implements EntityHost {
   readonly recoveries: Semaphore;
   readonly now: () => number;
   readonly probe: DurableProbe | undefined;
+  readonly messageVersion: (kind: string) => number;
+  readonly earlierTells: EarlierTells | undefined;
   /** The routes to all actors, including those of other shards. */
   readonly routes: Routes;
   readonly kinds: Map<string, HostedKind> = new Map();
   readonly workflows: Map<string, Workflows> = new Map();
   readonly projections: Map<string, RunningProjection> = new Map();
-  readonly actors: LivingActors = new LivingActors(
+  readonly actors: DurableActors = new DurableActors(
     (stream) => this.#start(stream),
     (stream) => this.kinds.get(kindOf(stream))!.loaded--,
   );
   readonly #options: ShardOptions;
-  readonly #tells: Backlog<TellRow>;
-  readonly #timers: Backlog<DueTimer>;
-  /** The `AT_START` timers, which fire when a process starts hosting their kind. */
-  readonly #starts: Backlog<DueTimer>;
+  readonly #tells: Outbox;
+  readonly #timers: DueTimers;
+  readonly #unhosted: Unhosted;
   readonly #dueTimers: Semaphore;
-  #nextTimer: { readonly at: number; readonly timer: ClockTimer } | undefined;
+  /** Aborts when nothing can be stored any more. */
+  readonly #ended: AbortController = new AbortController();
   #tidiedAt: number;
   #isLeaving = false;
 
@@ -111,6 +115,7 @@ export class Shard implements EntityHost {
     this.recoveries = options.recoveries;
     this.now = now;
     this.probe = probe;
+    this.messageVersion = options.messageVersion;
     this.routes = shared?.routes ?? { to: () => this.actors };
     // A node that takes many shards at once must not tidy them at once.
     this.#tidiedAt = shared === undefined ? -Infinity : now() - HOUSEKEEPING_MS / 2;
@@ -129,25 +134,31 @@ export class Shard implements EntityHost {
       closed: (cause) => {
         // Another process may continue the workflows now.
         this.#closeWorkflows();
+        this.#stopDeliveries();
+        this.#ended.abort();
+        this.earlierTells?.busy.delete(this.#tells);
         options.closed(cause);
       },
     }, shared !== undefined);
-    this.#tells = new Backlog<TellRow>({
-      clock,
-      read: (after) => store.tells(after),
-      idOf,
-      isOurs: ({ target }) => shared !== undefined || kinds.has(kindOf(target)),
-      deliver: (tell) => this.#deliverTell(tell),
-    });
+    this.earlierTells = shared === undefined ? new EarlierTells() : shared.earlierTells;
+    this.#unhosted = new Unhosted(clock, (kind) => kinds.has(kind), emit);
     this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
-    const timers = {
-      clock,
-      idOf: ({ stream, name, dueAt }: DueTimer) => `${dueAt} ${name}\0${stream}`,
-      isOurs: ({ stream }: DueTimer) => kinds.has(kindOf(stream)),
-      deliver: (timer: DueTimer) => this.#deliverTimer(timer),
-    };
-    this.#timers = new Backlog<DueTimer>({ ...timers, read: (after = AFTER_STARTS) => store.dueTimers(now(), after) });
-    this.#starts = new Backlog<DueTimer>({ ...timers, read: (after) => store.dueTimers(AT_START, after) });
+    const delivering = { clock, timers: runtimeOf(options.system).timers, store, emit, probe };
+    this.#tells = new Outbox({
+      ...delivering,
+      shard: shared?.id,
+      busy: this.earlierTells?.busy,
+      isHosted: ({ target, text }) => shared !== undefined || this.#unhosted.check("tell", target, text),
+      deliver: (tell, origin) => this.#deliverTell(tell, origin),
+    });
+    this.#timers = new DueTimers({
+      ...delivering,
+      now,
+      isHosted: ({ stream, text }) => this.#unhosted.check("timer", stream, text),
+      deliver: (timer, isGivenUp) => this.#deliverTimer(timer, isGivenUp),
+      isWaitedFor: ({ stream, name }) =>
+        kinds.has(kindOf(stream)) && !(name === "forget" && this.workflows.has(kindOf(stream))),
+    });
   }
 
   /** Continues under a new claim after an import. */
@@ -176,6 +187,7 @@ export class Shard implements EntityHost {
       this.workflows.set(hosting.name, workflows);
       this.kinds.set(hosting.name, workflows.kind);
     } else this.kinds.set(hosting.name, hosting);
+    this.#unhosted.hosted(hosting.name);
     this.#deliverPending();
   }
 
@@ -225,10 +237,14 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.stored}. */
-  stored({ tells, timers }: Turn, position: number): void {
-    if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ ...tell, position, n })));
-    if (timers === undefined) return;
-    for (const timer of timers.values()) if (timer !== undefined && timer.dueAt !== AT_START) this.#wakeAt(timer.dueAt);
+  stored({ stream, tells, timers }: Turn, position: number): void {
+    if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ position, n, ...tell })));
+    timers?.forEach((timer) => timer && this.#timers.add(stream, timer));
+  }
+
+  /** See {@linkcode EntityHost.dropped}. */
+  dropped(stream: string, source: "timer" | "doSend", { type: messageType }: AnyMessage, error: unknown): void {
+    this.#options.emit(deliveryFailed(stream, { source, messageType, tries: 1, isRetried: false, error }));
   }
 
   /** See {@linkcode EntityHost.unreadable}. */
@@ -243,10 +259,7 @@ export class Shard implements EntityHost {
     // A slow consumer must not keep the actors of a shared shard from their next owner.
     if (this.#options.shared === undefined) await stopped;
     this.#closeWorkflows();
-    this.#nextTimer?.timer.cancel();
-    this.#tells.close();
-    this.#timers.close();
-    this.#starts.close();
+    this.#stopDeliveries();
     await this.actors.close(this.#options.system);
     await this.gate.idle();
     // A shard that was lost has been released.
@@ -269,9 +282,14 @@ export class Shard implements EntityHost {
   }
 
   #deliverPending(): void {
-    this.#starts.restart();
     this.#tells.restart();
-    this.#scanTimers();
+    this.#timers.restart();
+  }
+
+  #stopDeliveries(): void {
+    this.#tells.close();
+    this.#timers.close();
+    this.#unhosted.close();
   }
 
   /** Removes expired data periodically. Commits trigger this, because a timer would keep an idle process alive. */
@@ -279,7 +297,9 @@ export class Shard implements EntityHost {
     const now = this.now();
     if (now - this.#tidiedAt < HOUSEKEEPING_MS) return;
     this.#tidiedAt = now;
-    this.store.tidy(now).catch(ignore("The next round removes what this one could not"));
+    this.store.tidy(now).catch((error) => {
+      if (this.isOpen) this.#options.emit({ kind: "scan-failed", what: "expired data", error });
+    });
   }
 
   #start(stream: string): Addr<AnyMessage> {
@@ -300,77 +320,27 @@ export class Shard implements EntityHost {
     return addr;
   }
 
-  async #deliverTell({ target, text, position, n }: TellRow): Promise<void> {
-    const { shared } = this.#options;
-    const id = shared === undefined ? { position, n } : { shard: shared.id, position, n };
-    // A remote delivery times out and is retried, so that it does not block others in the backlog.
-    const timeout = shared === undefined ? Infinity : DELIVERY_TIMEOUT_MS;
-    try {
-      await this.routes.to(target).send(target, new Delivery(JSON.parse(text), { kind: "tell", id }), { timeout });
-    } catch (error) {
-      this.#deliveryFailed(error);
-    }
+  async #deliverTell({ target, text }: TellRow, origin: TellOrigin): Promise<unknown> {
+    // A remote delivery times out and is retried, so that it does not take the room of others for ever. It must not
+    // outlive the claim: after a failover, its id may belong to another tell.
+    const options = this.#options.shared === undefined
+      ? { timeout: Infinity }
+      : { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal };
+    return await this.routes.to(target).send(target, new Delivery(JSON.parse(text), origin), options);
   }
 
-  async #deliverTimer(timer: DueTimer): Promise<void> {
-    const { stream, text } = timer;
+  async #deliverTimer(timer: DueTimer, isGivenUp: boolean): Promise<void> {
+    const { stream, text, dueAt } = timer;
+    if (dueAt !== AT_START && this.earlierTells?.exist(stream, dueAt)) await this.earlierTells.handled(stream, dueAt);
     const queued = this.#dueTimers.acquire();
     if (queued !== undefined) await queued;
     try {
-      await this.actors.send(stream, new Delivery(JSON.parse(text), { kind: "timer", timer }), { timeout: Infinity });
+      const delivery = new Delivery(JSON.parse(text), { kind: "timer", timer, isGivenUp });
+      await this.actors.send(stream, delivery, { timeout: Infinity });
       await this.kinds.get(kindOf(stream))?.timerPassed?.(stream);
-    } catch (error) {
-      this.#deliveryFailed(error);
     } finally {
       this.#dueTimers.release();
     }
-  }
-
-  /** A `Rejection` counts as handled. Other errors are rethrown, so that the backlog retries. */
-  #deliveryFailed(error: unknown): void {
-    if (error instanceof Rejection) return;
-    if (!this.actors.isClosed) this.probe?.deliveredAgain();
-    throw error;
-  }
-
-  /** Schedules a scan for due timers, unless an earlier one is scheduled. */
-  #wakeAt(at: number): void {
-    if (this.actors.isClosed || (this.#nextTimer !== undefined && this.#nextTimer.at <= at)) return;
-    this.#nextTimer?.timer.cancel();
-    const delayMs = Math.max(0, at - this.now());
-    const wake = (): void => {
-      this.#nextTimer = undefined;
-      this.#scanTimers();
-    };
-    const timer = virtualTimes.get(this.clock)?.scheduleOptional(delayMs, wake, () => this.#hasTimerToWaitFor()) ??
-      this.clock.schedule(delayMs, wake);
-    this.#nextTimer = { at, timer };
-  }
-
-  /** For tests: whether a stored timer of a hosted kind does more than remove the history of an ended workflow. */
-  async #hasTimerToWaitFor(): Promise<boolean> {
-    const matters = ({ stream, name }: DueTimer): boolean =>
-      this.kinds.has(kindOf(stream)) && !(name === "forget" && this.workflows.has(kindOf(stream)));
-    for (let after = AFTER_STARTS;;) {
-      const page = await this.store.dueTimers(Number.MAX_SAFE_INTEGER, after);
-      if (page.some(matters)) return true;
-      if (isLastPage(page)) return false;
-      after = page.at(-1)!;
-    }
-  }
-
-  /** Each of the two reads the clock. In the other order, neither would find a timer that became due between them. */
-  #scanTimers(): void {
-    this.#awaitTimer();
-    this.#timers.restart();
-  }
-
-  #awaitTimer(): void {
-    this.store.nextTimerAt(this.now()).then(
-      (at) => at !== undefined && this.#wakeAt(at),
-      // Store errors are reported through commits. The read is retried, so that no timer is missed.
-      () => this.#wakeAt(this.now() + 1_000),
-    );
   }
 }
 

@@ -5,6 +5,7 @@
 
 import { Semaphore } from "../../internal/semaphore.ts";
 import { StoreError } from "../errors.ts";
+import { EarlierTells } from "../host/earlier_tells.ts";
 import { ShardLostError, type Writer } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
@@ -59,12 +60,15 @@ const WITHOUT_STORE: Tenure = { holds: () => true, release: () => Promise.resolv
 
 /** Claims shards in the store, and opens them. */
 export class Claims {
+  /** Only a process without a cluster has all outboxes, and so can keep timers behind earlier tells. */
+  readonly earlierTells: EarlierTells | undefined;
   readonly #options: ClaimsOptions;
   /** By kind. Its shards share one limit, because the timers of all of them may be due at once. */
   readonly #dueTimers: Map<string, Semaphore> = new Map();
 
   constructor(options: ClaimsOptions) {
     this.#options = options;
+    this.earlierTells = options.peers.isAlone ? new EarlierTells() : undefined;
   }
 
   /** Takes a shard, unless somebody else has it. */
@@ -129,6 +133,7 @@ export class Claims {
         id: shard.id,
         routes,
         dueTimers,
+        earlierTells: this.earlierTells,
         history: historyOf(shard, index, shards, () => opened.gate.claim),
         writer: {
           commit: (claim, batch) =>

@@ -104,6 +104,9 @@ export class ShardedHome implements EntitiesHome {
 
   host(hosting: Hosting): void {
     this.#host(hosting);
+    const { own } = this.#kind(hosting.name);
+    const takeAll = () => Promise.allSettled(Array.from({ length: this.#shards }, (_, index) => own.take(index)));
+    this.#claims.earlierTells?.expect(takeAll);
   }
 
   hostInMemory(kind: KeyedKind): void {

@@ -61,12 +61,17 @@ export function termsFrom(version: unknown, tries: unknown): MessageTerms | unde
   return terms.version === 0 && terms.tries === 0 ? undefined : terms;
 }
 
-/** A message that an actor sends to itself later; `name` is its type, followed by `/` and its own name if it has one. */
+/** A message that an actor sends to itself later; `name` is made by {@linkcode timerName}. */
 export interface TimerRow extends MessageTerms {
   readonly name: string;
   /** In ms since 1970. */
   readonly dueAt: number;
   readonly text: string;
+}
+
+/** The name under which a timer is stored: the type of its message, and the name that it was given, if any. */
+export function timerName(type: string, name: string | undefined): string {
+  return name === undefined ? type : `${type}/${name}`;
 }
 
 /** The `dueAt` of a timer that fires at every process start until it is cancelled. */

@@ -106,7 +106,7 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
       [
         "TypeError: Cannot store the state: value is an object of the class Date, which JSON cannot carry; convert it to plain data",
         "RangeError: Cannot store the state of 17000011 characters: the limit is 16777216",
-        'RangeError: Cannot run "do" after Infinity ms: it must be a finite number >= 0',
+        'RangeError: Cannot run "do" later: the delay must be a finite number of ms, but is Infinity',
       ],
     );
     assertEquals((await causeOf("circle")).startsWith("TypeError"), true);

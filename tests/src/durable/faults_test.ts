@@ -35,7 +35,7 @@ Deno.test("while a store says nothing for a minute senders are told that nobody 
   }, clock);
 });
 
-Deno.test("a time of day that is set back or forward while actors run changes no timer", async () => {
+Deno.test("a time of day that is set back while actors run changes no timer, and one that is set forward makes them due", async () => {
   const { now } = Date;
   const hours = (n: number) => n * 3_600_000;
   try {
@@ -47,10 +47,10 @@ Deno.test("a time of day that is set back or forward while actors run changes no
     await bob.send({ type: "later", ms: hours(1), n: 1 });
     for (const jump of [hours(-24), hours(24)]) {
       Date.now = () => now() + jump;
-      await ada.send({ type: "later", ms: 30, n: 1 });
       const { length } = await ada.send({ type: "list" });
+      await ada.send({ type: "later", ms: 30, n: 1 });
       while ((await ada.send({ type: "list" })).length === length) await system.clock.yield();
-      assertEquals(await bob.send({ type: "list" }), []);
+      assertEquals(await bob.send({ type: "list" }), jump < 0 ? [] : [1]);
     }
   } finally {
     Date.now = now;

@@ -1,0 +1,89 @@
+/**
+ * The timers of one loaded actor.
+ * @module
+ */
+
+import { type Due, Heap, isDueBefore } from "../../internal/heap.ts";
+import { TIMERS_PER_ACTOR_MAX } from "../limits.ts";
+import { AT_START, type TimerRow, type Turn } from "../store/turn.ts";
+
+interface Queued extends Due {
+  readonly timer: TimerRow;
+}
+
+/** Mirrors the actor's timers in the store, so that those that are due can run before a later message. */
+export class Timers {
+  readonly #byName: Map<string, TimerRow> = new Map();
+  /** May have entries of timers that were replaced, cancelled or passed. */
+  readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
+  /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
+  #passed: Map<string, number> | undefined;
+  #order = 0;
+
+  /** How many there are. */
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  /** A mark for {@linkcode Timers.firstDue}: the timers that are set from now on come after it. */
+  get mark(): number {
+    return this.#order;
+  }
+
+  /** The timer of a name. */
+  get(name: string): TimerRow | undefined {
+    return this.#byName.get(name);
+  }
+
+  /** Replaces all timers by those that were read from the store. Those that were passed stay so. */
+  reset(timers: readonly TimerRow[]): void {
+    this.#byName.clear();
+    for (const timer of timers) this.#set(timer);
+  }
+
+  /** Throws if a turn would leave too many timers. */
+  check({ timers }: Turn): void {
+    if (timers === undefined || this.#byName.size + timers.size <= TIMERS_PER_ACTOR_MAX) return;
+    let count = this.#byName.size;
+    for (const [name, timer] of timers) count += Number(timer !== undefined) - Number(this.#byName.has(name));
+    if (count <= Math.max(TIMERS_PER_ACTOR_MAX, this.#byName.size)) return;
+    throw new RangeError(`Cannot have ${count} timers in one actor: the limit is ${TIMERS_PER_ACTOR_MAX}`);
+  }
+
+  /** Takes over what a turn has set and cancelled. */
+  apply({ isDeleted, timers }: Turn): void {
+    if (isDeleted) {
+      this.#byName.clear();
+      this.#passed = undefined;
+    }
+    timers?.forEach((timer, name) => {
+      this.#passed?.delete(name);
+      if (timer === undefined) this.#byName.delete(name);
+      else this.#set(timer);
+    });
+  }
+
+  /** Keeps a timer from running before every further message. Its own delivery still runs it. */
+  pass({ name, dueAt }: TimerRow): void {
+    (this.#passed ??= new Map()).set(name, dueAt);
+  }
+
+  /** The timer that is due first, unless it was passed, or set after `mark`. */
+  firstDue(mark: number): TimerRow | undefined {
+    for (let first; (first = this.#queue.peek()) !== undefined; this.#queue.pop()) {
+      if (this.#isWaiting(first)) return first.order < mark ? first.timer : undefined;
+    }
+    return undefined;
+  }
+
+  #set(timer: TimerRow): void {
+    this.#byName.set(timer.name, timer);
+    if (timer.dueAt === AT_START) return;
+    if (this.#queue.size > 2 * this.#byName.size) this.#queue.retain((queued) => this.#isWaiting(queued));
+    this.#queue.push({ dueAt: timer.dueAt, order: this.#order++, timer });
+  }
+
+  #isWaiting({ timer }: Queued): boolean {
+    return this.#byName.get(timer.name) === timer && this.#passed?.get(timer.name) !== timer.dueAt;
+  }
+}

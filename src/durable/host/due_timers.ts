@@ -1,0 +1,215 @@
+/**
+ * Delivers the timers of a shard's actors when they are due.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { Rejection } from "../../errors.ts";
+import { backoffMs } from "../../internal/backoff.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
+import { virtualTimes } from "../../internal/virtual_time.ts";
+import { DELIVERIES_MAX, RETRY, TIME_CHECK_MS, TIMER_RETRIES_AT_A_TIME } from "../limits.ts";
+import { type DueTimer, isLastPage, type ShardStore } from "../store/store.ts";
+import { AT_START, type TimerRow } from "../store/turn.ts";
+import { isGivenUp, type Pending, Retries, type RetriesOptions } from "./retries.ts";
+import { Scan } from "./scan.ts";
+
+/** What {@linkcode DueTimers} need. */
+export interface DueTimersOptions extends RetriesOptions {
+  readonly clock: Clock;
+  readonly store: Pick<ShardStore, "dueTimers" | "nextTimerAt">;
+  /** The time of the store, in ms since 1970. */
+  readonly now: () => number;
+  /** Whether this process hosts the actor of a timer. If not, the timer is left until {@linkcode DueTimers.restart}. */
+  readonly isHosted: (timer: DueTimer) => boolean;
+  /** For a test's clock: whether a timer does more than tidy up, so that the system is not idle while it waits. */
+  readonly isWaitedFor: (timer: DueTimer) => boolean;
+  /** Resolves when the timer is handled, or only deleted because it `isGivenUp`. */
+  readonly deliver: (timer: DueTimer, isGivenUp: boolean) => Promise<unknown>;
+}
+
+interface PendingTimer extends Pending<DueTimer> {
+  /** Whether its actor has set it again for the same time, so that the row is a new one. */
+  isRenewed: boolean;
+}
+
+/**
+ * Each scan goes on from the time of the one before, so a timer that stays in the store is not read again: one whose
+ * kind is not hosted waits for a restart, and one that fails waits in memory for its next try. Failing timers for which
+ * there is no room in memory are found once a minute by a sweep, which runs beside the scans.
+ */
+export class DueTimers {
+  readonly #options: DueTimersOptions;
+  readonly #pending: Map<string, PendingTimer> = new Map();
+  readonly #retries: Retries;
+  readonly #retrying: Semaphore = new Semaphore(TIMER_RETRIES_AT_A_TIME);
+  readonly #due: Scan<DueTimer>;
+  /** For the `AT_START` timers, which fire when a process starts hosting their kind. */
+  readonly #starts: Scan<DueTimer>;
+  readonly #sweep: Scan<DueTimer>;
+  /** The times from which the next scan and the next sweep read. */
+  #dueFrom = AT_START + 1;
+  #sweepFrom = Infinity;
+  #alarm: { readonly at: number; readonly timer: ClockTimer } | undefined;
+  #alarmFailures = 0;
+  #isClosed = false;
+
+  /** Delivers nothing before {@linkcode DueTimers.restart}. */
+  constructor(options: DueTimersOptions) {
+    const { now } = options;
+    this.#options = options;
+    this.#retries = new Retries("timer", options);
+    this.#starts = this.#newScan(DELIVERIES_MAX, () => AT_START, () => undefined);
+    this.#due = this.#newScan(DELIVERIES_MAX, now, () => {
+      const from = this.#dueFrom;
+      this.#dueFrom = Math.floor(now()) + 1;
+      return cursorAt(from);
+    });
+    this.#sweep = this.#newScan(TIMER_RETRIES_AT_A_TIME, now, () => {
+      const from = Math.min(this.#sweepFrom, this.#dueFrom);
+      this.#sweepFrom = Infinity;
+      return cursorAt(from);
+    }, this.#retrying);
+  }
+
+  /** How many timers are being delivered, or wait for another try. */
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** Looks at all timers, after a kind was hosted or an import. */
+  restart(): void {
+    this.#dueFrom = AT_START + 1;
+    this.#starts.restart();
+    this.#scan();
+  }
+
+  /** A timer was stored. Its time may have passed during the commit. */
+  add(stream: string, timer: TimerRow): void {
+    if (timer.dueAt === AT_START) return;
+    if (timer.dueAt < this.#dueFrom) {
+      this.#dueFrom = timer.dueAt;
+      const known = this.#pending.get(idOf(stream, timer));
+      if (known !== undefined) known.isRenewed = true;
+    }
+    this.#wakeAt(timer.dueAt);
+  }
+
+  /** Starts no further deliveries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#alarm?.timer.cancel();
+    for (const part of [this.#due, this.#starts, this.#sweep, this.#retries]) part.close();
+  }
+
+  /** A scan for timers up to `until`, which reads on while fewer than `most` of them are on their first try. */
+  #newScan(most: number, until: () => number, begin: () => DueTimer | undefined, limit?: Semaphore): Scan<DueTimer> {
+    const { clock, store, isHosted } = this.#options;
+    let trying = 0;
+    const tried = (): void => {
+      trying--;
+      scan.resume();
+    };
+    const scan: Scan<DueTimer> = new Scan({
+      clock,
+      begin,
+      read: (after) => store.dueTimers(until(), after),
+      hasRoom: () => trying < most,
+      take: (row) => {
+        const { stream } = row;
+        const id = idOf(stream, row);
+        if (this.#pending.has(id) || !isHosted(row)) return;
+        const pending = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isRenewed: false };
+        this.#pending.set(id, pending);
+        trying++;
+        (limit?.run(() => this.#try(pending)) ?? this.#try(pending)).finally(tried);
+      },
+      failed: (error) => this.#scanFailed(error),
+    });
+    return scan;
+  }
+
+  async #try(pending: PendingTimer): Promise<void> {
+    if (this.#isClosed) return;
+    const wasGivenUp = isGivenUp(pending);
+    try {
+      await this.#options.deliver(pending.row, wasGivenUp);
+    } catch (error) {
+      if (this.#isClosed && !(error instanceof Rejection)) return;
+      this.#retries.failed(pending, error);
+      if (isGivenUp(pending) && !wasGivenUp) return await this.#try(pending);
+      if (!(error instanceof Rejection)) return this.#tryLater(pending);
+    }
+    this.#forget(pending);
+    if (pending.isRenewed) this.add(pending.stream, pending.row);
+  }
+
+  #tryLater(pending: PendingTimer): void {
+    if (this.#retries.setAside(pending)) {
+      this.#retries.pause(pending, () => this.#retrying.run(() => this.#try(pending)));
+      return;
+    }
+    this.#forget(pending);
+    this.#sweepFrom = Math.min(this.#sweepFrom, pending.row.dueAt);
+    this.#sweep.restartLater();
+  }
+
+  #forget(pending: PendingTimer): void {
+    this.#pending.delete(pending.id);
+    this.#retries.release(pending);
+  }
+
+  /** Schedules a scan, unless an earlier one is scheduled. */
+  #wakeAt(at: number): void {
+    if (this.#isClosed || (this.#alarm !== undefined && this.#alarm.at <= at)) return;
+    const { clock, timers, now } = this.#options;
+    this.#alarm?.timer.cancel();
+    const leftMs = Math.max(0, at - now());
+    // A real clock does not count the time of a suspend, so the store's time is checked now and then.
+    const isEarly = clock.tickMs !== 0 && leftMs > TIME_CHECK_MS;
+    const wake = (): void => {
+      this.#alarm = undefined;
+      if (isEarly) this.#wakeAt(at);
+      else this.#scan();
+    };
+    const timer = virtualTimes.get(clock)?.scheduleOptional(leftMs, wake, () => this.#hasTimerToWaitFor()) ??
+      timers.schedule(isEarly ? TIME_CHECK_MS : leftMs, wake);
+    this.#alarm = { at, timer };
+  }
+
+  async #hasTimerToWaitFor(): Promise<boolean> {
+    const { store, isWaitedFor } = this.#options;
+    for (let after = cursorAt(AT_START + 1);;) {
+      const page = await store.dueTimers(Number.MAX_SAFE_INTEGER, after);
+      if (page.some(isWaitedFor)) return true;
+      if (isLastPage(page)) return false;
+      after = page.at(-1)!;
+    }
+  }
+
+  /** Each of the two reads the clock. In the other order, neither would find a timer that became due between them. */
+  #scan(): void {
+    const { store, now } = this.#options;
+    store.nextTimerAt(now()).then((at) => {
+      this.#alarmFailures = 0;
+      if (at !== undefined) this.#wakeAt(at);
+    }, (error) => {
+      this.#scanFailed(error);
+      this.#wakeAt(now() + backoffMs(++this.#alarmFailures, RETRY));
+    });
+    this.#due.restart();
+  }
+
+  #scanFailed(error: unknown): void {
+    if (!this.#isClosed) this.#options.emit({ kind: "scan-failed", what: "timers", error });
+  }
+}
+
+function idOf(stream: string, { name, dueAt }: TimerRow): string {
+  return `${dueAt} ${name}\0${stream}`;
+}
+
+/** A cursor that sorts just before the timers of a time. */
+function cursorAt(dueAt: number): DueTimer {
+  return { dueAt, stream: "", name: "", text: "" };
+}

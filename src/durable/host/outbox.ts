@@ -1,0 +1,340 @@
+/**
+ * Delivers the tells that a shard's actors have stored, in their order for each receiver.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { Rejection } from "../../errors.ts";
+import { MessageError } from "../../message_errors.ts";
+import { SEND_AGAIN, type TellOrigin } from "../actor/delivery.ts";
+import { DELIVERIES_MAX } from "../limits.ts";
+import type { ShardStore } from "../store/store.ts";
+import { idOf, kindOf, type TellId, type TellRow } from "../store/turn.ts";
+import { isGivenUp, isHandlerFailure, type Pending, Retries, type RetriesOptions } from "./retries.ts";
+import { Scan } from "./scan.ts";
+
+/** What an {@linkcode Outbox} needs. */
+export interface OutboxOptions extends RetriesOptions {
+  readonly clock: Clock;
+  readonly store: Pick<ShardStore, "tells">;
+  /** The id of the shard, in a shared store. */
+  readonly shard: string | undefined;
+  /** Whether a tell can be routed. If not, the tells to its kind are left until {@linkcode Outbox.restart}. */
+  readonly isHosted: (tell: TellRow) => boolean;
+  /** Sends a tell at once, and resolves with the reply of its receiver. */
+  readonly deliver: (tell: TellRow, origin: TellOrigin) => Promise<unknown>;
+  /** The outboxes that may have tells. This one adds and removes itself. */
+  readonly busy: Set<Outbox> | undefined;
+}
+
+interface PendingTell extends Pending<TellRow> {
+  /** Whether an earlier try may have been stored. */
+  isInDoubt: boolean;
+}
+
+/** The tells to one actor that are not handled yet. */
+class Line {
+  readonly target: string;
+  /** In their order. The first `sent` are on their way. */
+  readonly tells: Set<PendingTell> = new Set();
+  /** Points at the first tell that was not sent. */
+  next: Iterator<PendingTell, undefined> = this.tells.values();
+  sent = 0;
+  lastSent = "";
+  /** Whether nothing more is sent until all that were sent have been answered. */
+  isHalted = false;
+  /** The first failure since it was halted. */
+  failure: { readonly tell: PendingTell; readonly error: unknown } | undefined;
+  /** While it backs off: ends the pause. */
+  hurry: (() => void) | undefined;
+  /** Settles when the next tell leaves it, or it has to back off. */
+  moved: PromiseWithResolvers<void> | undefined;
+
+  constructor(target: string) {
+    this.target = target;
+  }
+}
+
+/**
+ * Many tells to one actor are on their way at a time, so each names the one before it. The receiver takes it only right
+ * after that one, and otherwise answers `SEND_AGAIN`. When a tell does not arrive or its commit fails, its line backs
+ * off, and starts again from that tell. A tell whose handler fails leaves its line instead, and holds up nobody.
+ */
+export class Outbox {
+  readonly #options: OutboxOptions;
+  readonly #scan: Scan<TellRow>;
+  readonly #retries: Retries;
+  readonly #lines: Map<string, Line> = new Map();
+  /** The ids of the tells in memory. */
+  readonly #known: Set<string> = new Set();
+  /** Tells that were handled while a page was read, which may still have them. */
+  #handled: Set<string> | undefined;
+  /** Kinds and actors for which this pass has left a tell in the store. Later ones must not overtake it. */
+  readonly #skipped: Set<string> = new Set();
+  /** When the last tell that this pass has read was sent. */
+  #scannedAt = -Infinity;
+  #scanned: PromiseWithResolvers<void> | undefined;
+  #isClosed = false;
+
+  /** Delivers nothing before {@linkcode Outbox.restart}. */
+  constructor(options: OutboxOptions) {
+    const { clock, store, emit } = options;
+    this.#options = options;
+    this.#retries = new Retries("tell", options);
+    this.#scan = new Scan<TellRow>({
+      clock,
+      begin: () => {
+        this.#skipped.clear();
+        this.#scannedAt = -Infinity;
+        return undefined;
+      },
+      read: (after) => {
+        this.#handled = new Set();
+        return store.tells(after);
+      },
+      hasRoom: () => this.#hasRoom,
+      take: (row) => {
+        this.#scannedAt = row.at ?? 0;
+        this.#take(row);
+      },
+      progressed: () => {
+        this.#scanned?.resolve();
+        this.#scanned = this.#handled = undefined;
+        this.#noteBusy();
+      },
+      failed: (error) => {
+        emit({ kind: "scan-failed", what: "tells", error });
+        this.#scanned?.reject(error);
+        this.#scanned = this.#handled = undefined;
+      },
+    });
+  }
+
+  /** The id of its shard, in a shared store. */
+  get shard(): string | undefined {
+    return this.#options.shard;
+  }
+
+  /** How many tells are being delivered, or wait for another try. */
+  get size(): number {
+    return this.#known.size;
+  }
+
+  /** Looks at all tells, after a kind was hosted or an import. */
+  restart(): void {
+    this.#scan.restart();
+    this.#noteBusy();
+  }
+
+  /** Takes tells that were stored just now. */
+  add(rows: readonly TellRow[]): void {
+    if (this.#isClosed) return;
+    for (const row of rows) {
+      // It must not overtake earlier ones that are still in the store.
+      if (this.#scan.isBehind || !this.#hasRoom) {
+        this.#scan.extend();
+        break;
+      }
+      this.#take(row);
+    }
+    this.#noteBusy();
+  }
+
+  /** Whether a tell to `target` that was sent before `time` may be waiting. Those whose handler failed do not count. */
+  hasEarlier(target: string, time: number): boolean {
+    return this.#isUnread(time) || this.#lineBefore(target, time) !== undefined;
+  }
+
+  /** Resolves when {@linkcode Outbox.hasEarlier} may have changed. Rejects if such a tell cannot be delivered now. */
+  async progress(target: string, time: number): Promise<void> {
+    if (this.#isClosed) throw closedError();
+    const line = this.#lineBefore(target, time);
+    if (line === undefined) return await (this.#scanned ??= Promise.withResolvers()).promise;
+    line.moved ??= Promise.withResolvers();
+    line.hurry?.();
+    await line.moved.promise;
+  }
+
+  /** Starts no further deliveries. */
+  close(): void {
+    this.#isClosed = true;
+    this.#scan.close();
+    this.#retries.close();
+    this.#scanned?.reject(closedError());
+    for (const { moved } of this.#lines.values()) moved?.reject(closedError());
+  }
+
+  get #hasRoom(): boolean {
+    return this.#known.size - this.#retries.size < DELIVERIES_MAX;
+  }
+
+  #isUnread(time: number): boolean {
+    return this.#scan.isWanted || (this.#scan.isBehind && this.#scannedAt < time);
+  }
+
+  #lineBefore(target: string, time: number): Line | undefined {
+    const line = this.#lines.get(target);
+    for (const { row: { at = 0 }, handlerFailures } of line?.tells ?? []) {
+      if (handlerFailures === 0) return at < time ? line : undefined;
+    }
+    return undefined;
+  }
+
+  #noteBusy(): void {
+    if (this.#isClosed) return;
+    if (this.#lines.size > 0 || this.#scan.isBehind) this.#options.busy?.add(this);
+    else this.#options.busy?.delete(this);
+  }
+
+  #take(row: TellRow): void {
+    const { target: stream } = row;
+    const id = idOf(this.#idOf(row));
+    if (this.#known.has(id) || this.#handled?.has(id)) return;
+    if (!this.#options.isHosted(row)) return void this.#skipped.add(kindOf(stream));
+    if (this.#skipped.size > 0 && (this.#skipped.has(stream) || this.#skipped.has(kindOf(stream)))) return;
+    const tell = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isInDoubt: false };
+    const isStuck = this.#lines.get(stream)?.hurry !== undefined;
+    if (isStuck && !this.#retries.setAside(tell)) return this.#skip(stream);
+    this.#known.add(id);
+    this.#enqueue(tell);
+  }
+
+  /** Leaves the tells to an actor in the store until the next pass, because there is no room for them in memory. */
+  #skip(target: string): void {
+    this.#skipped.add(target);
+    this.#scan.restartLater();
+  }
+
+  #enqueue(tell: PendingTell): void {
+    let line = this.#lines.get(tell.stream);
+    if (line === undefined) this.#lines.set(tell.stream, line = new Line(tell.stream));
+    line.tells.add(tell);
+    this.#sendMore(line);
+  }
+
+  #sendMore(line: Line): void {
+    while (!line.isHalted && line.sent < Math.min(line.tells.size, DELIVERIES_MAX)) this.#sendNext(line);
+  }
+
+  #sendNext(line: Line): void {
+    const tell = line.next.next().value!;
+    const { row } = tell;
+    const origin: TellOrigin = {
+      kind: "tell",
+      id: this.#idOf(row),
+      at: row.at ?? 0,
+      version: row.version ?? 0,
+      after: line.sent === 0 ? undefined : line.lastSent,
+      isGivenUp: isGivenUp(tell) || undefined,
+    };
+    line.sent++;
+    line.lastSent = tell.id;
+    this.#options.deliver(row, origin).then((reply) => {
+      if (reply === SEND_AGAIN) line.isHalted = true;
+      else this.#finish(line, tell);
+      this.#answered(line);
+    }, (error) => {
+      this.#failed(line, tell, error);
+      this.#answered(line);
+    });
+  }
+
+  #failed(line: Line, tell: PendingTell, error: unknown): void {
+    if (error instanceof Rejection) {
+      this.#retries.failed(tell, error);
+      return this.#finish(line, tell);
+    }
+    if (this.#isClosed) return;
+    if (!isHandlerFailure(error)) {
+      if (error instanceof MessageError && error.outcome === "unknown") tell.isInDoubt = true;
+      line.isHalted = true;
+      line.failure ??= { tell, error };
+      return;
+    }
+    this.#leave(line, tell);
+    if (!tell.isInDoubt) return this.#handlerFailed(tell, error);
+    // A handler that fails writes nothing, so the store has not said whether this was a duplicate.
+    const { position, n } = tell.row;
+    this.#options.store.tells({ position, n: n - 1 }).then(([first]) => {
+      tell.isInDoubt = false;
+      if (first?.position === position && first.n === n) this.#handlerFailed(tell, error);
+      else this.#forget(tell);
+    }, () => this.#handlerFailed(tell, error));
+  }
+
+  #handlerFailed(tell: PendingTell, error: unknown): void {
+    if (this.#isClosed) return;
+    const wasGivenUp = isGivenUp(tell);
+    this.#retries.failed(tell, error);
+    if (isGivenUp(tell) && !wasGivenUp) return this.#enqueue(tell);
+    if (this.#retries.setAside(tell)) this.#retries.pause(tell, () => this.#enqueue(tell));
+    else {
+      this.#forget(tell);
+      this.#scan.restartLater();
+    }
+  }
+
+  #finish(line: Line, tell: PendingTell): void {
+    this.#leave(line, tell);
+    this.#handled?.add(tell.id);
+    this.#forget(tell);
+  }
+
+  #leave(line: Line, tell: PendingTell): void {
+    line.tells.delete(tell);
+    line.moved?.resolve();
+    line.moved = undefined;
+  }
+
+  #forget(tell: PendingTell): void {
+    this.#known.delete(tell.id);
+    this.#retries.release(tell);
+    this.#scan.resume();
+  }
+
+  #answered(line: Line): void {
+    line.sent--;
+    if (this.#isClosed) return;
+    if (line.isHalted && line.sent === 0) {
+      line.next = line.tells.values();
+      if (line.failure !== undefined) this.#backOff(line, line.failure);
+      else line.isHalted = false;
+    }
+    this.#sendMore(line);
+    if (line.tells.size === 0 && line.sent === 0) {
+      this.#lines.delete(line.target);
+      this.#noteBusy();
+    }
+    this.#scan.resume();
+  }
+
+  /** Pauses a line, and then tries only its first tell: the rest would most likely fail, too. */
+  #backOff(line: Line, { tell: failed, error }: NonNullable<Line["failure"]>): void {
+    line.failure = undefined;
+    this.#retries.failed(failed, error);
+    line.moved?.reject(error);
+    line.moved = undefined;
+    let isFull = false;
+    for (const tell of line.tells) {
+      if (!(isFull ||= !this.#retries.setAside(tell))) continue;
+      line.tells.delete(tell);
+      this.#forget(tell);
+    }
+    if (isFull) this.#skip(line.target);
+    if (line.tells.size === 0) return;
+    const endPause = this.#retries.pause(failed, () => {
+      line.hurry = undefined;
+      this.#sendNext(line);
+    });
+    line.hurry = endPause;
+  }
+
+  #idOf({ position, n }: TellRow): TellId {
+    const { shard } = this.#options;
+    return shard === undefined ? { position, n } : { shard, position, n };
+  }
+}
+
+function closedError(): Error {
+  return new Error("The shard is closing, and an earlier tell to the actor is still in the store");
+}

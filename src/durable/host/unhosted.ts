@@ -1,0 +1,63 @@
+/**
+ * Reports timers and tells whose kind this process does not host.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../clock.ts";
+import type { DurableEvent } from "../events.ts";
+import { HOSTING_GRACE_MS } from "../limits.ts";
+import { kindOf } from "../store/turn.ts";
+import { type DeliveryFailed, deliveryFailed } from "./retries.ts";
+
+/** Reports the first timer and the first tell of each kind, unless the program hosts the kind a moment later. */
+export class Unhosted {
+  readonly #clock: Clock;
+  readonly #isHosted: (kind: string) => boolean;
+  readonly #emit: (event: DurableEvent) => void;
+  readonly #seen: Set<string> = new Set();
+  readonly #unreported: Map<DeliveryFailed, ClockTimer> = new Map();
+
+  constructor(clock: Clock, isHosted: (kind: string) => boolean, emit: (event: DurableEvent) => void) {
+    this.#clock = clock;
+    this.#isHosted = isHosted;
+    this.#emit = emit;
+  }
+
+  /** Whether the kind of `stream` is hosted. If not, the message with this text is reported later. */
+  check(source: "timer" | "tell", stream: string, text: string): boolean {
+    const kind = kindOf(stream);
+    if (this.#isHosted(kind)) return true;
+    if (this.#seen.has(`${source} ${kind}`)) return false;
+    this.#seen.add(`${source} ${kind}`);
+    const error = new Error(`"${kind}" is not hosted, so its ${source}s stay in the store until it is`);
+    const event = deliveryFailed(stream, {
+      source,
+      messageType: JSON.parse(text).type,
+      tries: 1,
+      isRetried: true,
+      error,
+    });
+    this.#unreported.set(event, this.#clock.schedule(HOSTING_GRACE_MS, () => this.#report(event)));
+    return false;
+  }
+
+  /** A kind was hosted, so there is nothing to report about it. */
+  hosted(kind: string): void {
+    for (const event of this.#unreported.keys()) if (event.entity === kind) this.#drop(event);
+  }
+
+  /** Reports the tells at once, or a short program would never hear of them. It may well leave timers to another. */
+  close(): void {
+    for (const event of this.#unreported.keys()) event.source === "tell" ? this.#report(event) : this.#drop(event);
+  }
+
+  #report(event: DeliveryFailed): void {
+    this.#drop(event);
+    this.#emit(event);
+  }
+
+  #drop(event: DeliveryFailed): void {
+    this.#unreported.get(event)!.cancel();
+    this.#unreported.delete(event);
+  }
+}
