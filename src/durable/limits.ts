@@ -59,6 +59,9 @@ export const EVENTS_PER_SNAPSHOT_MIN = 100;
  */
 export const SMALL_STATE_LENGTH = 4_096;
 
+/** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
+export const SCANNED_LENGTH_MAX = 1_024;
+
 /** Actors that `host` makes to learn which initial values vary. All show the same side of a coin once in 30,000. */
 export const SAMPLES = 16;
 

@@ -96,9 +96,9 @@ export class InitialState {
 
   /** The fields that `state` lacks although their parent is there: of the initial state, and of those deleted before. */
   deletedFrom(state: object, before: readonly Path[]): readonly Path[] {
+    if (before.length === 0 && hasFieldsOf(this.sample as Fields, state as Fields)) return before;
     const isDeleted = (path: Path) => valueAt(state, path) === undefined && isFields(valueAt(state, path.slice(0, -1)));
     const deleted = this.#fields.filter(isDeleted);
-    if (before.length === 0) return deleted;
     return [...deleted, ...before.filter((path) => valueAt(this.sample, path) === undefined && isDeleted(path))];
   }
 
@@ -154,6 +154,16 @@ export class InitialState {
   #isDrawn(path: Path): boolean {
     return this.drawn.some((drawn) => isWithin(path, drawn));
   }
+}
+
+/** A quick test that `state` has deleted no field of `sample`. */
+function hasFieldsOf(sample: Fields, state: Fields): boolean {
+  for (const name in sample) {
+    const [initial, value] = [sample[name], state[name]];
+    if (value === undefined || typeof value === "function") return false;
+    if (isFields(initial) && isFields(value) && !hasFieldsOf(initial, value)) return false;
+  }
+  return true;
 }
 
 /**

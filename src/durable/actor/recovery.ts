@@ -120,6 +120,7 @@ export async function recover(
     let encoded = encodeSnapshot(state);
     if (encoded !== undefined && defaults.length > 0 && since.events > 0) {
       for (const [path, value] of defaults) setAt(state, path, value);
+      kind.initial.shape(state);
       encoded = encodeSnapshot(state);
     }
     if (encoded !== undefined) upgrade = { ...encoded, seq, isBase: seq === base.seq };

@@ -57,7 +57,7 @@ export function copyOf<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(copyOf) as T;
   const copy = { ...value } as Fields;
-  for (const name of Object.keys(copy)) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
+  for (const name in copy) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
   return copy as T;
 }
 
@@ -66,7 +66,8 @@ export function copyOf<T>(value: T): T {
  * A state of a class is copied as its fields and getters.
  */
 export function copyForSender(value: unknown, what: string, state: object): unknown {
-  if (typeof value !== "object" || value === null) return decode(encode(value, what));
+  if (value === undefined || typeof value === "boolean") return value;
+  if (Number.isFinite(value)) return (value as number) + 0;
   try {
     return decode(encode(value, what));
   } catch (error) {

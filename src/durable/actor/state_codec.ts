@@ -5,7 +5,7 @@
  */
 
 import { LEVELS_MAX } from "../../json_loss.ts";
-import { SMALL_STATE_LENGTH } from "../limits.ts";
+import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "./paths.ts";
 import { checkLength, type Fields, isFields, lossError, lossIn, membersOf } from "./state.ts";
@@ -39,11 +39,6 @@ export interface EncodedState {
 /** The getters of initial states. Every state of their kind gets them back when it is loaded. */
 const initialGetters: WeakSet<object> = new WeakSet();
 
-const getterOf = Reflect.get(Object.prototype, "__lookupGetter__") as (
-  this: object,
-  name: string,
-) => object | undefined;
-
 /**
  * Encodes a state, and drops from it what JSON drops: `undefined` fields and the sign of -0. A getter that did not come
  * with the initial state becomes a field with its current value.
@@ -68,9 +63,11 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
 export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
   const text = textOfState(state);
   const isSameText = text === before.text;
-  if (isSameText && text.length > SMALL_STATE_LENGTH) {
-    // A large state is only read most of the time. A value that JSON has dropped leaves one of these marks.
-    if ((!text.includes("{}") && !text.includes("null")) || lossIn({ ...state }) === undefined) return undefined;
+  // A large state is only read most of the time, and a Set or a Map would leave this mark.
+  if (isSameText && text.length > SMALL_STATE_LENGTH && !text.includes("{}")) return undefined;
+  if ((isSameText || text.length > SCANNED_LENGTH_MAX) && isOrdinary(state as Fields, undefined, 0)) {
+    checkLength(text, "the state");
+    return isSameText && linksText(before) === "" ? undefined : { text, links: undefined };
   }
   const after = new Scan("the state", "freeze").encode(state, text);
   return isSameText && linksText(after) === linksText(before) ? undefined : after;
@@ -101,26 +98,33 @@ export function textOfState(state: object): string {
 }
 
 /** The fields of an encoded state. */
-export function decodeFields(text: string, { same = [], bare = [] }: Links = {}): Fields {
+export function decodeFields(text: string, { same, bare }: Links = {}): Fields {
   const fields = JSON.parse(text) as Fields;
-  for (const path of bare) {
+  for (const path of bare ?? []) {
     const object = valueAt(fields, path);
     if (isFields(object)) Object.setPrototypeOf(object, null);
   }
-  for (const [first, other] of same) setAt(fields, other, valueAt(fields, first));
+  for (const [first, other] of same ?? []) setAt(fields, other, valueAt(fields, first));
   return fields;
 }
 
 /** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
-export function encodeNotes({ deleted, ...more }: Notes): string {
-  const isPlain = Object.values(more).every((note) => note === undefined);
-  return isPlain && deleted.length === 0 ? "" : JSON.stringify(isPlain ? deleted : [...deleted, more]);
+export function encodeNotes({ deleted, release, isLoose, isOrigin, same, bare }: Notes): string {
+  if ((isLoose ?? isOrigin ?? same ?? bare) === undefined && deleted.length === 0) {
+    // The usual case, in every turn.
+    return release === undefined ? "" : `[{"release":"${release}"}]`;
+  }
+  return JSON.stringify([...deleted, { release, isLoose, isOrigin, same, bare }]);
 }
+
+/** Most rows have the same notes as the one before. */
+let lastNotes: { readonly missing: string; readonly notes: Notes } = { missing: "", notes: { deleted: [] } };
 
 /** The notes of a row. */
 export function notesOf({ missing }: StateRow): Notes {
+  if (missing === lastNotes.missing) return lastNotes.notes;
   const entries: unknown[] = missing === "" ? [] : JSON.parse(missing);
-  return { ...entries.find(isFields), deleted: entries.filter(Array.isArray) };
+  return (lastNotes = { missing, notes: { ...entries.find(isFields), deleted: entries.filter(Array.isArray) } }).notes;
 }
 
 /** A state of the class of `like`, with the fields of `fields`. */
@@ -150,39 +154,41 @@ export function copyInitial(initial: object): object {
   if (!isFields(initial) || !isRecord(initial)) {
     throw new TypeError("The initial state must be an object with fields, such as { items: [] }");
   }
-  const path: (string | number)[] = [];
-  const copyFields = (from: object, to: object, isInArray: boolean): object => {
-    for (const name of Object.keys(from)) {
-      const getter = isInArray ? undefined : getterOf.call(from, name);
-      if (getter !== undefined) {
-        initialGetters.add(getter);
-        Object.defineProperty(to, name, { ...Object.getOwnPropertyDescriptor(from, name), configurable: true });
-        continue;
-      }
-      const value = (from as Fields)[name];
-      if (value === undefined) continue;
-      if (name in to) setField(to, name, copy(value, name, isInArray));
-      else (to as Fields)[name] = copy(value, name, isInArray);
+  return copyFields(initial, stateLike(initial, {}), []);
+}
+
+/** `path` leads to `from`. Getters within arrays become values, because items change their places. */
+function copyFields(from: Fields, to: object, path: (string | number)[]): object {
+  for (const name of Object.keys(from)) {
+    const field = Object.getOwnPropertyDescriptor(from, name)!;
+    if (field.get !== undefined && path.every((step) => typeof step === "string")) {
+      initialGetters.add(field.get);
+      Object.defineProperty(to, name, { ...field, configurable: true });
+    } else if (from[name] !== undefined) {
+      const copy = copyPart(from[name], name, path);
+      if (name in to) setField(to, name, copy);
+      else (to as Fields)[name] = copy;
     }
-    return to;
-  };
-  const copy = (value: unknown, name: string | number, isInArray: boolean): unknown => {
-    if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
-    if (Number.isFinite(value)) return (value as number) + 0;
-    path.push(name);
-    let made: unknown;
-    if (path.length < LEVELS_MAX && Array.isArray(value)) made = Array.from(value, (item, at) => copy(item, at, true));
-    else if (path.length < LEVELS_MAX && isFields(value) && isRecord(value) && membersOf(value).next().done) {
-      made = copyFields(value, Object.getPrototypeOf(value) === null ? Object.create(null) : {}, isInArray);
-    } else if (typeof value === "function" && path.length === 1) {
-      throw new TypeError(
-        `Cannot store the initial state: ${name} is a function; make it a method of the state's class`,
-      );
-    } else throw errorAt("the initial state", path, value);
-    path.pop();
-    return made;
-  };
-  return copyFields(initial, stateLike(initial, {}), false);
+  }
+  return to;
+}
+
+function copyPart(value: unknown, name: string | number, path: (string | number)[]): unknown {
+  if (isKept(value) || value === null) return value;
+  if (value === 0) return 0;
+  if (typeof value === "function" && path.length === 0) {
+    throw new TypeError(`Cannot store the initial state: ${name} is a function; make it a method of the state's class`);
+  }
+  if (path.push(name) === LEVELS_MAX || typeof value !== "object") throw errorAt("the initial state", path, value);
+  const prototype: unknown = Object.getPrototypeOf(value);
+  let copy: object;
+  if (Array.isArray(value)) copy = [...value].map((item, at) => copyPart(item, at, path));
+  // An object of a class loses nothing if the class has only fields.
+  else if (prototype === Object.prototype || (isRecord(value) && membersOf(value).next().done)) {
+    copy = copyFields(value as Fields, prototype === null ? Object.create(null) : {}, path);
+  } else throw errorAt("the initial state", path, value);
+  path.pop();
+  return copy;
 }
 
 /** Whether an object is made of its fields, unlike a `Map`, a `Date` or a promise. */
@@ -195,7 +201,35 @@ function errorAt(what: string, path: Path, value: unknown): TypeError {
   return lossError(what, `${pathText(path.slice(0, 5))} is circular or ${LEVELS_MAX} levels deep`);
 }
 
-/** Walks a state once. The usual values take the short way; `lossIn` decides about all others. */
+/**
+ * Whether a state needs no {@linkcode Scan}: it is a tree of plain objects, arrays and values that JSON keeps. This takes
+ * a third of the time, because it does not look for getters and symbols.
+ */
+function isOrdinary(parent: Fields, seen: Set<object> | undefined, level: number): boolean {
+  for (const name in parent) {
+    const value = parent[name];
+    if (typeof value === "object" ? !isOrdinaryObject(value, seen ??= new Set(), level) : !isKept(value)) return false;
+  }
+  return true;
+}
+
+function isOrdinaryObject(value: object | null, seen: Set<object>, level: number): boolean {
+  if (value === null) return true;
+  if (seen.size === seen.add(value).size || level === LEVELS_MAX) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Object.prototype) return isOrdinary(value as Fields, seen, level + 1);
+  if (prototype !== Array.prototype) return false;
+  for (const item of value as unknown[]) {
+    if (typeof item === "object" ? !isOrdinaryObject(item, seen, level + 1) : !isKept(item)) return false;
+  }
+  return true;
+}
+
+function isKept(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
+}
+
+/** Walks a state, checks it and finds its links. `lossIn` decides about all but the usual values. */
 class Scan {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
   length = 0;
@@ -221,10 +255,10 @@ class Scan {
 
   fields(parent: Fields): void {
     for (const name in parent) {
-      if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
-      const getter = getterOf.call(parent, name);
-      if (getter !== undefined) {
-        if (initialGetters.has(getter)) continue;
+      const field = Object.getOwnPropertyDescriptor(parent, name);
+      if (field === undefined) continue;
+      if (field.get !== undefined) {
+        if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
         setField(parent, name, parent[name]);
       }

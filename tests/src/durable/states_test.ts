@@ -1,0 +1,424 @@
+// What is in memory is what a restart would load, however a state is written.
+
+// deno-lint-ignore-file no-explicit-any
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { ActorSystem, Rejection } from "../../../mod.ts";
+import { contentHash, isKeyConflict, textHash } from "../../../src/durable/actor/answers.ts";
+import {
+  ActorHeldError,
+  DurableActor,
+  Entities,
+  entity,
+  type HostOptions,
+  MemoryStore,
+} from "../../../src/durable/mod.ts";
+import { given, ManualClock } from "../../../src/testing/mod.ts";
+import { engineOf, turn, Writer } from "./engines.ts";
+
+const Things = entity<any>("thing" as never);
+
+type Handler = (state: any, actor: any, message: any) => unknown;
+
+/** An actor whose one handler is given by the test. */
+const actorWith = (initial: () => object, handler: Handler) => () =>
+  new (class extends DurableActor<any, any> {
+    run(message: unknown): unknown {
+      return handler(this.state, this, message);
+    }
+  })(initial());
+
+/** A store without the checks of tests, and the processes that use it one after the other. */
+class World {
+  readonly store = new MemoryStore({ forgets: false });
+  readonly failures: string[] = [];
+
+  async live<T>(make: () => any, act: (entities: Entities) => Promise<T>, options?: HostOptions): Promise<T> {
+    const onUnobservedFailure = ({ error }: any) => void this.failures.push(`${error.message}: ${error.cause}`);
+    await using system = new ActorSystem({ clock: new ManualClock(), onUnobservedFailure });
+    await using entities = await Entities.open(system, { store: this.store });
+    entities.host(Things, make, options);
+    return await act(entities);
+  }
+
+  /** Sends a message `times` times in a new process, and returns the last reply, or the text of the first failure. */
+  run(make: () => any, times = 1, options: HostOptions & { key?: string } = {}): Promise<any> {
+    return this.live(make, async (entities) => {
+      let reply;
+      for (let n = 0; n < times; n++) reply = await send(entities, options.key);
+      return reply;
+    }, options).catch((error) => `${error.cause ?? error}`);
+  }
+
+  keys(): Promise<readonly string[]> {
+    return engineOf(this.store).keys("thing", { prefix: "", after: undefined, limit: 10 });
+  }
+}
+
+const send = (entities: Entities, key = "a", message: object = {}, once = ""): Promise<any> =>
+  (entities.at(Things, key, { idempotencyKey: once || undefined }) as any).send({ type: "run", ...message });
+
+const test = (name: string, fn: (world: World) => unknown) => Deno.test(name, async () => void await fn(new World()));
+
+class Tally {
+  n = 0;
+  counted(): void {
+    this.n++;
+  }
+}
+const count: Handler = (state, actor) => {
+  actor.persist({ type: "counted" });
+  return state.n;
+};
+
+// ---------------------------------------------------------------------------------------------------------- values
+
+test("host() refuses an initial state that would change, and names the field", async (world) => {
+  class Money {
+    get euros() {
+      return 0;
+    }
+  }
+  const wrong = {
+    "lowest is Infinity": { lowest: Infinity },
+    "deep.list[1] is an object of the class Set": { deep: { list: [0, new Set()] } },
+    '["a b"] is an object of the class Date': { "a b": new Date() },
+    "price is an object of the class Money": { price: new Money() },
+    "paid is a function; make it a method": { paid: () => {} },
+    "must be an object with fields": new Map(),
+  };
+  for (const [text, initial] of Object.entries(wrong)) {
+    assertStringIncludes(await world.run(actorWith(() => initial, () => {})), text);
+  }
+});
+
+test("a value that JSON would lose fails the turn even if the JSON stays the same, in small and large states", async () => {
+  for (const padding of ["", "x".repeat(10_000)]) {
+    for (const [value, lost] of [[{}, new Set([1])], [padding === "" ? null : 0, NaN], [0, 1n]] as const) {
+      const make = actorWith(() => ({ padding, in: { value } }), (state) => void (state.in.value = lost));
+      assertStringIncludes(await new World().run(make), "Cannot store the state: in.value is");
+    }
+  }
+  assertStringIncludes(await new World().run(actorWith(() => ({}), (state) => void (state.me = state))), "circular");
+});
+
+test("undefined fields, -0 and later getters are the same before and after a restart", async (world) => {
+  const make = actorWith(() => ({ map: {}, n: 0 }), (state) => {
+    const seen = [Object.keys(state.map), Object.is(state.zero, -0), state.late?.twice];
+    state.map.gone = undefined;
+    state.zero = -0;
+    state.late ??= {
+      get twice() {
+        return 2 * state.n;
+      },
+    };
+    state.n++;
+    return seen.map((value) => value ?? null);
+  });
+  assertEquals([await world.run(make, 3), await world.run(make)], [[[], false, 2], [[], false, 2]]);
+});
+
+test("an object that a handler puts in two places, or makes without a prototype, stays so", async (world) => {
+  const make = actorWith(() => ({ all: [] }), (state) => {
+    if (state.all.length === 0) state.all.push(state.words = Object.create(null));
+    state.words.constructor = (state.words.constructor ?? 0) + 1;
+    return state.all[0].constructor;
+  });
+  assertEquals([await world.run(make), await world.run(make, 2)], [1, 3]);
+});
+
+test("what only events can restore gets no snapshot, and stays right through a new release", async (world) => {
+  class Visitors {
+    seen: any = null;
+    counted(): void {
+      (this.seen ??= new Set()).add(this.seen.size);
+    }
+  }
+  const handler: Handler = (state, actor) => count(state, actor, {}) ?? [state.seen.size, state.token ?? ""];
+  assertEquals(await world.run(actorWith(() => new Visitors(), handler), 120), [120, ""]);
+  const next = actorWith(() => Object.assign(new Visitors(), { token: crypto.randomUUID() }), handler);
+  const [, token] = await world.run(next);
+  assertEquals(await world.run(next), [122, token]);
+});
+
+test("a state's toJSON() does not decide what is stored", async (world) => {
+  class Secretive extends Tally {
+    toJSON() {
+      return {};
+    }
+  }
+  const make = actorWith(() => Object.assign(new Secretive(), { n: 5 }), count);
+  assertEquals([await world.run(make, 120), await world.run(make)], [125, 126]);
+});
+
+test("a handler can reply with a state of a class, or reject with it", async (world) => {
+  class Doubled extends Tally {
+    get twice() {
+      return 2 * this.n + 1;
+    }
+  }
+  const fields = { n: 0, twice: 1 };
+  assertEquals(await world.run(actorWith(() => new Doubled(), (state) => state)), fields);
+  assertEquals(await world.run(actorWith(() => new Doubled(), (state) => [{ state }])), [{ state: fields }]);
+  const rejecting = actorWith(() => new Doubled(), (state) => {
+    throw new Rejection("No", state);
+  });
+  assertEquals((await assertRejects(() => world.live(rejecting, send), Rejection)).detail, fields as any);
+});
+
+test("the detail of a rejection is a copy, and must be storable", async (world) => {
+  const make = actorWith(() => ({ free: [1, 2] }), (state, _, { at }) => {
+    throw new Rejection("Taken", at ? { at: new Date() } : state.free);
+  });
+  await world.live(make, async (entities) => {
+    assertEquals(await send(entities).catch(({ detail }) => detail.splice(0)), [1, 2]);
+    assertEquals(await send(entities).catch(({ detail }) => detail), [1, 2]);
+    assertStringIncludes(await send(entities, "a", { at: true }).catch(({ cause }) => cause.message), "detail.at is");
+  });
+});
+
+// ------------------------------------------------------------------------------------------ changes outside events
+
+test("a change outside an event is refused after a load, with a type's first message, and at a snapshot", async (world) => {
+  let cheatsAt = 0;
+  const make = actorWith(() => new Tally(), (state, actor) => {
+    if (state.n === cheatsAt) state.extra = 1;
+    return count(state, actor, {});
+  });
+  const refusal = "extra is not what its events lead to";
+  assertStringIncludes(await world.run(make), refusal);
+  cheatsAt = 2;
+  assertEquals(await world.run(make, 2), 2);
+  assertStringIncludes(await world.run(make), refusal);
+  const late = actorWith(() => new Tally(), (state, actor) => {
+    if (state.n === 50) state.n++;
+    return count(state, actor, {});
+  });
+  assertStringIncludes(await world.run(late, 100), "n is not what its events lead to");
+  assertThrows(
+    () => (given(actorWith(() => new Tally(), (s, a) => count(s, a, s.n++))() as any) as any).when({ type: "run" }),
+    TypeError,
+    "n is not",
+  );
+});
+
+test("an event that draws a random value is refused", async (world) => {
+  class Lottery extends Tally {
+    override counted(): void {
+      this.n = Math.random();
+    }
+  }
+  assertStringIncludes(await world.run(actorWith(() => new Lottery(), count)), "random values from the event");
+});
+
+// ------------------------------------------------------------------------------------------------------- the actor
+
+test("fields, the constructor and started() see the stored state, also after a rejection", async (world) => {
+  class Cart extends DurableActor<any, { items: number[] }> {
+    readonly #items = this.state.items;
+    readonly #loaded = this.state.items.length;
+    #started = -1;
+    started(): void {
+      this.#started = this.state.items.length;
+    }
+    run = ({ rejects }: any) => {
+      this.#items.push(0);
+      if (rejects) throw new Rejection("No");
+      return [this.state.items.length, this.#loaded, this.#started];
+    };
+  }
+  const make = () => new Cart({ items: [] });
+  assertEquals([await world.run(make, 2), await world.run(make)], [[2, 0, 0], [3, 2, 2]]);
+  await world.live(make, async (entities) => {
+    await assertRejects(() => send(entities, "a", { rejects: true }), Rejection);
+    assertEquals(await send(entities), [4, 3, 3]);
+  });
+});
+
+test("a constructor that writes to the state only makes the initial one", async (world) => {
+  class Counter extends DurableActor<any, { n: number; log: number[] }> {
+    readonly #log: number[];
+    constructor() {
+      super({ n: 0, log: [] });
+      this.state.n = 10;
+      this.#log = this.state.log;
+    }
+    run({ logs }: any): number {
+      if (logs) this.#log.push(0);
+      return ++this.state.n;
+    }
+  }
+  assertEquals([await world.run(() => new Counter()), await world.run(() => new Counter())], [11, 12]);
+  const { cause } = await assertRejects(
+    () => world.live(() => new Counter(), (e) => send(e, "a", { logs: true })),
+    Error,
+  );
+  assertStringIncludes(`${cause}`, "a field of the actor keeps it from an earlier state");
+});
+
+test("a field that keeps a replaced part of the state is found, unless that part has only moved", async (world) => {
+  const make = (keepsOld: boolean) => () =>
+    new (class extends DurableActor<any, any> {
+      readonly #items = this.state.items;
+      run(): number {
+        if (this.state.items === this.#items) {
+          Object.assign(this.state, { items: [], old: keepsOld ? this.#items : [] });
+        }
+        return this.#items.push(0);
+      }
+    })({ items: [] });
+  assertStringIncludes(await world.run(make(false), 2), "Use this.state.items");
+  assertEquals(await new World().run(make(true), 3), 3);
+});
+
+test("host() refuses hooks that would never run, and a factory that makes no new durable actor", async (world) => {
+  const withMember = (member: object) => () => Object.assign(actorWith(() => ({}), () => {})(), member);
+  const one = actorWith(() => ({}), () => {})();
+  assertStringIncludes(await world.run(withMember({ stopped() {} })), "no stopped() hook");
+  assertStringIncludes(await world.run(withMember({ started(_ctx: unknown) {} })), "gets no context");
+  assertStringIncludes(await world.run(withMember({ async started() {} })), "started() returned a promise");
+  assertStringIncludes(await world.run(() => one), "the same actor each time");
+  assertStringIncludes(await world.run(() => Promise.resolve(one)), "must return a DurableActor");
+});
+
+// --------------------------------------------------------------------------------------------------- initial values
+
+test("an initial value that is drawn is stored once it is read, and other reads create no actor", async () => {
+  const draws = [
+    () => crypto.randomUUID(),
+    () => Date.now(),
+    () => new Date().toISOString(),
+    () => Math.random() < 0.5,
+  ];
+  for (const draw of draws) {
+    const world = new World();
+    const reading = (handler: Handler) => actorWith(() => ({ n: 0, deep: { drawn: draw() } }), handler);
+    await world.run(reading((state) => state.n += 0));
+    assertEquals(await world.keys(), []);
+    const rejected = await world.run(reading((state) => {
+      throw new Rejection(`${state.deep.drawn}`);
+    }));
+    assertEquals([await world.keys(), `Rejection: ${await world.run(reading((state) => state.deep.drawn))}`], [
+      ["a"],
+      rejected,
+    ]);
+  }
+});
+
+test("a choice that equals the default does not follow a later default", async (world) => {
+  await world.run(actorWith(() => ({ theme: "light" }), (state) => state.theme = "light"));
+  assertEquals(await world.run(actorWith(() => ({ theme: "dark" }), (state) => state.theme)), "light");
+});
+
+// -------------------------------------------------------------------------------------------------------- releases
+
+test("a migration whose result cannot be stored holds the actor, which keeps its data", async (world) => {
+  const make = actorWith(() => ({ n: 0 }), (state) => ++state.n);
+  await world.run(make);
+  const wrong: Record<string, any> = {
+    "it is a promise": async (state: unknown) => await state,
+    "but is undefined": () => {},
+    "cents is NaN": ({ euros }: any) => ({ cents: euros * 100 }),
+  };
+  for (const [text, state] of Object.entries(wrong)) {
+    await assertRejects(() => world.live(make, send, { migrations: [{ state }] }), ActorHeldError, text);
+  }
+  assertEquals(await world.run(make), 2);
+});
+
+test("a migration runs once for each actor, even if the actor is only read", async (world) => {
+  await world.run(actorWith(() => ({ n: 0 }), (state) => ++state.n));
+  const migrations = [{ state: (state: object) => ({ ...state, id: crypto.randomUUID() }) }];
+  const read = () => world.run(actorWith(() => ({ n: 0 }), (state) => state.id), 1, { migrations });
+  assertEquals(await read(), await read());
+});
+
+test("a new field begins with its default wherever the snapshot fell, and counts the past after a rebuild", async (world) => {
+  class Counted extends Tally {
+    sales = 0;
+    token = crypto.randomUUID();
+    override counted(): void {
+      this.n++;
+      this.sales++;
+    }
+  }
+  const make = actorWith(() => new Counted(), (state) => [state.n, state.sales, state.token]);
+  for (const n of [99, 105]) await world.run(actorWith(() => new Tally(), count), n, { key: `${n}` });
+  for (const n of [99, 105]) {
+    const [total, sales, token] = await world.run(make, 1, { key: `${n}` });
+    assertEquals([total, sales], [n, 0]);
+    assertEquals(await world.run(make, 1, { key: `${n}`, migrations: [{ rebuild: true }] }), [n, n, token]);
+  }
+});
+
+test("an actor whose first events are gone is not rebuilt, and that is reported; one that was deleted before is", async (world) => {
+  const state = { seq: 7, version: 0, text: '{"n":7}', missing: "" };
+  await (await Writer.of(engineOf(world.store))).write(turn("thing/a", { state }));
+  const options = { migrations: [{ rebuild: true }] };
+  assertEquals(await world.run(actorWith(() => new Tally(), count), 1, options), 8);
+  assertStringIncludes(world.failures.splice(0).join(), "compacted");
+
+  class Deleting extends DurableActor<any, Tally> {
+    run(_: unknown, ctx: any): void {
+      this.persist({ type: "counted" });
+      ctx.delete();
+    }
+  }
+  await world.run(() => new Deleting(new Tally()), 1, { key: "b" });
+  await world.run(actorWith(() => new Tally(), count), 3, { key: "b" });
+  assertEquals([await world.run(actorWith(() => new Tally(), count), 1, { key: "b", ...options }), world.failures], [
+    4,
+    [],
+  ]);
+});
+
+test("events of format 1 keep counting in a field that their base state lacks", async (world) => {
+  const events = [1, 2].map((seq) => ({ seq, version: 0, name: "counted", text: "{}", at: 0 }));
+  const state = { seq: 0, version: 0, text: "{}", missing: "" };
+  await (await Writer.of(engineOf(world.store))).write(turn("thing/a", { state, events }));
+  assertEquals(await world.run(actorWith(() => new Tally(), count)), 3);
+});
+
+// --------------------------------------------------------------------------------------------------------- retries
+
+test("a duplicate gets a rejection of the same class, with its fields and methods, after a restart", async (world) => {
+  class Conflict extends Rejection<{ room: number }> {}
+  class Taken extends Conflict {
+    override name = "Taken";
+    code = 409;
+    hint(): string {
+      return `Try room ${this.detail.room + 1}`;
+    }
+  }
+  class Other extends Rejection {}
+  const book = (handler: Handler) =>
+    world.live(actorWith(() => ({}), handler), (entities) => send(entities, "a", {}, "key").catch((error) => error));
+  await book(() => {
+    throw new Taken("The room is taken", { room: 7 });
+  });
+  const again = await book(() => "booked");
+  assertEquals([again.constructor.name, again.name, again.code, again.message], [
+    "Taken",
+    "Taken",
+    409,
+    "The room is taken",
+  ]);
+  assert(again instanceof Conflict && again instanceof Taken && !((again as unknown) instanceof Other));
+  assertEquals(again.hint(), "Try room 8");
+});
+
+test("content is equal whatever the order of its fields, and an answer of format 1 still matches", async (world) => {
+  const content = textHash('{"type":"run","b":1,"a":2}');
+  assertEquals(content, "1ie2pgg11od3iz");
+  const answered = { id: "run old", content, answer: '{"reply":"7"}', at: 0, until: 1e9 };
+  await (await Writer.of(engineOf(world.store))).write(turn("thing/a", { answered }));
+  await world.live(actorWith(() => ({ n: 0 }), (state) => ++state.n), async (entities) => {
+    assertEquals(await send(entities, "a", { b: 1, a: 2 }, "old"), 7);
+    assertEquals(await send(entities, "a", { x: { b: 1, a: [2] }, y: 1 }, "new"), 1);
+    assertEquals(await send(entities, "a", { y: 1, x: { a: [2], b: 1 } }, "new"), 1);
+    assert(isKeyConflict(await send(entities, "a", { y: 1, x: { a: [1], b: 2 } }, "new").catch((error) => error)));
+  });
+  const different = [["a", "b"], ["ab"], [["a"], "b"], [1, 2], [12], ["1", 2], { a: "b" }, { ab: "" }, [null], [
+    "null",
+  ]];
+  assertEquals(new Set(different.map(contentHash)).size, different.length);
+});
