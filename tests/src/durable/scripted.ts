@@ -75,7 +75,11 @@ export class Process implements AsyncDisposable {
     });
   }
 
-  static async start(store: Store, clock = new ManualClock(1_000), options: HostOptions = {}): Promise<Process> {
+  static async start(
+    store: Store,
+    clock: ManualClock = new ManualClock(1_000),
+    options: HostOptions = {},
+  ): Promise<Process> {
     const process = new Process(clock);
     process.entities = await Entities.open(process.#system, { store });
     process.entities.host(Scripts, () => new Scripted((text) => process.tried.push(text)), options);
