@@ -5,10 +5,11 @@ import { DatabaseSync } from "node:sqlite";
 import { SqliteStore, StoreError } from "../../../src/durable/mod.ts";
 import { DELETED } from "../../../src/durable/store/turn.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
+import { runText } from "../../support/own_disk.ts";
 import { needs } from "../../support/permissions.ts";
 import { engineOf, event, inFolder, state, turn, Writer } from "./engines.ts";
 
-needs("read", "write");
+needs("read", "write", "run");
 
 const open = (path: string) => SqliteStore.open(path, { durability: "crash" });
 
@@ -157,4 +158,23 @@ Deno.test("Large rows among small ones are loaded and exported whole, and in the
     assertEquals(events.map(({ text }) => text), texts);
     const lines = (await new Response(store.export()).text()).split("\n").slice(2, -2).map((line) => JSON.parse(line));
     assertEquals(lines.map(({ message, data }) => JSON.stringify(message ?? data)), [...texts, ...texts]);
+  }));
+
+Deno.test("Rows that together exceed the heap are loaded and exported", () =>
+  inFolder(async (folder) => {
+    {
+      await using store = await open(`${folder}/store.db`);
+      const writer = await Writer.of(engineOf(store));
+      const text = JSON.stringify({ text: "x".repeat(1_000_000) });
+      for (let seq = 1; seq <= 60; seq++) await writer.write(turn("k/a", { events: [event(seq, text)] }));
+    }
+    const program = `
+      import { SqliteStore } from "@cinema/cinema/durable";
+      await using store = await SqliteStore.open("${folder}/store.db");
+      const { events } = await store["~engine"].exclusive.load("k/a");
+      let bytes = 0;
+      for await (const chunk of store.export()) bytes += chunk.length;
+      console.log(events.length, Math.floor(bytes / 1e6));`;
+    const flags = [`--allow-read=${folder}`, `--allow-write=${folder}`, "--v8-flags=--max-old-space-size=40"];
+    assertEquals((await runText(program, flags)).stdout, "2 60\n");
   }));

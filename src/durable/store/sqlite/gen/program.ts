@@ -721,8 +721,8 @@ return Object.entries(fields).map(([name, value])=>value ? \`,"\${name}":\${valu
 return { EXPORT_VERSION, UNICODE_SAMPLE, ExportWriter };
 })();
 modules["src/durable/store/sqlite/worker/pages.ts"] = (() => {
-const BATCH_ROWS = 100;
-const LARGE_BYTES = 32_768;
+const BATCH_ROWS_MAX = 250;
+const LARGE_BYTES = 16_384;
 function prepareRows(database, sql) {
 const statement = database.prepare(sql);
 statement.setReturnArrays(true);
@@ -731,22 +731,25 @@ return statement;
 class PagedQuery {
 #batch;
 #whole;
+#batchRows = BATCH_ROWS_MAX;
 constructor(database, sql){
 const bounded = sql.replace(/\\/\\* large \\*\\/ (\\w+)/, \`iif(octet_length($1) > \${LARGE_BYTES}, null, $1)\`);
 this.#batch = prepareRows(database, bounded);
 this.#whole = prepareRows(database, sql);
 }
-*rows(parameters, cursor, limit) {
-for(let left = limit; left > 0; left -= BATCH_ROWS){
-const batch = this.#batch.all(...parameters, ...cursor, Math.min(left, BATCH_ROWS));
-for(let n = 0; n < batch.length; n++){
-const row = batch[n];
-if (row.at(-1) !== null) yield row;
-else yield this.#whole.all(...parameters, ...batch[n - 1]?.slice(0, cursor.length) ?? cursor, 1)[0];
-}
-if (batch.length < BATCH_ROWS) return;
-cursor = batch.at(-1).slice(0, cursor.length);
-}
+next(parameters, limit) {
+const size = Math.min(limit, this.#batchRows);
+const rows = this.#batch.all(...parameters, size);
+const large = rows.findIndex((row)=>row[row.length - 1] === null);
+this.#batchRows = large === -1 ? Math.min(2 * this.#batchRows, BATCH_ROWS_MAX) : 1;
+if (large === -1) return {
+rows,
+isLast: rows.length < size
+};
+return {
+rows: large === 0 ? this.#whole.all(...parameters, 1) : rows.slice(0, large),
+isLast: false
+};
 }
 }
 return { prepareRows, PagedQuery };
@@ -771,10 +774,16 @@ text = "";
 if (text !== "") yield encoder.encode(text);
 }
 function* linesOf(database) {
-function rows(columns, table, ...first) {
+function* rows(columns, table, ...first) {
 const key = columns.split(", ").slice(0, first.length).join(", ");
 const sql = \`select \${columns} from \${table} where (\${key}) > (\${first.map(()=>"?")}) order by \${key} limit ? + 0\`;
-return new PagedQuery(database, sql).rows([], first, Infinity);
+const query = new PagedQuery(database, sql);
+for(let cursor = first;;){
+const batch = query.next(cursor, Infinity);
+yield* batch.rows;
+if (batch.isLast) return;
+cursor = batch.rows.at(-1).slice(0, first.length);
+}
 }
 const writer = new ExportWriter();
 yield writer.start();
@@ -1232,12 +1241,14 @@ function check() {
 const stateSeq = "(select seq from incoming where stream = this.stream and part = 'state')";
 refuse(\`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
 from incoming as this where part in ('event', 'snapshot') group by stream having \${stateSeq} is null
-union all select line, iif(before_line > line,
-'lines were sorted: event ' || seq || ' of ' || stream || ' comes before event ' || before_seq,
-'event ' || (seq - 1) || ' of ' || stream || ' is missing')
-from (select line, stream, seq, lag(line) over actor as before_line, lag(seq) over actor as before_seq
-from incoming where part = 'event' and name = '' window actor as (partition by stream order by seq)) as this
-where (before_line > line or seq > 1 + coalesce(before_seq, \${stateSeq})) and \${stateSeq} is not null
+union all select this.line, iif(earlier.line is null,
+'event ' || (this.seq - 1) || ' of ' || this.stream || ' is missing',
+'lines were sorted: event ' || this.seq || ' of ' || this.stream || ' comes before event ' || earlier.seq)
+from incoming as this left join incoming as earlier
+on (earlier.stream, earlier.part, earlier.name, earlier.seq) = (this.stream, 'event', '', this.seq - 1)
+where this.part = 'event' and (earlier.line > this.line or earlier.line is null and
+this.seq > min(1 + \${stateSeq},
+(select min(seq) from incoming where stream = this.stream and part = 'event' and name = '')))
 union all select line, 'event ' || seq || ' of ' || stream || ' is missing' from incoming as this
 where part = 'snapshot' and seq > \${stateSeq} and not exists(select 1 from incoming
 where stream = this.stream and part = 'event' and name = '' and seq >= this.seq)\`);
@@ -1456,18 +1467,21 @@ return text;
 function read([statement, keys, ...parameters]) {
 if (keys === 0) return textOf(prepared[statement].all(...parameters));
 const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]);
-const limit = parameters.pop();
-const cursor = parameters.splice(-keys);
 let [text, length] = [
 "",
 0
 ];
-for (const row of query.rows(parameters, cursor, limit)){
+for(let left = parameters.pop();;){
+const { rows, isLast } = query.next(parameters, left);
+for (const row of rows){
 text += \`\${row.join("\\0")}\\0\`;
 length += row.at(-1).length;
-if (length >= PAGE_LENGTH) break;
+if (length >= PAGE_LENGTH) return text;
 }
-return text;
+left -= rows.length;
+if (isLast || left === 0) return text;
+parameters.splice(-keys, keys, ...rows.at(-1).slice(0, keys));
+}
 }
 const requests = {
 open ({ path, isReader, slot: memory }) {

@@ -27,12 +27,18 @@ export function* exportChunks(database: DatabaseSync): Generator<Uint8Array<Arra
 
 function* linesOf(database: DatabaseSync): Generator<string> {
   /** A table, ordered by its leading columns. `first` is a key that sorts before all rows. */
-  function rows<T extends Row>(columns: string, table: string, ...first: Row): Iterable<T> {
+  function* rows<T extends Row>(columns: string, table: string, ...first: Row): Iterable<T> {
     const key = columns.split(", ").slice(0, first.length).join(", ");
     const sql = `select ${columns} from ${table} where (${key}) > (${
       first.map(() => "?")
     }) order by ${key} limit ? + 0`;
-    return new PagedQuery(database, sql).rows([], first, Infinity) as Iterable<T>;
+    const query = new PagedQuery(database, sql);
+    for (let cursor = first;;) {
+      const batch = query.next(cursor, Infinity);
+      yield* batch.rows as readonly T[];
+      if (batch.isLast) return;
+      cursor = batch.rows.at(-1)!.slice(0, first.length);
+    }
   }
 
   const writer = new ExportWriter();

@@ -77,12 +77,14 @@ export function newImport(database: DatabaseSync): Import {
     const stateSeq = "(select seq from incoming where stream = this.stream and part = 'state')";
     refuse(`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
         from incoming as this where part in ('event', 'snapshot') group by stream having ${stateSeq} is null
-      union all select line, iif(before_line > line,
-          'lines were sorted: event ' || seq || ' of ' || stream || ' comes before event ' || before_seq,
-          'event ' || (seq - 1) || ' of ' || stream || ' is missing')
-        from (select line, stream, seq, lag(line) over actor as before_line, lag(seq) over actor as before_seq
-          from incoming where part = 'event' and name = '' window actor as (partition by stream order by seq)) as this
-        where (before_line > line or seq > 1 + coalesce(before_seq, ${stateSeq})) and ${stateSeq} is not null
+      union all select this.line, iif(earlier.line is null,
+          'event ' || (this.seq - 1) || ' of ' || this.stream || ' is missing',
+          'lines were sorted: event ' || this.seq || ' of ' || this.stream || ' comes before event ' || earlier.seq)
+        from incoming as this left join incoming as earlier
+          on (earlier.stream, earlier.part, earlier.name, earlier.seq) = (this.stream, 'event', '', this.seq - 1)
+        where this.part = 'event' and (earlier.line > this.line or earlier.line is null and
+          this.seq > min(1 + ${stateSeq},
+            (select min(seq) from incoming where stream = this.stream and part = 'event' and name = '')))
       union all select line, 'event ' || seq || ' of ' || stream || ' is missing' from incoming as this
         where part = 'snapshot' and seq > ${stateSeq} and not exists(select 1 from incoming
           where stream = this.stream and part = 'event' and name = '' and seq >= this.seq)`);

@@ -175,15 +175,18 @@ function textOf(rows: readonly Row[]): string {
 function read([statement, keys, ...parameters]: Query): string {
   if (keys === 0) return textOf(prepared[statement]!.all(...parameters));
   const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]!);
-  const limit = parameters.pop() as number;
-  const cursor = parameters.splice(-keys);
   let [text, length] = ["", 0];
-  for (const row of query.rows(parameters, cursor, limit)) {
-    text += `${row.join("\0")}\0`;
-    length += (row.at(-1) as string).length;
-    if (length >= PAGE_LENGTH) break;
+  for (let left = parameters.pop() as number;;) {
+    const { rows, isLast } = query.next(parameters, left);
+    for (const row of rows) {
+      text += `${row.join("\0")}\0`;
+      length += (row.at(-1) as string).length;
+      if (length >= PAGE_LENGTH) return text;
+    }
+    left -= rows.length;
+    if (isLast || left === 0) return text;
+    parameters.splice(-keys, keys, ...rows.at(-1)!.slice(0, keys));
   }
-  return text;
 }
 
 const requests: Requests = {

@@ -16,10 +16,10 @@ export interface Prepared {
 }
 
 /** Rows that are in memory at a time. */
-const BATCH_ROWS = 100;
+const BATCH_ROWS_MAX = 250;
 
 /** A value with more bytes is read alone. */
-const LARGE_BYTES = 32_768;
+const LARGE_BYTES = 16_384;
 
 /** Prepares a statement that returns rows as arrays. */
 export function prepareRows(database: DatabaseSync, sql: string): Prepared {
@@ -39,6 +39,8 @@ export class PagedQuery {
   /** Has null in place of large values; SQLite knows their size without reading them. */
   readonly #batch: Prepared;
   readonly #whole: Prepared;
+  /** Shrinks among large rows: a page has room for few of them, and SQLite is slow to look them up. */
+  #batchRows = BATCH_ROWS_MAX;
 
   /** Prepares the query. */
   constructor(database: DatabaseSync, sql: string) {
@@ -47,17 +49,13 @@ export class PagedQuery {
     this.#whole = prepareRows(database, sql);
   }
 
-  /** Up to `limit` rows after `cursor`. `parameters` come before those of the cursor. Call it in a transaction. */
-  *rows(parameters: Row, cursor: Row, limit: number): Generator<Row> {
-    for (let left = limit; left > 0; left -= BATCH_ROWS) {
-      const batch = this.#batch.all(...parameters, ...cursor, Math.min(left, BATCH_ROWS));
-      for (let n = 0; n < batch.length; n++) {
-        const row = batch[n]!;
-        if (row.at(-1) !== null) yield row;
-        else yield this.#whole.all(...parameters, ...(batch[n - 1]?.slice(0, cursor.length) ?? cursor), 1)[0]!;
-      }
-      if (batch.length < BATCH_ROWS) return;
-      cursor = batch.at(-1)!.slice(0, cursor.length);
-    }
+  /** The next rows: at most `limit`, and one alone if it is large. `parameters` end with the cursor. */
+  next(parameters: Row, limit: number): { readonly rows: readonly Row[]; readonly isLast: boolean } {
+    const size = Math.min(limit, this.#batchRows);
+    const rows = this.#batch.all(...parameters, size);
+    const large = rows.findIndex((row) => row[row.length - 1] === null);
+    this.#batchRows = large === -1 ? Math.min(2 * this.#batchRows, BATCH_ROWS_MAX) : 1;
+    if (large === -1) return { rows, isLast: rows.length < size };
+    return { rows: large === 0 ? this.#whole.all(...parameters, 1) : rows.slice(0, large), isLast: false };
   }
 }
