@@ -40,6 +40,8 @@ export interface Sharing {
   readonly id: string;
   /** The routes to the actors of all shards. */
   readonly routes: Routes;
+  /** Whether any node hosts a kind. */
+  readonly isHosted: (kind: string) => boolean;
   /** Limits the due timers of all shards of its kind together. */
   readonly dueTimers: Semaphore;
   /** The outboxes of all shards, if this process is alone and so has all of them. */
@@ -141,14 +143,14 @@ export class Shard implements EntityHost {
       },
     }, shared !== undefined);
     this.earlierTells = shared === undefined ? new EarlierTells() : shared.earlierTells;
-    this.#unhosted = new Unhosted(clock, (kind) => kinds.has(kind), emit);
+    this.#unhosted = new Unhosted(clock, shared?.isHosted ?? ((kind) => kinds.has(kind)), emit);
     this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const delivering = { clock, timers: runtimeOf(options.system).timers, store, emit, probe };
     this.#tells = new Outbox({
       ...delivering,
       shard: shared?.id,
       busy: this.earlierTells?.busy,
-      isHosted: ({ target, text }) => shared !== undefined || this.#unhosted.check("tell", target, text),
+      isHosted: ({ target, text }) => this.#unhosted.check("tell", target, text),
       deliver: (tell, origin) => this.#deliverTell(tell, origin),
     });
     this.#timers = new DueTimers({
@@ -189,6 +191,11 @@ export class Shard implements EntityHost {
     } else this.kinds.set(hosting.name, hosting);
     this.#unhosted.hosted(hosting.name);
     this.#deliverPending();
+  }
+
+  /** Delivers the tells to a kind that no node has hosted until now. */
+  hostedElsewhere(kind: string): void {
+    if (this.#unhosted.hosted(kind)) this.#tells.restart();
   }
 
   /** Starts a projection of a hosted kind. */

@@ -1,5 +1,5 @@
 /**
- * Reports timers and tells whose kind this process does not host.
+ * Reports timers and tells whose kind is not hosted.
  * @module
  */
 
@@ -9,7 +9,7 @@ import { HOSTING_GRACE_MS } from "../limits.ts";
 import { kindOf } from "../store/turn.ts";
 import { type DeliveryFailed, deliveryFailed } from "./retries.ts";
 
-/** Reports the first timer and the first tell of each kind, unless the program hosts the kind a moment later. */
+/** Reports the first timer and the first tell of each kind, unless the kind is hosted a moment later. */
 export class Unhosted {
   readonly #clock: Clock;
   readonly #isHosted: (kind: string) => boolean;
@@ -41,9 +41,10 @@ export class Unhosted {
     return false;
   }
 
-  /** A kind was hosted, so there is nothing to report about it. */
-  hosted(kind: string): void {
+  /** A kind was hosted, so there is nothing to report about it. Returns whether tells have waited for it. */
+  hosted(kind: string): boolean {
     for (const event of this.#unreported.keys()) if (event.entity === kind) this.#drop(event);
+    return this.#seen.delete(`tell ${kind}`);
   }
 
   /** Reports the tells at once, or a short program would never hear of them. It may well leave timers to another. */

@@ -39,6 +39,8 @@ export interface ClaimsOptions {
   readonly shards: number;
   /** Routes messages to any actor, on any node. */
   readonly routes: Routes;
+  /** Whether any node hosts a kind. */
+  readonly isHosted: (kind: string) => boolean;
   readonly projections: Iterable<ShardedProjection>;
   /** Called when this node can no longer write a shard that it had under `claim`. */
   readonly lost: (claim: Claim, error: ShardLostError) => void;
@@ -132,6 +134,7 @@ export class Claims {
       shared: {
         id: shard.id,
         routes,
+        isHosted: this.#options.isHosted,
         dueTimers,
         earlierTells: this.earlierTells,
         history: historyOf(shard, index, shards, () => opened.gate.claim),

@@ -62,6 +62,7 @@ export class ShardedHome implements EntitiesHome {
     this.#shards = shards;
     this.#claims = new Claims({
       ...{ context, peers, stored, shards, routes: this, projections: this.#projections },
+      isHosted: (kind) => this.#hosted.has(kind) || this.#kind(kind).places.length > 0,
       lost: (claim, error) => this.#balancer.lost(claim, error),
       replaced: (error) => this.#supersede(error),
     });
@@ -193,6 +194,7 @@ export class ShardedHome implements EntitiesHome {
     const peers = this.#peers;
     kind = new ShardedKind({
       ...{ name, shards: this.#shards, clock, peers, emit, askTimeoutMs: runtimeOf(system).askTimeoutMs },
+      hosted: () => this.shards.forEach((shard) => shard.hostedElsewhere(name)),
       claim: (index, over) => {
         const hosting = this.#isLeaving || this.#isClosed ? undefined : this.#hosted.get(name);
         return hosting && this.#claims.take(kind!, hosting, { index, over });

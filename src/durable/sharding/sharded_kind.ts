@@ -53,6 +53,8 @@ export interface ShardedKindOptions {
   readonly askTimeoutMs: number;
   readonly peers: Peers;
   readonly emit: (event: DurableEvent) => void;
+  /** Called when the kind, which had no host, gets one. */
+  readonly hosted: () => void;
   /** Takes a shard for this node, unless somebody else has it; undefined where this node takes none. */
   readonly claim: (index: number, over?: number) => Promise<LocalShard | Elsewhere> | undefined;
 }
@@ -108,7 +110,8 @@ export class ShardedKind implements Mailboxes {
     const isSame = hosts.size === this.#hosts.size &&
       [...hosts].every(([node, version]) => this.#hosts.get(node) === version);
     if (!isSame) {
-      const { name, clock } = this.#options;
+      const { name, clock, hosted } = this.#options;
+      if (this.#hosts.size === 0) hosted();
       this.#hosts = hosts;
       this.#places = placesByVersion(name, this.#versions, hosts);
       this.#changedAt = clock.now();

@@ -82,6 +82,7 @@ Deno.test("metrics say what durable actors do, by kind, and nothing of a store t
     await entities.at(Plain, "a").send({ type: "later", ms: 1, n: 666 });
     await clock.advance(2_000);
     assert(otel.metric("cinema.durable.delivery.retries")[""]![0]! >= 2);
+    assertEquals(Object.values(otel.metric("cinema.durable.failures")), [[4]]);
     await clock.advance(200_000);
   });
   assertEquals(otel.metric("cinema.durable.actor.count"), {});

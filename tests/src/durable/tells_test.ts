@@ -109,6 +109,25 @@ Deno.test("tells to a kind that is not hosted are reported once, and delivered a
   assertEquals(await process.entities.at(Others, "a").send({ type: "notes" }), numbers(3));
 });
 
+Deno.test("in a cluster, tells to a kind without a host are reported, hold up no others, and wait for one", async () => {
+  await using nodes = new Nodes(new MemoryStore({ shards: 2 }));
+  const a = await nodes.start("a", (entities) => entities.host(Scripts, () => new Scripted()));
+  await nodes.run(
+    a.at(Scripts, "sender").send(act((ctx) => {
+      for (const key of numbers(DELIVERIES_MAX + 1)) ctx.tell(Others, `${Number(key) % 50}`, note(key));
+      ctx.tell(Scripts, "free", note("hello"));
+    })),
+  );
+  await nodes.clock.advance(6_000);
+  assertEquals(await nodes.run(a.at(Scripts, "free").send({ type: "notes" })), ["hello"]);
+  const failed = nodes.events.get("a")!.filter((event) => event.kind === "delivery-failed");
+  assertEquals(failed.map(({ entity, source }) => [entity, source]), [["other", "tell"]]);
+  const b = await nodes.start("b", (entities) => entities.host(Others, () => new Scripted()));
+  await nodes.clock.advance(3_000);
+  assertEquals(await nodes.run(b.at(Others, "0").send({ type: "notes" })), numbers(21).map((n) => `${50 * Number(n)}`));
+  await nodes.run(Promise.all([a.close(), b.close()]));
+});
+
 Deno.test("a kind that is hosted a moment after the others is not reported", async () => {
   await using process = await Process.start(new MemoryStore());
   await process.act("sender", (ctx) => ctx.tell(Others, "a", note("1")));
