@@ -61,6 +61,8 @@ export class HostedKind {
   readonly isExtended: KindOptions["isExtended"];
   /** The types of the messages whose handlers were seen to change the state only through events. */
   readonly auditedTypes: Set<string> = new Set();
+  /** Whether one of its actors has persisted an event. */
+  hasEvents = false;
   /** How many of its actors are in memory. */
   loaded = 0;
   /**
@@ -105,6 +107,11 @@ export class HostedKind {
   /** The version of newly stored data: the number of migrations. */
   get version(): number {
     return this.#migrations.length;
+  }
+
+  /** Whether a handler can make an initial state matter without changing it. Handlers with events assign no fields. */
+  get watchesNewActors(): boolean {
+    return !this.isBuiltIn && (this.initial.drawn.length > 0 || !this.hasEvents);
   }
 
   /** Whether a migration asks to rebuild a state of this version from its events. */

@@ -67,9 +67,9 @@ export class LoadedActor {
     writer.begin(this.#state, message.type);
     if (!this.#isStarted) this.#start();
     const events: PersistedEvent[] = [];
-    const result = writer.isStored || this.#kind.isBuiltIn
-      ? this.#call(message, context, events)
-      : this.#callWatched(message, context, events);
+    const result = !writer.isStored && this.#kind.watchesNewActors
+      ? this.#callWatched(message, context, events)
+      : this.#call(message, context, events);
     const { whole } = writer;
     if (result.kind === "rejection") {
       if (events.length > 0 || hasFailedEvent(this.#instance!)) this.isSpoilt = true;

@@ -151,6 +151,7 @@ export class StateWriter {
       this.#names ??= initial.namesIn(JSON.parse(base.text));
       this.#snapshotLength = base.text.length;
       this.whole = undefined;
+      this.#kind.hasEvents = true;
       this.isStored = true;
     }
     turn.events = this.#eventRows(events, context);
