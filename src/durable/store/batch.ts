@@ -29,7 +29,7 @@ export interface Writes {
 const NO_ANSWERS: Map<string, AnsweredRow> = new Map();
 const NO_TIMERS: Map<string, TimerRow | undefined> = new Map();
 
-/** See the module. */
+/** The writes of consecutive turns of a shard, merged into one commit that is stored atomically. */
 export class Batch {
   /** The position of the shard before this commit. */
   readonly before: number;

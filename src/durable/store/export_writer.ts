@@ -23,16 +23,7 @@
  */
 
 import type { ReleaseRow } from "./store.ts";
-import {
-  type AnsweredRow,
-  type EventRow,
-  keyOf,
-  kindOf,
-  type StateRow,
-  type TellId,
-  type TellRow,
-  type TimerRow,
-} from "./turn.ts";
+import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
 /** The version of the exports that this release writes. It reads all earlier ones. */
 export const EXPORT_VERSION = 2;
@@ -108,8 +99,10 @@ export class ExportWriter {
   }
 }
 
+/** Does without `kindOf` and `keyOf`, so that their module is not compiled into the SQLite thread. */
 function about(stream: string): string {
-  return `"kind":${JSON.stringify(kindOf(stream))},"key":${JSON.stringify(keyOf(stream))}`;
+  const slash = stream.indexOf("/");
+  return `"kind":${JSON.stringify(stream.slice(0, slash))},"key":${JSON.stringify(stream.slice(slash + 1))}`;
 }
 
 function optional(fields: Readonly<Record<string, number | undefined>>): string {

@@ -97,7 +97,7 @@ export interface TellRow extends TellId, MessageTerms {
 /** The event that projections are told of when an actor was deleted. No method of a state can have this name. */
 export const DELETED = "~deleted";
 
-/** See the module. Its parts are made when they are first needed: most turns write a state and nothing else. */
+/** The writes of one turn. Its parts are made when first needed: most turns write a state and nothing else. */
 export class Turn {
   /** The name of the actor in the store. */
   readonly stream: string;

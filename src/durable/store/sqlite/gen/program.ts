@@ -595,71 +595,7 @@ errcode: SQLITE_CORRUPT
 }
 return { Eraser };
 })();
-modules["src/durable/store/turn.ts"] = (() => {
-const UNKNOWN_VERSION = -1;
-function termsFrom(version, tries) {
-const terms = {
-version: Number(version),
-tries: Number(tries)
-};
-return terms.version === 0 && terms.tries === 0 ? undefined : terms;
-}
-const AT_START = 0;
-const DELETED = "~deleted";
-class Turn {
-stream;
-state;
-snapshot;
-events;
-answered;
-spent;
-timers;
-tells;
-handled;
-run;
-isDeleted = false;
-isCompacted = false;
-constructor(stream){
-this.stream = stream;
-}
-get length() {
-let length = (this.state?.text.length ?? 0) + (this.snapshot?.text.length ?? 0) + (this.answered?.answer.length ?? 0) + (this.run?.text.length ?? 0);
-if (this.events !== undefined) {
-for (const { text } of this.events)length += text.length;
-}
-if (this.tells !== undefined) {
-for (const { text } of this.tells)length += text.length;
-}
-this.timers?.forEach((timer)=>length += timer?.text.length ?? 0);
-return length;
-}
-}
-function idOf({ shard = "", position, n }) {
-return \`\${position}.\${n}\${shard}\`;
-}
-function streamOf(kind, key) {
-return \`\${kind}/\${key}\`;
-}
-function kindOf(stream) {
-return stream.slice(0, stream.indexOf("/"));
-}
-function keyOf(stream) {
-return stream.slice(stream.indexOf("/") + 1);
-}
-function afterPrefix(prefix) {
-const points = [
-...prefix
-];
-for(let last = points.pop(); last !== undefined; last = points.pop()){
-const next = last.codePointAt(0) + 1;
-if (next <= 0x10ffff) return points.join("") + String.fromCodePoint(next === 0xd800 ? 0xe000 : next);
-}
-return "";
-}
-return { UNKNOWN_VERSION, termsFrom, AT_START, DELETED, Turn, idOf, streamOf, kindOf, keyOf, afterPrefix };
-})();
 modules["src/durable/store/export_writer.ts"] = (() => {
-const { keyOf, kindOf } = modules["src/durable/store/turn.ts"];
 const EXPORT_VERSION = 2;
 const UNICODE_SAMPLE = "é€😀";
 class ExportWriter {
@@ -713,7 +649,8 @@ return \`{\${fields}}\\n\`;
 }
 }
 function about(stream) {
-return \`"kind":\${JSON.stringify(kindOf(stream))},"key":\${JSON.stringify(keyOf(stream))}\`;
+const slash = stream.indexOf("/");
+return \`"kind":\${JSON.stringify(stream.slice(0, slash))},"key":\${JSON.stringify(stream.slice(slash + 1))}\`;
 }
 function optional(fields) {
 return Object.entries(fields).map(([name, value])=>value ? \`,"\${name}":\${value}\` : "").join("");
