@@ -22,6 +22,8 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
    * @default {"not-delivered"} when `started` is `false`, otherwise `"unknown"`
    */
   readonly outcome?: "not-delivered" | "unknown";
+  /** Why there was no reply, if the state of a mailbox does not explain it. */
+  readonly why?: string;
 }
 
 /**
@@ -84,7 +86,7 @@ export class AskTimeoutError extends MessageError {
     const elsewhere = `it was ${outcome === "unknown" ? "" : "not "}sent, ${waiting}`;
     super(
       `Cannot get a reply to "${messageType}" from ${target} within ${timeoutMs} ms: ` +
-        (started === undefined ? elsewhere : here),
+        (options.why ?? (started === undefined ? elsewhere : here)),
       options,
     );
     this.outcome = outcome;

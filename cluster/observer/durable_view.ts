@@ -126,6 +126,10 @@ function troubleOf(
         about: idText(`/${event.entity}/${event.key}`),
         error: `${event.source} "${event.messageType}": ${errorText(event.error)}`,
       };
+    case "step-failed": {
+      const error = `${event.isUndo ? "undo" : "step"} "${event.step}", try ${event.tries}: ${errorText(event.error)}`;
+      return { kind, about: idText(`/${event.workflow}/${event.key}`), error };
+    }
     case "held":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.error.message };
     case "shard-lost":

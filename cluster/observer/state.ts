@@ -243,6 +243,7 @@ export interface DurableTroubleState {
     | "projection-incomplete"
     | "delivery-failed"
     | "scan-failed"
+    | "step-failed"
     | "held"
     | "shard-lost"
     | "store-silent"

@@ -6,6 +6,7 @@
 import type { Handlers, Spawnable } from "../actor.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
+import { checkNumber } from "../internal/check_number.ts";
 import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
@@ -30,9 +31,10 @@ import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
+import { WorkflowClient } from "./workflow/client.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
-import { type WorkflowHost, workflowRef } from "./workflow/ref.ts";
-import { planOf } from "./workflow/workflows.ts";
+import { planOf, WorkflowProcess } from "./workflow/plan.ts";
+import { workflowRef } from "./workflow/ref.ts";
 
 /** Options of {@linkcode Entities.open}. */
 export interface EntitiesOptions {
@@ -55,6 +57,17 @@ export interface EntitiesOptions {
    * @default {true}
    */
   readonly takeOver?: boolean | undefined;
+}
+
+/** Options of {@linkcode Entities.close}. */
+export interface CloseOptions {
+  /**
+   * Ms to wait for the steps of workflows that are running. No others begin meanwhile. Those that take longer are
+   * aborted, and run again in the next process.
+   *
+   * @default {0}
+   */
+  readonly timeout?: number | undefined;
 }
 
 /** Options of {@linkcode Entities.keys}. */
@@ -135,12 +148,15 @@ export class Entities implements AsyncDisposable {
   readonly #probe: DurableProbe | undefined;
   readonly #recoveries: Semaphore = new Semaphore(RECOVERIES_MAX);
   readonly #recordings: Promise<void>[] = [];
+  readonly #process: WorkflowProcess = new WorkflowProcess();
+  readonly #workflows: WorkflowClient;
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(system: ActorSystem, isClustered: boolean) {
     this.#isClustered = isClustered;
     this.#clock = system.clock;
+    this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered);
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
       home: () => this.#home,
@@ -218,7 +234,7 @@ export class Entities implements AsyncDisposable {
     }
     // The overloads have checked the types.
     const hosting = isWorkflow(kind)
-      ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>)
+      ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>, this.#process)
       : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
     this.#hosted.set(name, hosting);
     if (hosting instanceof HostedKind) {
@@ -282,22 +298,20 @@ export class Entities implements AsyncDisposable {
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M>;
   /**
-   * The workflow with this key.
+   * The workflow with this key. An `idempotencyKey` applies to `start`, `send` and `ask`.
    *
    * @throws {TypeError | RangeError} If the key is invalid, or there is no `node` and the kind is not hosted here.
    */
-  at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string): WorkflowRef<I, R, M>;
+  at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string, options?: AtOptions): WorkflowRef<I, R, M>;
   at(kind: Kind, key: string, options?: AtOptions): unknown {
     const { idempotencyKey } = options ?? {};
+    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     if (isWorkflow(kind)) {
       if (!this.#isClustered && !this.#hosted.has(kind.name)) {
         throw new TypeError(`Cannot reach "${kind.name}": host it first`);
       }
-      const home = this.#home;
-      const operate: WorkflowHost["operate"] = (...operation) => home.operate(...operation);
-      return workflowRef({ routes: home, clock: this.#clock, operate }, kind.name, checkKey(key));
+      return workflowRef(this.#workflows, kind.name, checkKey(key), idempotencyKey);
     }
-    if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     return KeyedRef.of(this.#home, streamOf(kind.name, checkKey(key)), idempotencyKey);
   }
 
@@ -386,9 +400,12 @@ export class Entities implements AsyncDisposable {
   /**
    * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. The store stays open.
    * Calling it again returns the same promise.
+   *
+   * @throws {RangeError} If the timeout is not a number >= 0.
    */
-  close(): Promise<void> {
-    return this.#closing ??= this.#close();
+  close({ timeout = 0 }: CloseOptions = {}): Promise<void> {
+    checkNumber("timeout", timeout, { orInfinity: true });
+    return this.#closing ??= this.#close(timeout);
   }
 
   /** Closes. */
@@ -396,7 +413,18 @@ export class Entities implements AsyncDisposable {
     await this.close();
   }
 
-  async #close(): Promise<void> {
+  /** Waits for the running steps of workflows, and starts no others. */
+  async #drainSteps(timeoutMs: number): Promise<void> {
+    this.#process.isDraining = true;
+    const { promise: timeIsUp, resolve } = Promise.withResolvers<void>();
+    const timer = timeoutMs === Infinity ? undefined : this.#clock.schedule(timeoutMs, resolve);
+    const kinds = this.#home.shards.flatMap(({ workflows }) => [...workflows.values()]);
+    await Promise.race([Promise.all(kinds.map((workflows) => workflows.drain())), timeIsUp]);
+    timer?.cancel();
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    if (timeoutMs > 0) await this.#drainSteps(timeoutMs);
     await this.#home.close();
     await Promise.all(this.#recordings);
     this.#reporter.events.close();

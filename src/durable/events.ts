@@ -18,7 +18,10 @@
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
  *   `entity`, because they were compacted. It goes on with the events that are left;
- * - `"held"`: a workflow cannot continue without a code fix or manual intervention;
+ * - `"step-failed"`: a workflow's step, or its undo, has failed `tries` times, the last with `error`. The first two
+ *   failures are not reported;
+ * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
+ *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable; see `error`. Messages whose turns were
@@ -52,7 +55,22 @@ export type DurableEvent =
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }
   | { readonly kind: "projection-incomplete"; readonly name: string; readonly entity: string; readonly actors: number }
-  | { readonly kind: "held"; readonly workflow: string; readonly key: string; readonly error: Error }
+  | {
+    readonly kind: "step-failed";
+    readonly workflow: string;
+    readonly key: string;
+    readonly step: string;
+    readonly isUndo: boolean;
+    readonly tries: number;
+    readonly error: unknown;
+  }
+  | {
+    readonly kind: "held";
+    readonly workflow: string;
+    readonly key: string;
+    readonly step?: string;
+    readonly error: Error;
+  }
   | { readonly kind: "shard-taken"; readonly entity: string; readonly shard: number }
   | {
     readonly kind: "shard-given-up";

@@ -163,6 +163,42 @@ export const KEPT_ENTRIES_MIN = 32;
 /** The number of pending commands of a workflow from which an index is cheaper than a search. */
 export const INDEXED_COMMANDS_MIN = 32;
 
+/** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
+export const ERROR_LENGTH_MAX = 2_000;
+
+/** Ms for which the history of a workflow that has ended is kept: 30 days. Its key and its result stay. */
+export const HISTORY_KEPT_MS = 2_592_000_000;
+
+/** Ms for which messages and a cancel wait for the start of their workflow, counted from the last of them. */
+export const EARLY_KEPT_MS = 86_400_000;
+
+/** How far the times of two nodes may differ when a cancel is compared with the start that it has overtaken. */
+export const CLOCK_SKEW_MS = 1_000;
+
+/** The failed try of a step from which each is reported. Fewer are what retries are for. */
+export const REPORTED_TRIES_MIN = 3;
+
+/** How often a step is resumed after a crash before it is suspected of causing them. */
+export const RESTARTS_TRUSTED = 2;
+
+/** Ms for which a suspected step first runs as the only suspect. It grows fourfold with each restart. */
+export const QUARANTINE_MIN_MS = 1_000;
+
+/** Crashes in a row within that time after which the step is held. */
+export const CRASHES_MAX = 4;
+
+/** Calls to the workflows of a kind that a process has under way: what one commit takes. The others wait. */
+export const WORKFLOW_CALLS_MAX = 1_000;
+
+/** Calls of `result` and `ask` that wait on their workflows' nodes: a quarter of what a connection takes. */
+export const REMOTE_WAITS_MAX = 1_024;
+
+/** The delays between the polls of further such calls. */
+export const POLL: Backoff = { minMs: 50, maxMs: 1_000 };
+
+/** Such polls that are under way at a time. */
+export const POLLS_MAX = 64;
+
 /** Unreceived messages per workflow. More than this indicates a bug in the sender. */
 export const INBOX_MAX = 1_000;
 

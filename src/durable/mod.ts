@@ -39,7 +39,7 @@ export {
   type TellOptions,
   type TimerOptions,
 } from "./actor/durable_actor.ts";
-export { Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
+export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
 export type { AtOptions, EntityRef } from "./entity_ref.ts";
 export {
   ActorHeldError,
@@ -71,7 +71,10 @@ export type { EntityNode } from "./sharding/peers.ts";
 export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";
 export {
+  type Ask,
+  type EarlyOptions,
   type Receive,
+  type ReplyArgs,
   type StepContext,
   type StepOptions,
   type Workflow,
@@ -82,4 +85,4 @@ export {
   type WorkflowRef,
   type WorkflowStatus,
 } from "./workflow/kind.ts";
-export { StepGivenUpError } from "./workflow/refusal.ts";
+export { CancelledError, StepGivenUpError } from "./workflow/errors.ts";

@@ -75,6 +75,14 @@ function failureOf(event: DurableEvent): Failure | undefined {
     }
     case "unreadable":
       return { stream: streamOf(event.entity, event.key), text: `Cannot read ${event.what}`, cause: event.error };
+    case "step-failed": {
+      const { workflow, key, step, isUndo, tries, error: cause } = event;
+      return {
+        stream: streamOf(workflow, key),
+        text: `The ${isUndo ? "undo of" : "step"} "${step}" failed on try ${tries}`,
+        cause,
+      };
+    }
     case "held":
       return { stream: streamOf(event.workflow, event.key), text: "The workflow is held", cause: event.error };
     case "projection-failed":

@@ -8,6 +8,7 @@ import type { AnyMessage, Message } from "../../message.ts";
 import { checkKey, type Entity, type Kind, typeIn } from "../kind.ts";
 import { TIMER_NAME_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
+import { encodeValue } from "../workflow/values.ts";
 import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
 import { encode } from "./state.ts";
 
@@ -109,11 +110,12 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   start(kind: Kind, key: string, input: unknown): void {
-    const text = encode(input, "the input");
+    const text = encodeValue(input, "the input");
     // The message is delivered outside the current trace, so it carries the trace context.
     const trace = currentInstrument()?.traceparent() ?? "";
-    this.tell(kind as Entity<Message & { input?: string; trace?: string }>, key, {
+    this.tell(kind as Entity<Message & { input?: string; trace?: string; sentAt: number }>, key, {
       type: "start",
+      sentAt: this.now,
       ...text === undefined ? {} : { input: text },
       ...trace === "" ? {} : { trace },
     });

@@ -11,7 +11,7 @@ import type { ActorSystem } from "../../system.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
-import type { Operation } from "../workflow/ref.ts";
+import type { Operation } from "../workflow/client.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
 import type { Routes } from "./routes.ts";

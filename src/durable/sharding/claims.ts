@@ -54,7 +54,7 @@ export interface ClaimsOptions {
  */
 export function versionOf(hosting: Hosting | KeyedKind): number {
   if (hosting instanceof KeyedKind) return 1;
-  return "codes" in hosting ? hosting.codes.length : hosting.version + 1;
+  return "codes" in hosting ? hosting.codes.count : hosting.version + 1;
 }
 
 /** Without a store, the placement alone says who has a shard. */

@@ -17,7 +17,7 @@ import { keysIn } from "../store/key_range.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { kindOf } from "../store/turn.ts";
-import type { Operation } from "../workflow/ref.ts";
+import type { Operation } from "../workflow/client.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import { Balancer } from "./balancer.ts";
 import { Claims, type Stored, versionOf } from "./claims.ts";

@@ -18,7 +18,7 @@ import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "
 import { shardOf } from "../store/shard_of.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 import { keyOf } from "../store/turn.ts";
-import type { Operation } from "../workflow/ref.ts";
+import type { Operation } from "../workflow/client.ts";
 import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, type LocalShard, OwnShards } from "./own_shards.ts";

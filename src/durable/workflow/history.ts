@@ -4,25 +4,73 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
-import { type Command, COMMANDS, type Entry, type Settlement, type StepResult } from "./commands.ts";
-import { addOpen, type Open, removeOpen } from "./open.ts";
+import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
+import { type Envelope, envelopeOf } from "./inbox.ts";
+import { addOpen, type Open, removeOpen, withWaits } from "./open.ts";
+import { textOfRefusal } from "./refusal.ts";
+import type { Version } from "./versions.ts";
 
-/** The state of a workflow. Its methods are its events. Field and method names are stored: do not rename them. */
+/** What must be known of the earlier tries of a step or an undo. Nothing is stored for a first try. */
+export interface Tries {
+  /** How many have failed. */
+  readonly failures?: number | undefined;
+  /** Why the last one failed. */
+  readonly error?: string | undefined;
+  /** How often a process has resumed it after another had died. */
+  readonly restarts?: number | undefined;
+  /** How many processes in a row have died while it was the only suspect that ran. */
+  readonly crashes?: number | undefined;
+  /** How many messages a try may have sent to durable actors, if one of them may have changed its actor. */
+  readonly sent?: number | undefined;
+  /** How often each read of a durable actor was made anew. */
+  readonly renewals?: Readonly<Record<string, number>> | undefined;
+}
+
+/** The latest failure of a step or an undo that is being retried. */
+export interface StepFailure {
+  readonly step: string;
+  readonly error: string;
+  readonly tries: number;
+}
+
+/** Why a workflow is held, and the step at fault, if it is one. */
+export interface Hold {
+  readonly error: string;
+  readonly step?: string | undefined;
+}
+
+/** A cancel that came before the start. With `until`, it applies only to a start that an actor had sent by then. */
+export interface EarlyCancel {
+  readonly reason: string;
+  readonly until?: number | undefined;
+}
+
+/** The key of a step or its undo in {@linkcode History.tries}. */
+export function taskKey(name: string, isUndo: boolean): string {
+  return `${isUndo ? "undo" : "step"} ${name}`;
+}
+
+/**
+ * The state of a workflow. Its methods are its events. Field and method names are stored: do not rename them. Times are
+ * in ms since 1970.
+ *
+ * A node of format 1 knows only the events up to `repeated`, and ignores new fields in them. So whatever it would
+ * misread needs a later event, at which it holds the workflow.
+ */
 export class History {
   isStarted = false;
   input: string | undefined;
-  /** The version of the code that the workflow started with. */
-  version = 0;
+  version: Version = 0;
   /** The trace context of the start. */
   trace: string | undefined;
   /** How many times the workflow has restarted with `again`. */
   round = 0;
   entries: Entry[] = [];
-  /** How many entries the code has processed. All later entries are outcomes. */
+  /** How many entries the code has processed. All later ones are stimuli. */
   heard = 0;
   open: Open[] = [];
   /** Messages that the code has not taken yet. */
-  inbox: AnyMessage[] = [];
+  inbox: (AnyMessage | Envelope)[] = [];
   /** How the code ended: with a result, or with a rejection, which undoes the completed steps. */
   end: StepResult | undefined;
   /** Steps that ran out of tries, and must be undone before the code gets their error. */
@@ -34,58 +82,166 @@ export class History {
   step: string | undefined;
   refusal: string | undefined;
 
-  started(
-    { input, version, trace }: { input?: string | undefined; version: number; trace?: string | undefined },
-  ): void {
+  // Most workflows have few of the following, so they are absent until they are set.
+  declare startedAt: number | undefined;
+  declare endedAt: number | undefined;
+  declare isTerminated: boolean | undefined;
+  /** Whether it has an event that a node of format 1 does not know. */
+  declare isExtended: boolean | undefined;
+  /** The reason of a cancel. The code goes on until it has cleaned up, and then sets `end`. */
+  declare cancel: string | undefined;
+  declare earlyCancel: EarlyCancel | undefined;
+  /** The result of code that has returned while steps are still running. */
+  declare result: StepResult | undefined;
+  declare held: Hold | undefined;
+  /** By {@linkcode taskKey}. */
+  declare tries: Record<string, Tries> | undefined;
+  declare failure: StepFailure | undefined;
+  /** In a wide fan-out, how many of the steps may have begun. The later ones certainly have not. */
+  declare admitted: number | undefined;
+  /** How many tickets were given to senders that wait for a reply. */
+  declare tickets: number | undefined;
+  /** The tickets of messages that the code has taken and not answered. */
+  declare unanswered: number[] | undefined;
+  /** The tickets whose replies are on their way to the table of answers. */
+  declare filing: number[] | undefined;
+
+  started({ input, version, trace, now }: Beginning & { trace?: string | undefined; now?: number }): void {
     this.isStarted = true;
     this.input = input;
     this.version = version;
     this.trace = trace;
+    this.startedAt = now;
+    unset(this, "earlyCancel");
   }
-  /** The code has processed all earlier entries, and produced these. `now` is in ms since 1970. */
+  /** The code has processed all earlier entries, and produced these. */
   advanced({ entries, end, now }: { entries: Entry[]; end?: StepResult | undefined; now: number }): void {
     addEntries(this, entries, now);
     this.heard = this.entries.length;
     this.end = end;
-    endWhereDone(this);
+    endWhereDone(this, now);
   }
   /** Records outcomes that the code has not processed. */
-  settled({ outcomes }: { outcomes: Settlement[] }): void {
+  settled({ outcomes, now }: { outcomes: Settlement[]; now?: number }): void {
     addEntries(this, outcomes.map((settled) => ({ settled })), 0);
-    endWhereDone(this);
+    endWhereDone(this, now);
   }
   arrived({ message }: { message: AnyMessage }): void {
     this.inbox.push(message);
   }
   /** Messages from the inbox complete pending `receive` calls. */
   taken({ places }: { places: { name: string; at: number }[] }): void {
-    addEntries(this, places.map(({ name, at }) => ({ settled: { name, value: JSON.stringify(this.inbox[at]) } })), 0);
+    for (const { name, at } of places) {
+      const { message, ticket } = envelopeOf(this.inbox[at]!);
+      addEntries(this, [{ settled: { name, value: JSON.stringify(message), ticket } }], 0);
+      if (ticket !== undefined) (this.unanswered ??= []).push(ticket);
+    }
     const gone = new Set(places.map(({ at }) => at));
     this.inbox = this.inbox.filter((_, at) => !gone.has(at));
   }
   gaveUp({ name }: { name: string }): void {
     this.givenUp.push(name);
   }
+  /** The code is dropped where it waits, and the completed steps are undone. */
   cancelled({ reason }: { reason: string }): void {
     this.end = { refusal: { text: reason } };
+    unset(this, "held", "result");
   }
   wasUndone({ name }: { name: string }): void {
     this.undone.push(name);
+    forgetTries(this, name);
   }
-  /** All steps were undone. */
-  finished(): void {
-    this.isOver = true;
-    this.inbox = [];
+  /** All steps were undone, or an operator has ended the workflow as it is. */
+  finished({ now, isTerminated }: { now?: number; isTerminated?: boolean | undefined }): void {
+    if (isTerminated) this.isTerminated = true;
+    finish(this, now);
   }
   forgotten(): void {
     this.entries = [];
     this.heard = 0;
   }
   /** Restarts with a new input and an empty history. */
-  repeated({ input, version }: { input?: string | undefined; version: number }): void {
-    const { round, inbox, trace } = this;
+  repeated({ input, version }: Beginning): void {
+    const { round, trace } = this;
+    // The names of waits start over.
+    const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
+    unset(this, "held", "tries", "failure", "admitted", "unanswered");
   }
+
+  /** Precedes an event of format 1 whose new fields must not be ignored. */
+  extended(): void {
+    this.isExtended = true;
+  }
+  cancelRequested({ reason }: { reason: string }): void {
+    this.isExtended = true;
+    this.cancel = reason;
+    this.entries.push({ cancelled: reason });
+    unset(this, "held", "result");
+  }
+  cancelledEarly(cancel: EarlyCancel): void {
+    this.isExtended = true;
+    this.earlyCancel = cancel;
+  }
+  enqueued(envelope: Omit<Envelope, "type">): void {
+    this.isExtended = true;
+    this.inbox.push(envelope);
+    if (envelope.ticket !== undefined) this.tickets = envelope.ticket;
+  }
+  /** The named `receive` calls are paused, or resumed if they were paused. */
+  toggled({ names }: { names: string[] }): void {
+    this.isExtended = true;
+    const toggled = new Set(names);
+    for (const open of withWaits(this.open)) if (toggled.has(open.name)) open.isPaused = !open.isPaused;
+  }
+  returned({ result }: { result: StepResult }): void {
+    this.isExtended = true;
+    this.result = result;
+  }
+  replied({ tickets }: { tickets: number[] }): void {
+    const answered = new Set(tickets);
+    this.unanswered = this.unanswered!.filter((ticket) => !answered.has(ticket));
+    this.filing = [...this.filing ?? [], ...tickets];
+  }
+  filed({ ticket }: { ticket: number }): void {
+    this.filing = this.filing!.filter((other) => other !== ticket);
+  }
+  tried({ name, isUndo, tries }: { name: string; isUndo: boolean; tries: Tries }): void {
+    this.isExtended = true;
+    (this.tries ??= {})[taskKey(name, isUndo)] = tries;
+    this.failure = failureOf(name, tries) ?? this.failure;
+  }
+  wereAdmitted({ count }: { count?: number | undefined }): void {
+    this.isExtended = true;
+    this.admitted = count;
+  }
+  /** The workflow is held, or goes on if there is no `hold`. */
+  holdChanged({ hold }: { hold?: Hold | undefined }): void {
+    this.isExtended = true;
+    this.held = hold;
+  }
+  /** The workflow gets another chance, with the code of this version. */
+  retried({ version }: { version: Version }): void {
+    this.isExtended = true;
+    this.version = version;
+    unset(this, "held");
+    for (const [key, tries] of Object.entries(this.tries ?? {})) {
+      this.tries![key] = { ...tries, restarts: undefined, crashes: undefined };
+    }
+  }
+}
+
+/** What a round begins with. */
+interface Beginning {
+  readonly input?: string | undefined;
+  readonly version: Version;
+}
+
+function unset(
+  history: History,
+  ...fields: { [K in keyof History]: undefined extends History[K] ? K : never }[keyof History][]
+): void {
+  for (const field of fields) if (history[field] !== undefined) history[field] = undefined;
 }
 
 function addEntries(history: History, entries: readonly Entry[], now: number): void {
@@ -94,32 +250,60 @@ function addEntries(history: History, entries: readonly Entry[], now: number): v
     history.entries.push(entry);
     if ("asked" in entry) {
       const { kind, name } = entry.asked;
-      const { type, ms } = entry.asked as Partial<Extract<Command, { kind: "receive" }>>;
-      addOpen(history.open, { name, kind, type, dueAt: ms === undefined ? undefined : Math.ceil(now + ms) });
+      const { type, match, ms, until } = entry.asked as Deadline & Selector;
+      const dueAt = until ?? (ms === undefined ? undefined : Math.ceil(now + ms));
+      addOpen(history.open, { name, kind, type, match, dueAt });
       if (COMMANDS[kind].runsHere) history.step = name;
-      continue;
+    } else if ("settled" in entry) {
+      const { name, refusal } = entry.settled;
+      givenUp?.delete(name);
+      forgetTries(history, name);
+      const open = removeOpen(history.open, name);
+      if (refusal !== undefined) history.refusal = textOfRefusal(refusal);
+      else if (open !== undefined && COMMANDS[open.kind].runsHere) history.done++;
     }
-    const { name, refusal } = entry.settled;
-    givenUp?.delete(name);
-    const open = removeOpen(history.open, name);
-    if (refusal !== undefined) history.refusal = refusal.text;
-    else if (open !== undefined && COMMANDS[open.kind].runsHere) history.done++;
   }
   if (givenUp !== undefined) history.givenUp = [...givenUp];
 }
 
-/** Ends the workflow if its code has returned and no step is pending. After a rejection its `Run` ends it. */
-function endWhereDone(history: History): void {
-  const { end, open } = history;
-  if (end === undefined || end.refusal !== undefined || open.some(({ kind }) => COMMANDS[kind].delaysEnd)) return;
-  history.isOver = true;
-  history.inbox = [];
+function forgetTries(history: History, name: string): void {
+  const { tries, failure } = history;
+  if (tries === undefined) return;
+  delete tries[taskKey(name, false)];
+  delete tries[taskKey(name, true)];
+  if (failure?.step !== name) return;
+  history.failure = undefined;
+  for (const key in tries) if ((history.failure = failureOf(key.slice(key.indexOf(" ") + 1), tries[key]!))) return;
 }
 
-/** The current status of a workflow. */
+function failureOf(step: string, { error, failures }: Tries): StepFailure | undefined {
+  return error === undefined ? undefined : { step, error, tries: failures! };
+}
+
+/** Ends the workflow if its code has returned and no step is pending. After a rejection its `Run` ends it. */
+function endWhereDone(history: History, now: number | undefined): void {
+  const { end, open } = history;
+  if (end === undefined || end.refusal !== undefined || open.some(({ kind }) => COMMANDS[kind].delaysEnd)) return;
+  finish(history, now);
+}
+
+function finish(history: History, now: number | undefined): void {
+  history.isOver = true;
+  history.endedAt = now;
+  history.inbox = [];
+  unset(history, "held", "result", "tries", "failure", "unanswered");
+}
+
+/** Whether messages and deadlines no longer reach the code. */
+export function isClosed({ isOver, end, cancel, result }: History): boolean {
+  return isOver || end !== undefined || cancel !== undefined || result !== undefined;
+}
+
+/** The current status of a workflow. Nodes send it to each other, so its fields keep their meaning. */
 export interface Summary {
   readonly isStarted: boolean;
   readonly isOver: boolean;
+  /** The result, once the code has returned it, or the rejection for which the steps are undone. */
   readonly end?: StepResult | undefined;
   /** How many steps are done. */
   readonly done: number;
@@ -129,4 +313,17 @@ export interface Summary {
   readonly waits?: string | undefined;
   /** The text of the last refusal. */
   readonly refusal?: string | undefined;
+  readonly version?: Version | undefined;
+  readonly cancel?: string | undefined;
+  readonly held?: Hold | undefined;
+  readonly failure?: StepFailure | undefined;
+  readonly isTerminated?: boolean | undefined;
+}
+
+/** The summary of a history. */
+export function summaryOf(history: History): Summary {
+  const { isStarted, isOver, done, step, open, refusal, version, cancel, held, failure, isTerminated } = history;
+  const waits = withWaits(open).findLast(({ kind, isPaused }) => !COMMANDS[kind].runsHere && !isPaused)?.name.slice(1);
+  const end = history.end ?? history.result;
+  return { isStarted, isOver, end, done, step, waits, refusal, version, cancel, held, failure, isTerminated };
 }

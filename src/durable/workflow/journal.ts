@@ -6,42 +6,29 @@
 import { Rejection } from "../../errors.ts";
 import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
-import { INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
+import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
-import { COMMANDS, ENTRY_LENGTH, lengthOf } from "./commands.ts";
-import { History, type Summary } from "./history.ts";
+import { COMMANDS, type Entry, ENTRY_LENGTH, lengthOf, type TicketReply } from "./commands.ts";
+import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
+import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import { isOpen, withWaits } from "./open.ts";
-import type {
-  Advance,
-  Basis,
-  Cancel,
-  Deliver,
-  Finish,
-  Forget,
-  GiveUp,
-  JournalMessage,
-  Progress,
-  Read,
-  Repeat,
-  Resume,
-  Settle,
-  Start,
-  Undo,
-  Wake,
-} from "./requests.ts";
-
-/** Ms for which the history of a workflow that has ended is kept; its key and its result stay. */
-const HISTORY_KEPT_MS = 30 * 86_400_000;
+import type * as Request from "./requests.ts";
+import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
+import type { Version } from "./versions.ts";
 
 /** The journal's interface to the process that runs the workflow. */
 export interface JournalHost {
+  /** The name of the kind. */
+  readonly name: string;
   /** The version of the current code. */
-  readonly version: number;
+  readonly version: Version;
   /**
    * Reports a change that did not come from the workflow's `Run`. `firstPage` returns the first page of the history,
    * whose latest entries may still be lost until the journal has answered its next message.
    */
   happened(key: string, history: History, firstPage: () => Progress): void;
+  /** Reports that a ticket has its reply; without a ticket, that any of them may never get one. */
+  answered(key: string, ticket?: number): void;
   /** Reports a start. Returns the trace context to store, if tracing is enabled. */
   began(key: string, starter: string | undefined): string | undefined;
 }
@@ -59,133 +46,268 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#host = host;
   }
 
-  // ------------------------------------------------------------------------------------------ what others ask for
+  // ------------------------------------------------------------------------------------------------- from clients
 
-  start({ input, trace: starter }: Start, ctx: TurnContext): boolean {
-    if (this.#history.isStarted) return false;
+  start({ input, trace: starter, sentAt = Infinity }: Request.Start, ctx: TurnContext): boolean {
+    const { isStarted, earlyCancel, inbox } = this.#history;
+    if (isStarted) return false;
     const { version } = this.#host;
     const trace = this.#host.began(ctx.key, starter);
-    this.#change(ctx, () => this.persist({ type: "started", version, input, trace }));
+    if (earlyCancel !== undefined || inbox.length > 0) ctx.cancelLater("forget");
+    this.#change(ctx, () => {
+      this.persist({ type: "started", version, input, trace, now: Math.floor(ctx.now) });
+      if (earlyCancel === undefined || sentAt > (earlyCancel.until ?? Infinity)) return;
+      this.persist({ type: "cancelled", reason: earlyCancel.reason });
+    });
     this.#happened(ctx);
     return true;
   }
 
   look(): Summary {
-    const { isStarted, isOver, end, done, step, open, refusal } = this.#history;
-    const waits = withWaits(open).findLast(({ kind }) => !COMMANDS[kind].runsHere)?.name.slice(1);
-    return { isStarted, isOver, end, done, step, waits, refusal };
+    return summaryOf(this.#history);
   }
 
-  deliver({ message }: Deliver, ctx: TurnContext): void {
-    const { isStarted, isOver, end, inbox } = this.#history;
-    if (!isStarted) throw new Rejection("The workflow has not begun");
-    if (isOver || end !== undefined) throw new Rejection("The workflow has ended");
-    if (inbox.length === INBOX_MAX) throw new Rejection(`${INBOX_MAX} messages wait for the workflow to take them`);
-    const expired = this.#expired(ctx);
+  deliver({ message, early }: Request.Deliver, ctx: TurnContext): void {
+    this.#accept({ message }, early, ctx);
+  }
+
+  ask({ message, early }: Request.Ask, ctx: TurnContext): number {
+    const ticket = (this.#history.tickets ?? 0) + 1;
+    this.#accept({ message, ticket }, early, ctx);
+    return ticket;
+  }
+
+  isPending({ ticket }: Request.IsPending): boolean {
+    const { filing, unanswered, inbox, isOver, result } = this.#history;
+    if (filing?.includes(ticket)) return true;
+    // Code that cleans up after a cancel may still reply.
+    if (isOver || result !== undefined) return false;
+    return unanswered?.includes(ticket) || inbox.some((item) => envelopeOf(item).ticket === ticket);
+  }
+
+  cancel({ reason, early = false }: Request.Cancel, ctx: TurnContext): boolean {
+    const { isStarted, end, result, cancel, held, entries, earlyCancel } = this.#history;
+    if (!isStarted) {
+      // Without `early`, the caller may have been told of a start that an actor has stored and not yet delivered.
+      const isForAnyStart = early || (earlyCancel !== undefined && earlyCancel.until === undefined);
+      this.persist({ type: "cancelledEarly", reason, until: isForAnyStart ? undefined : ctx.now + CLOCK_SKEW_MS });
+      ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
+      return isForAnyStart;
+    }
+    if (end !== undefined) return end.refusal !== undefined;
+    if (held === undefined && result !== undefined) return false;
+    if (held === undefined && cancel !== undefined) return true;
+    // Code that has done nothing has nothing to clean up, and code that is held while it cleans up cannot.
+    const type = entries.length === 0 || cancel !== undefined ? "cancelled" : "cancelRequested";
+    this.#change(ctx, () => this.persist({ type, reason: cancel ?? reason }));
+    this.#happened(ctx);
+    return true;
+  }
+
+  retry({ version = this.#history.version }: Request.Retry, ctx: TurnContext): void {
+    const { isStarted, isOver, held, tries, version: current } = this.#history;
+    if (!isStarted || isOver || (held === undefined && tries === undefined && version === current)) return;
     this.#change(ctx, () => {
-      this.persist({ type: "arrived", message });
-      if (this.#giveMessages(expired)) this.#happened(ctx);
+      this.persist({ type: "retried", version });
+      this.#giveMessage();
     });
   }
 
-  cancel({ reason }: Cancel, ctx: TurnContext): void {
-    const { isStarted, end } = this.#history;
-    if (!isStarted || end !== undefined) return;
-    this.#change(ctx, () => this.persist({ type: "cancelled", reason }));
-    this.#happened(ctx);
+  terminate({ reason }: Request.Terminate, ctx: TurnContext): boolean {
+    const { isStarted, isOver } = this.#history;
+    if (!isStarted || isOver) return false;
+    this.#change(ctx, () => {
+      this.persist({ type: "cancelled", reason });
+      this.persist({ type: "finished", now: Math.floor(ctx.now), isTerminated: true });
+    });
+    return true;
   }
 
-  // -------------------------------------------------------------------------------------------------- its timers
+  // ---------------------------------------------------------------------------------------------------- from itself
 
-  wake(_: Wake, ctx: TurnContext): void {
+  wake(_: Request.Wake, ctx: TurnContext): void {
     if (wakeAt(this.#history) > ctx.now) return;
     // The expiry is stored together with the code's reaction, which saves a turn.
     ctx.leaveTimer();
     this.#happened(ctx);
   }
 
-  resume(_: Resume, ctx: TurnContext): void {
+  resume(_: Request.Resume, ctx: TurnContext): void {
     this.#happened(ctx);
   }
 
-  forget(_: Forget, ctx: TurnContext): void {
+  fileReply({ ticket, value, refusal }: Request.FileReply, ctx: TurnContext): void {
+    this.persist({ type: "filed", ticket });
+    const [answer, at] = [JSON.stringify({ value, refusal }), Math.floor(ctx.now)];
+    ctx.open("reply").answered = { id: replyIdOf(ticket), content: "", answer, at, until: at + ANSWER_KEPT_MS };
+    this.#host.answered(ctx.key, ticket);
+  }
+
+  forget(_: Request.Forget, ctx: TurnContext): void {
+    if (!this.#history.isStarted) {
+      ctx.delete();
+      return this.#host.answered(ctx.key);
+    }
     this.persist({ type: "forgotten" });
     ctx.compact();
   }
 
-  // ----------------------------------------------------------------------------------- what its runner tells of it
+  // --------------------------------------------------------------------------------------------------- from its run
 
-  read({ round, after }: Read, ctx: TurnContext): Progress {
+  read({ round, after }: Request.Read, ctx: TurnContext): Progress {
     return this.#progress(ctx, round === this.#history.round ? after : 0, true);
   }
 
-  advance(request: Advance, ctx: TurnContext): Progress {
-    const { after, entries, end, spent } = request;
+  advance(request: Request.Advance, ctx: TurnContext): Progress {
+    const { after, entries, paused, replies, verdict, spent } = request;
     if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
-    const expired = this.#history.inbox.length === 0 ? [] : this.#expired(ctx);
     this.#change(ctx, () => {
-      persistImmutable(this, "advanced", { entries, end, now: ctx.now });
-      this.#giveMessages(expired);
+      if (replies.length > 0) this.#reply(replies, ctx);
+      const { kind, ...result } = verdict ?? {};
+      if (kind === "again") {
+        return this.persist({ type: "repeated", version: this.#host.version, input: verdict!.value });
+      }
+      this.#extendFor(entries);
+      persistImmutable(this, "advanced", { entries, end: kind === "ended" ? result : undefined, now: ctx.now });
+      if (kind === "returned") this.persist({ type: "returned", result });
+      if (isClosed(this.#history)) return;
+      this.#pause(paused);
+      this.#giveMessage();
     }, spent);
-    return this.#progress(ctx, after + entries.length, true);
+    return this.#progress(ctx, verdict?.kind === "again" ? 0 : after + entries.length, true);
   }
 
-  settle({ round, outcomes, spent }: Settle, ctx: TurnContext): void {
+  settle({ round, outcomes, spent }: Request.Settle, ctx: TurnContext): void {
     const fresh = outcomes.filter(({ name }) => isOpen(this.#history.open, name));
-    if (round !== this.#history.round || fresh.length === 0) return;
-    this.#change(ctx, () => this.persist({ type: "settled", outcomes: fresh }), spent);
+    if (round !== this.#history.round || fresh.length === 0 || this.#history.isOver) return;
+    this.#change(ctx, () => {
+      this.#extendFor(fresh.map((settled) => ({ settled })));
+      this.persist({ type: "settled", outcomes: fresh, now: Math.floor(ctx.now) });
+    }, spent);
   }
 
-  repeat(request: Repeat, ctx: TurnContext): Progress {
-    const { after, input } = request;
-    if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
-    this.#change(ctx, () => this.persist({ type: "repeated", version: this.#host.version, input }));
-    return this.#progress(ctx, 0, true);
+  dropCode(_: Request.DropCode, ctx: TurnContext): void {
+    const { cancel, end } = this.#history;
+    if (cancel === undefined || end !== undefined) return;
+    this.#change(ctx, () => this.persist({ type: "cancelled", reason: cancel }));
   }
 
-  giveUp({ name }: GiveUp): void {
+  noteTries({ name, isUndo, tries, spent }: Request.NoteTries, ctx: TurnContext): StepFailure | undefined {
+    const { open, end, undone, isOver } = this.#history;
+    // The step may have been skipped meanwhile.
+    const isPending = isOpen(open, name) || (isUndo && end?.refusal !== undefined && undone.at(-1) !== name);
+    if (isPending && !isOver) this.#change(ctx, () => this.persist({ type: "tried", name, isUndo, tries }), spent);
+    return this.#history.failure;
+  }
+
+  admit({ count }: Request.Admit): void {
+    this.persist({ type: "wereAdmitted", count });
+  }
+
+  setHold({ hold }: Request.SetHold, ctx: TurnContext): Summary {
+    const { isStarted, isOver } = this.#history;
+    if (!isStarted || isOver) return this.look();
+    this.#change(ctx, () => {
+      this.persist({ type: "holdChanged", hold });
+      this.#giveMessage();
+    });
+    return this.look();
+  }
+
+  giveUp({ name }: Request.GiveUp): void {
     if (!this.#history.givenUp.includes(name)) this.persist({ type: "gaveUp", name });
   }
 
-  undo({ name, spent }: Undo, ctx: TurnContext): void {
+  undo({ name, spent }: Request.Undo, ctx: TurnContext): void {
     // Steps are undone one at a time, so only the latest can be reported twice.
     if (this.#history.undone.at(-1) === name) return;
     this.#change(ctx, () => this.persist({ type: "wasUndone", name }), spent);
   }
 
-  finish(_: Finish, ctx: TurnContext): void {
-    if (!this.#history.isOver) this.#change(ctx, () => this.persist({ type: "finished" }));
-  }
-
-  #happened(ctx: TurnContext): void {
-    this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
+  finish(_: Request.Finish, ctx: TurnContext): void {
+    if (!this.#history.isOver) this.#change(ctx, () => this.persist({ type: "finished", now: Math.floor(ctx.now) }));
   }
 
   get #history(): History {
     return this.state as unknown as History;
   }
 
+  #happened(ctx: TurnContext): void {
+    this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
+  }
+
+  /** Puts a message into the inbox, or refuses it. */
+  #accept({ message, ticket }: Envelope, isEarly: boolean | undefined, ctx: TurnContext): void {
+    const { isStarted, inbox, open } = this.#history;
+    if (!isStarted && !isEarly) throw new Rejection(NOT_TAKEN.notBegun);
+    if (isClosed(this.#history)) throw new Rejection(NOT_TAKEN.ended);
+    if (inbox.length >= INBOX_MAX) throw new Rejection(NOT_TAKEN.full);
+    if (!isStarted) ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
+    const behind = overdue(open, ctx.now).at(-1);
+    const isBare = isStarted && ticket === undefined && behind === undefined;
+    this.#change(ctx, () => {
+      this.persist(isBare ? { type: "arrived", message } : { type: "enqueued", message, ticket, behind });
+      if (this.#giveMessage()) this.#happened(ctx);
+    });
+  }
+
+  /**
+   * Completes a pending `receive` with the next message, and returns whether there was one. The code must have reacted
+   * to everything before it, because that may end a race, and with it the need for the message.
+   */
+  #giveMessage(): boolean {
+    const { open, inbox, heard, entries } = this.#history;
+    const place = heard === entries.length && isListening(this.#history) ? nextMatch(open, inbox) : undefined;
+    if (place !== undefined) this.persist({ type: "taken", places: [place] });
+    return place !== undefined;
+  }
+
+  /** Keeps nodes of format 1 from the history if they would misread one of these entries. */
+  #extendFor(entries: readonly Entry[]): void {
+    if (!this.#history.isExtended && entries.some(isExtension)) this.persist({ type: "extended" });
+  }
+
+  /** Pauses the named `receive` calls, and resumes all others. */
+  #pause(names: readonly string[]): void {
+    if (names.length === 0 && !this.#history.isExtended) return;
+    const paused = new Set(names);
+    const changed = withWaits(this.#history.open).filter(({ name, isPaused = false }) => isPaused !== paused.has(name));
+    if (changed.length > 0) this.persist({ type: "toggled", names: changed.map(({ name }) => name) });
+  }
+
+  #reply(replies: readonly TicketReply[], ctx: TurnContext): void {
+    const unanswered = new Set(this.#history.unanswered);
+    const first = replies.filter(({ ticket }) => unanswered.delete(ticket));
+    if (first.length > 0) this.persist({ type: "replied", tickets: first.map(({ ticket }) => ticket) });
+    for (const reply of first) {
+      ctx.tell<Request.FileReply>({ name: this.#host.name }, ctx.key, { type: "fileReply", ...reply });
+    }
+  }
+
   /** The page of the history that starts at index `after`. */
   #progress(ctx: TurnContext, after: number, isTaken: boolean): Progress {
-    const { round, entries, version, input, trace, heard, givenUp, undone } = this.#history;
+    const history = this.#history;
+    const { round, entries, heard, open, inbox, end } = history;
     let to = after;
     for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) {
       const entry = entries[to]!;
       length += ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
     }
+    const mayExpire = heard === entries.length && wakeAt(history) <= ctx.now;
     return {
       summary: this.look(),
+      hasCodeEnded: end !== undefined,
       round,
       isTaken,
-      expired: this.#expired(ctx),
+      expired: mayExpire ? beforeNextMessage(overdue(open, ctx.now), inbox) : [],
       isLast: to === entries.length,
       entries: entries.slice(after, to),
-      beginning: after === 0 ? { version, heard, givenUp: [...givenUp], undone: [...undone], input, trace } : undefined,
+      beginning: after === 0 ? beginningOf(history) : undefined,
     };
   }
 
   /** Whether the code has seen the whole history, and so may append to it. */
-  #isUpToDate({ round, after, unconfirmed }: Basis): boolean {
+  #isUpToDate({ round, after, unconfirmed }: Request.Advance): boolean {
     const { isStarted, round: current, input, entries, heard, end } = this.#history;
     if (!isStarted || current !== round || entries.length !== after || end !== undefined) return false;
     if (unconfirmed === undefined) return true;
@@ -196,64 +318,60 @@ export class Journal extends DurableActor<JournalMessage, History> {
     });
   }
 
-  /** The names of pending commands past their deadline. */
-  #expired({ now }: TurnContext): string[] {
-    const { open, end, isOver } = this.#history;
-    const expired: string[] = [];
-    if (end !== undefined || isOver) return expired;
-    for (const { name, dueAt = Infinity } of withWaits(open)) if (dueAt <= now) expired.push(name);
-    return expired;
-  }
-
-  /** Matches inbox messages to pending `receive` calls in order, skipping expired ones. Returns whether any matched. */
-  #giveMessages(expired: readonly string[]): boolean {
-    const { open, inbox } = this.#history;
-    if (inbox.length === 0) return false;
-    const taken = new Set<number>();
-    const places: { name: string; at: number }[] = [];
-    for (const { name, kind, type } of withWaits(open)) {
-      if (kind !== "receive" || expired.includes(name)) continue;
-      const at = inbox.findIndex((message, at) => message.type === type && !taken.has(at));
-      if (at < 0) continue;
-      taken.add(at);
-      places.push({ name, at });
-    }
-    if (places.length > 0) this.persist({ type: "taken", places });
-    return places.length > 0;
-  }
-
-  /** Changes the history, and sets the timers that it then needs. */
+  /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
-    const { isOver } = this.#history;
-    const wokenAt = wakeAt(this.#history);
-    const neededResume = needsResume(this.#history);
+    const history = this.#history;
+    const { isOver, round, result } = history;
+    const wokenAt = wakeAt(history);
+    const neededResume = needsResume(history);
     change();
-    const dueAt = wakeAt(this.#history);
+    const dueAt = wakeAt(history);
     if (dueAt !== wokenAt) {
       if (dueAt === Infinity) ctx.cancelLater("wake");
       else ctx.runLater(Math.max(0, dueAt - ctx.now), { type: "wake" });
     }
-    if (needsResume(this.#history) !== neededResume) {
+    if (needsResume(history) !== neededResume) {
       if (neededResume) ctx.cancelLater("resume");
       else ctx.runAtStart({ type: "resume" });
     }
-    if (!isOver && this.#history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
+    if (!isOver && history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
+    if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
   }
 }
 
+function beginningOf({ version, input, trace, heard, givenUp, undone, tries, admitted }: History): Beginning {
+  const copies = { givenUp: [...givenUp], undone: [...undone], tries: tries && { ...tries } };
+  return { version, input, trace, heard, admitted, ...copies };
+}
+
+/** Whether a node of format 1 would misread the entry. */
+function isExtension(entry: Entry): boolean {
+  if ("settled" in entry) return entry.settled.refusal?.subclass !== undefined;
+  if (!("asked" in entry) || entry.asked.kind === "step") return false;
+  const { asked } = entry;
+  return asked.until !== undefined ||
+    (asked.kind === "receive" && (asked.match !== undefined || Array.isArray(asked.type)));
+}
+
+/** Whether messages and deadlines reach the code now. */
+function isListening(history: History): boolean {
+  return history.held === undefined && !isClosed(history);
+}
+
 /** The earliest deadline of the pending commands, in ms since 1970. */
-function wakeAt({ open, end, isOver }: History): number {
+function wakeAt(history: History): number {
   let at = Infinity;
-  if (end !== undefined || isOver) return at;
-  for (const { dueAt = Infinity } of withWaits(open)) at = Math.min(at, dueAt);
+  if (!isListening(history)) return at;
+  for (const { dueAt = Infinity } of withWaits(history.open)) at = Math.min(at, dueAt);
   return at;
 }
 
-/** Whether the workflow has work other than waiting, so that the next process must resume it after a crash. */
-function needsResume({ isStarted, isOver, end, heard, entries, open }: History): boolean {
+/** Whether the workflow has work other than waiting, so that the next process must resume it. */
+function needsResume(history: History): boolean {
+  const { isStarted, isOver, heard, entries, open } = history;
   if (!isStarted || isOver) return false;
-  // With no pending command the code is stuck, and the next deployment may fix it.
-  return end !== undefined || heard < entries.length || open.length === 0 ||
-    open.some(({ kind }) => COMMANDS[kind].runsHere);
+  // The next deployment may fix code that is held.
+  if (!isListening(history) || heard < entries.length) return true;
+  return open.length === 0 || open.some(({ kind }) => COMMANDS[kind].runsHere);
 }

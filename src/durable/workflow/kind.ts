@@ -4,7 +4,8 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
-import type { AnyMessage, MessageOfType } from "../../message.ts";
+import type { Rejection } from "../../errors.ts";
+import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import type { EntityRef } from "../entity_ref.ts";
 import { checkKindName, type Entity, type JsonSafe, type Kind, type MessagesCheck } from "../kind.ts";
 
@@ -46,15 +47,14 @@ export function workflow<I, R = void, M extends AnyMessage = never>(
 
 /**
  * The code of a workflow: an async function that works in steps. After a crash it is replayed from the start, with the
- * stored results of the completed steps. It must therefore follow four rules:
+ * stored results of the completed steps. It must therefore follow three rules:
  *
  * 1. Call services, read the clock and draw random numbers only inside steps.
- * 2. Outside of steps, await only `step`, `sleep` and `receive`, and branch only on the input and their results.
- * 3. Do not rename or reorder steps that a running workflow has completed. The body of a step, and the code after the
- *    current step, may change. For other changes, keep the previous code in `older`.
- * 4. An uncaught `Rejection` undoes the completed steps. A caught one does not.
+ * 2. Outside of steps, await only what comes from `step`, `sleep`, `sleepUntil` and `receive`.
+ * 3. Do not rename or reorder what a running workflow has asked for, except in a new `version`.
  *
- * If the code breaks rule 2 or 3, its workflows become `"held"` and start no further steps.
+ * Code that is found to break one is `"held"`, and starts no further steps. An uncaught `Rejection` undoes the
+ * completed steps.
  *
  * @typeParam I The input.
  * @typeParam R The result.
@@ -83,12 +83,20 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
     run: ((ctx: StepContext) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
     options?: StepOptions<NoInfer<R>, T>,
   ) => Promise<R>;
-  /** Waits for `ms` ms. The timer survives restarts, and downtime counts. */
+  /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
+  /** Waits until a time: a `Date`, or ms since 1970. If that has passed, the code goes on at once. */
+  readonly sleepUntil: (time: Date | number) => Promise<void>;
   /**
-   * Waits for the next message of a type. With a `timeout` in ms, resolves with `undefined` if none arrives in time.
+   * Waits for the next message of a type, or of one of several types. With a `timeout` in ms, resolves with `undefined`
+   * if none arrives in time.
    */
   readonly receive: Receive<M>;
+  /**
+   * Answers a message that `receive` has returned, with a value or a `Rejection`. The sender gets it from
+   * {@linkcode WorkflowRef.ask} once it is stored. A second reply, or one to a message of `send`, has no effect.
+   */
+  readonly reply: <T extends M>(message: T, ...reply: ReplyArgs<Reply<T>>) => void;
   /**
    * Atomically restarts the workflow with a new input and an empty history. Use it for endless loops, whose history
    * would grow without bound. Earlier steps can no longer be undone. Unreceived messages are kept. Never returns.
@@ -97,15 +105,29 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
 }
 
 /**
- * See {@linkcode WorkflowContext.receive}.
+ * The arguments of {@linkcode WorkflowContext.reply} after the message.
+ *
+ * @typeParam R The type of the reply.
+ */
+export type ReplyArgs<R> = undefined extends R ? [reply?: R | Rejection<unknown>] : [reply: R | Rejection<unknown>];
+
+/**
+ * See {@linkcode WorkflowContext.receive}. With `match`, only a message is taken whose fields equal those given. Other
+ * messages stay in the inbox.
  *
  * @typeParam M The messages that the workflow takes.
  */
 export interface Receive<in out M extends AnyMessage> {
   /** Waits as long as it takes. */
-  <K extends M["type"]>(type: K): Promise<MessageOfType<M, K>>;
+  <K extends M["type"]>(
+    type: K | readonly K[],
+    options?: { readonly timeout?: undefined; readonly match?: Partial<MessageOfType<M, NoInfer<K>>> },
+  ): Promise<MessageOfType<M, K>>;
   /** Waits for at most `timeout` ms. */
-  <K extends M["type"]>(type: K, options: { readonly timeout: number }): Promise<MessageOfType<M, K> | undefined>;
+  <K extends M["type"]>(
+    type: K | readonly K[],
+    options: { readonly timeout: number; readonly match?: Partial<MessageOfType<M, NoInfer<K>>> },
+  ): Promise<MessageOfType<M, K> | undefined>;
 }
 
 /**
@@ -122,7 +144,8 @@ export interface StepOptions<R, T extends number = never> {
   readonly undo?: (result: [T] extends [never] ? R : R | undefined, ctx: StepContext) => unknown;
   /**
    * The maximum number of tries. If all fail, the step's effect is unknown, so `undo` is called with `undefined`. The
-   * step then throws a {@linkcode StepGivenUpError}. The count starts over when another process resumes the workflow.
+   * step then throws a {@linkcode StepGivenUpError}. Failed tries count across restarts; one that a restart
+   * interrupts does not.
    *
    * @default {Infinity}
    */
@@ -144,8 +167,21 @@ export interface StepContext {
   readonly idempotencyKey: string;
   /** Aborts when this try times out, or this process stops running the workflow. */
   readonly signal: AbortSignal;
-  /** The address of a durable actor. Messages sent through it are handled once, however often the step is retried. */
+  /**
+   * The address of a durable actor. Messages sent through it are handled once, however often the step is retried, so
+   * each try must send the same content. After a try that has failed without changing any actor, reads are made anew.
+   */
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M>;
+}
+
+/** Options of the calls that may come before the start of a workflow. */
+export interface EarlyOptions extends SendOptions {
+  /**
+   * If the workflow has not begun, keeps the message or the cancel for a day, in case it begins.
+   *
+   * @default {false}
+   */
+  readonly early?: boolean | undefined;
 }
 
 /**
@@ -174,23 +210,56 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   /**
    * Sends it a message, which its code takes with `receive`. When this resolves, the message is stored.
    *
-   * @throws {Rejection} When the workflow has not begun, or has ended.
+   * @throws {Rejection} When the workflow has not begun, has ended or was cancelled, or its inbox is full.
    */
-  send(msg: M, options?: SendOptions): Promise<void>;
+  send(msg: M, options?: EarlyOptions): Promise<void>;
+  /**
+   * Sends it a message, and waits for the `reply` of its code, indefinitely unless a `timeout` is given.
+   *
+   * @throws {Rejection} As `send` does, if the code replies with one, or if it ends or calls `again` without a reply.
+   */
+  readonly ask: Ask<M>;
   /** The current status. */
   status(options?: SendOptions): Promise<WorkflowStatus>;
   /**
-   * Undoes the completed steps, as if the code had thrown a `Rejection` with this reason. Does nothing if the workflow
-   * has already ended.
+   * Makes the pending calls of its code throw a {@linkcode CancelledError}, and undoes the completed steps once the
+   * code has cleaned up. `result()` then rejects with a `Rejection` that has this reason.
+   *
+   * @returns `false` if the workflow has its result already or, without `early`, has not begun. A start that a durable
+   * actor has stored and not yet delivered is cancelled all the same.
    */
-  cancel(reason?: string, options?: SendOptions): Promise<void>;
-  /** Retries a held workflow now, instead of at the next start of the process. Running steps abort and start again. */
-  retry(): Promise<void>;
+  cancel(reason?: string, options?: EarlyOptions): Promise<boolean>;
+  /**
+   * Retries a held workflow now, instead of at the next start of the process. Running steps abort and start again. With
+   * `version`, it continues with the code of that version.
+   *
+   * @throws {TypeError} If that version is not hosted.
+   */
+  retry(options?: { readonly version?: string | undefined }): Promise<void>;
+  /**
+   * Ends the workflow without its code: running steps abort, and **nothing is undone**. It then counts as `"undone"`,
+   * with `isTerminated`, and `result()` rejects with this reason. Resolves with `false` if it had not begun, or had
+   * ended.
+   */
+  terminate(reason?: string): Promise<boolean>;
   /**
    * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
    * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step.
    */
   skip(step: string, result?: unknown): Promise<boolean>;
+}
+
+/**
+ * See {@linkcode WorkflowRef.ask}.
+ *
+ * @typeParam M The messages that the workflow takes.
+ */
+export interface Ask<in M extends AnyMessage> {
+  /** Sends a message and promises its reply. */
+  <K extends M["type"], T extends ([K] extends [string] ? MessageOfType<M, K> : unknown) = MessageOfType<M, K>>(
+    msg: NoInfer<T> & { readonly type: K },
+    options?: EarlyOptions,
+  ): Promise<Reply<MessageOfType<M, K>>>;
 }
 
 /** What a workflow is doing. */
@@ -203,14 +272,18 @@ export interface WorkflowStatus {
    * - `"done"`, `"undone"`: it has ended.
    */
   readonly kind: "none" | "running" | "undoing" | "held" | "done" | "undone";
-  /** The name of the last step that has begun. */
+  /** The step that is held or failing; otherwise the last one that was asked for. */
   readonly step?: string;
   /** How many steps are done. */
   readonly done: number;
-  /** The latest error: why a step is being retried or was rejected, or why the workflow is held. */
+  /** The latest error: why a step is being retried or was rejected, or why the workflow is held; with its causes. */
   readonly error?: string;
   /** How often the step with this error has failed so far. */
   readonly tries?: number;
+  /** The version of its code, if that has a name. */
+  readonly version?: string;
+  /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */
+  readonly isTerminated?: boolean;
 }
 
 /**
@@ -222,15 +295,25 @@ export interface WorkflowStatus {
  */
 export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   /**
-   * Earlier versions of the code, newest first. Each workflow keeps running the version that it started with. For an
-   * incompatible change, add the previous code to the front. Replace a version with `undefined` once no workflow needs
-   * it.
+   * The name of this version of the code. Each workflow keeps running the version that it started with. Code without a
+   * name is called `"0"`, or by the length of the list `older`.
+   */
+  readonly version?: string;
+  /**
+   * Earlier versions of the code, by name. For an incompatible change, move the previous code here under its name, and
+   * remove it once no workflow needs it.
+   *
+   * A list, newest first, names its versions by position: the last is `"0"`. Never remove an entry from it, because the
+   * others would be renamed; replace the entry with `undefined`.
    *
    * @default {[]}
    */
-  readonly older?: readonly (WorkflowCode<I, R, M> | undefined)[];
+  readonly older?:
+    | { readonly [version: string]: WorkflowCode<I, R, M> | undefined }
+    | readonly (WorkflowCode<I, R, M> | undefined)[];
   /**
-   * The maximum number of concurrent steps for this kind in this process. Further steps wait.
+   * The maximum number of concurrent steps for this kind in this process. Further steps wait. A step does not count
+   * while it waits for `result()` or `ask()` of a workflow.
    *
    * @default {100}
    */

@@ -5,14 +5,19 @@
  */
 
 import { INDEXED_COMMANDS_MIN } from "../limits.ts";
+import type { Command, Selector } from "./commands.ts";
 
 /** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
-export interface Open {
+export interface Open extends Selector {
   readonly name: string;
-  readonly kind: "step" | "sleep" | "receive";
-  readonly type?: string | undefined;
+  readonly kind: Command["kind"];
   readonly dueAt?: number | undefined;
+  /** Marks a `receive` that takes no message for now, because nothing in the code waits for it. */
+  isPaused?: boolean | undefined;
 }
+
+/** The kind of commands whose order does not matter. */
+const INDEXED = "step";
 
 /** The positions of the steps in long lists, by name. An indexed list has its waits first. */
 const indexes = new WeakMap<readonly Open[], Map<string, number>>();
@@ -26,8 +31,8 @@ function ensureIndex(list: Open[]): Map<string, number> | undefined {
   let index = indexOf(list);
   if (index !== undefined || list.length < INDEXED_COMMANDS_MIN) return index;
   indexes.set(list, index = new Map());
-  list.sort((a, b) => Number(a.kind === "step") - Number(b.kind === "step"));
-  for (const [at, { name, kind }] of list.entries()) if (kind === "step") index.set(name, at);
+  list.sort((a, b) => Number(a.kind === INDEXED) - Number(b.kind === INDEXED));
+  for (const [at, { name, kind }] of list.entries()) if (kind === INDEXED) index.set(name, at);
   return index;
 }
 
@@ -47,9 +52,9 @@ export function addOpen(list: Open[], open: Open): void {
   const index = ensureIndex(list);
   if (index === undefined) return void list.push(open);
   // A wait takes the place of the first step, which moves to the end.
-  const at = open.kind === "step" ? list.length : list.length - index.size;
+  const at = open.kind === INDEXED ? list.length : list.length - index.size;
   const last = list[at] ?? open;
-  if (last.kind === "step") index.set(last.name, list.length);
+  if (last.kind === INDEXED) index.set(last.name, list.length);
   list.push(last);
   list[at] = open;
 }

@@ -5,87 +5,110 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
-import type { Clock } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import type { AnyMessage } from "../../message.ts";
-import { decode, encode } from "../actor/state.ts";
-import type { Routes } from "../host/routes.ts";
-import { typeIn } from "../kind.ts";
-import { RESULT_LENGTH_MAX } from "../limits.ts";
+import { encode } from "../actor/state.ts";
+import { checkKey, typeIn } from "../kind.ts";
 import { streamOf } from "../store/turn.ts";
+import type { WorkflowClient } from "./client.ts";
+import type { StepResult } from "./commands.ts";
 import type { Summary } from "./history.ts";
-import type { WorkflowRef, WorkflowStatus } from "./kind.ts";
+import type { EarlyOptions, WorkflowRef } from "./kind.ts";
 import { rejectionFrom } from "./refusal.ts";
-
-/** An operation that only the process running the workflow can perform. */
-export type Operation =
-  | { readonly name: "status" }
-  /** Waits for the end, and returns the summary. May return earlier, in which case the caller asks again. */
-  | { readonly name: "wait" }
-  | { readonly name: "retry" }
-  | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
-
-/** What an address needs. */
-export interface WorkflowHost {
-  /** Routes messages to the journals. */
-  readonly routes: Routes;
-  readonly clock: Clock;
-  /** Performs an operation on the node that runs the workflow. */
-  readonly operate: (stream: string, operation: Operation, options?: SendOptions) => Promise<unknown>;
-}
+import { hasResult } from "./status.ts";
+import { Try } from "./try.ts";
+import { checkSize, decodeValue, encodeValue } from "./values.ts";
 
 /** The workflow of a kind with a key. */
-export function workflowRef(host: WorkflowHost, kind: string, key: string): WorkflowRef<unknown, unknown, AnyMessage> {
+export function workflowRef(
+  client: WorkflowClient,
+  kind: string,
+  key: string,
+  idempotencyKey: string | undefined,
+): WorkflowRef<unknown, unknown, AnyMessage> {
   const stream = streamOf(kind, key);
-  const ask = (message: object, options?: SendOptions): Promise<unknown> =>
-    host.routes.to(stream).send(stream, message as AnyMessage, options);
+  const deliver = <R>(type: "deliver" | "ask", msg: AnyMessage, options: EarlyOptions | undefined): Promise<R> => {
+    // As for actors, the key counts for each type of message.
+    const id = `${JSON.stringify(typeIn(msg))} ${idempotencyKey}`;
+    const message = JSON.parse(checkSize(encode(msg, "the message"), "the message")!);
+    const early = options?.early || undefined;
+    return client.send(stream, { type, message, early }, options, idempotencyKey === undefined ? undefined : id);
+  };
   return {
     id: `/${stream}`,
     key,
     start: async (input, options) => {
-      return await ask({ type: "start", input: encodeGiven(input, "the input") }, options) as boolean;
+      const message = { type: "start", input: encodeValue(input, "the input") } as const;
+      return await client.send(stream, message, options, idempotencyKey);
     },
-    send: async (msg, options) => {
-      typeIn(msg);
-      await ask({ type: "deliver", message: JSON.parse(encodeGiven(msg, "the message")!) }, options);
+    send: async (msg, options) => void await deliver("deliver", msg, options),
+    ask: (msg, options) => {
+      return waitFor(client, stream, { ...options, messageType: `${msg?.type}` }, async (signal) => {
+        const ticket = await deliver<number>("ask", msg, options);
+        const poll = { message: { type: "isPending", ticket }, isReady: (isPending: unknown) => !isPending } as const;
+        return await client.wait<StepResult>(stream, { name: "reply", ticket }, poll, signal);
+      }) as Promise<never>;
     },
-    result: (options) => resultOf(host, stream, options),
-    status: async (options) => await host.operate(stream, { name: "status" }, options) as WorkflowStatus,
+    result: (options) => {
+      return waitFor(client, stream, { ...options, messageType: "result" }, async (signal) => {
+        for (;;) {
+          const summary = await client.wait<Summary>(stream, { name: "wait" }, POLL_RESULT, signal);
+          if (hasResult(summary)) return summary.end!;
+          signal.throwIfAborted();
+        }
+      });
+    },
+    status: (options) => client.operate(stream, { name: "status" }, options),
     cancel: async (reason, options) => {
-      await ask({ type: "cancel", reason: reason ?? "The workflow was cancelled" }, options);
+      const message = { type: "cancel", reason: reasonOf(reason, "cancelled"), early: options?.early } as const;
+      // A node of format 1 replies with nothing.
+      return await client.send<boolean | undefined>(stream, message, options) ??
+        (await client.send<Summary>(stream, POLL_RESULT.message, options)).end?.refusal !== undefined;
     },
-    retry: async () => void await host.operate(stream, { name: "retry" }),
+    retry: async ({ version } = {}) => {
+      if (version === undefined) return await client.operate(stream, { name: "retry" });
+      const reply = await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
+      if (reply !== true) throw new TypeError(`Cannot move /${stream} to version "${version}": ${reply}`);
+    },
+    terminate: async (reason) =>
+      await client.operate(stream, { name: "terminate", reason: reasonOf(reason, "terminated") }),
     skip: async (step, result) => {
-      const operation = { name: "skip", step, result: encodeGiven(result, "the result") } as const;
-      return await host.operate(stream, operation) as boolean;
+      return await client.operate(stream, { name: "skip", step, result: encodeValue(result, "the result") });
     },
   };
 }
 
+const POLL_RESULT = {
+  message: { type: "look" },
+  isReady: (summary: unknown) => hasResult(summary as Summary),
+} as const;
+
 /** The abort reason for a wait that is no longer needed. */
 const IS_OVER = "The wait is over";
 
-/** Waits for the result. */
-async function resultOf(
-  { operate, clock }: WorkflowHost,
+function reasonOf(reason: string | undefined, action: string): string {
+  return checkSize(`${reason ?? `The workflow was ${action}`}`, "the reason");
+}
+
+/** Waits for a result or a reply, by default for ever. A step that does so lets other steps run meanwhile. */
+async function waitFor(
+  { clock }: WorkflowClient,
   stream: string,
-  { timeout = Infinity, signal }: SendOptions = {},
+  { timeout = Infinity, signal, messageType }: SendOptions & { readonly messageType: string },
+  wait: (signal: AbortSignal) => Promise<StepResult>,
 ): Promise<unknown> {
   signal?.throwIfAborted();
   const given = Promise.withResolvers<never>();
   const timer = timeout === Infinity ? undefined : clock.schedule(timeout, () => {
-    const options = { target: `/${stream}`, messageType: "result", timeoutMs: timeout };
-    given.reject(new AskTimeoutError({ ...options, started: true, queued: 0, busyMs: undefined }));
+    given.reject(timeoutError(`/${stream}`, messageType, timeout));
   });
   const forget = signal && onAbort(signal, () => given.reject(signal.reason));
   const over = new AbortController();
   try {
-    for (;;) {
-      const waiting = operate(stream, { name: "wait" }, { timeout: Infinity, signal: over.signal });
-      const { end, isOver } = await Promise.race([waiting, given.promise]) as Summary;
-      if (end !== undefined && end.refusal === undefined) return decode(end.value);
-      if (end?.refusal !== undefined && isOver) throw rejectionFrom(end.refusal);
-    }
+    const waiting = Promise.race([wait(over.signal), given.promise]);
+    const { value, refusal } = await (Try.current?.idle(waiting) ?? waiting);
+    if (refusal !== undefined) throw rejectionFrom(refusal);
+    return decodeValue(value);
   } finally {
     // Without a reason, the runtime would create an error with a stack trace each time.
     over.abort(IS_OVER);
@@ -94,9 +117,7 @@ async function resultOf(
   }
 }
 
-/** Encodes an input, a message or the result of a skipped step as JSON, and checks its length. */
-export function encodeGiven(value: unknown, what: string): string | undefined {
-  const text = encode(value, what);
-  if (text === undefined || text.length <= RESULT_LENGTH_MAX) return text;
-  throw new RangeError(`Cannot take ${what} of ${text.length} characters: the limit is ${RESULT_LENGTH_MAX}`);
+function timeoutError(target: string, messageType: string, timeoutMs: number): AskTimeoutError {
+  const why = "the workflow has not got that far, or has not begun; see its status()";
+  return new AskTimeoutError({ target, messageType, timeoutMs, started: true, queued: 0, busyMs: undefined, why });
 }

@@ -1,197 +1,219 @@
 /**
- * Runs the code of a workflow from the start, and feeds it the recorded outcomes.
+ * Runs the code of a workflow from the start, feeds it the recorded outcomes, and judges how it ends.
  * @module
  */
 
-import { isRejection } from "../../errors.ts";
-import { refuseText } from "../../internal/check_number.ts";
-import { textOf } from "../../internal/error_text.ts";
-import type { AnyMessage } from "../../message.ts";
-import { randomUuid } from "../../random.ts";
-import { encode } from "../actor/state.ts";
-import { RESULT_LENGTH_MAX, STEP_TIMEOUT_MS, WAITS_MAX } from "../limits.ts";
-import type { Command, Entry, Settlement, StepResult } from "./commands.ts";
-import type { StepContext, WorkflowCode, WorkflowContext } from "./kind.ts";
-import { encodeGiven } from "./ref.ts";
-import { refusalOf, rejectionFrom } from "./refusal.ts";
+import type { Clock } from "../../clock.ts";
+import { WAITS_MAX } from "../limits.ts";
+import { Activations } from "./activations.ts";
+import { type Command, COMMANDS, type Entry, type StepResult, type Stimulus, type TicketReply } from "./commands.ts";
+import { type CommandSink, contextFor, type StepBody } from "./context.ts";
+import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
+import { CommandPromise } from "./races.ts";
+import { asRejection, refusalOf, rejectionFrom } from "./refusal.ts";
+import type { Verdict } from "./requests.ts";
+import { decodeValue, encodeValue } from "./values.ts";
+import type { AnyCode } from "./versions.ts";
 
-/** A step with its functions and options, which are not stored. */
-export interface Step {
+/** A step that the code has requested. */
+export interface Step extends StepBody {
   readonly command: Extract<Command, { kind: "step" }>;
   /** How many steps the code requested before this one. */
   readonly order: number;
-  readonly run: (ctx: StepContext) => unknown;
-  readonly undo: ((result: unknown, ctx: StepContext) => unknown) | undefined;
-  readonly tries: number;
-  readonly timeout: number;
 }
+
+/** What a replay needs besides the history. */
+export interface ReplayOptions {
+  readonly code: AnyCode;
+  readonly key: string;
+  readonly input: string | undefined;
+  readonly clock: Clock;
+  /** Reports that the code has run while it should have been waiting, such as for a step within a step. */
+  readonly misplaced: (error: HeldError) => void;
+}
+
+/** A command whose promise the code has. */
+type Pending = ReturnType<typeof CommandPromise.pending> & { readonly kind: Command["kind"] };
 
 /** A promise that never settles. Code that awaits it is garbage-collected with it. */
 export function never<T>(): Promise<T> {
   return new Promise(() => {});
 }
 
-/** A workflow cannot continue: its code does not match its history, or a step needs manual intervention. */
-export class HeldError extends Error {
-  /** The name of the class. */
-  override name = "HeldError";
-}
+const FOREIGN_AWAIT = "its code awaits a promise outside step(), sleep() and receive(): move that call into a step";
 
-/** One execution of the code. It may only advance while an outcome is delivered, which keeps it deterministic. */
-export class Replay {
+/** The number of pending steps below which each change of it is worth a look ahead; see `Replay.conclude`. */
+const FEW_STEPS = 10;
+
+/** How many sleeps in a row a look ahead skips. */
+const SLEEPS_AHEAD_MAX = 3;
+
+/**
+ * One execution of the code. It advances only while a stimulus is delivered, which keeps it deterministic.
+ *
+ * The code ends as a plain async function would: when its main function has settled, its other branches go on with
+ * their steps, and a rejection that none of them handles is a failure. Only their waits are dropped. After a cancel or
+ * an uncaught `Rejection`, the branches get a `CancelledError` first.
+ */
+export class Replay implements CommandSink {
   /** The steps requested so far, by name and in order. */
   readonly steps: Map<string, Step> = new Map();
-  /** How the code has ended. */
-  end: StepResult | undefined;
-  /** The input of the next round, if the code called `again`. */
-  next: { readonly input: string | undefined } | undefined;
-  readonly #pause: () => Promise<void>;
-  readonly #misplaced: (error: HeldError) => void;
+  readonly #options: ReplayOptions;
+  readonly #activations: Activations;
+  /** The history that leads to the current state, including what is not stored yet. */
+  readonly #log: Entry[];
   /** The commands in the history, in order. `#at` is the index of the next one expected. */
   readonly #known: readonly Command[];
   #at = 0;
-  /** New commands that are not in the history yet. */
-  #fresh: Command[] = [];
+  /** New commands and replies, which are not stored yet. */
+  #fresh: Entry[] = [];
+  #replies: TicketReply[] = [];
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
-  /** The promises of pending commands, by name. */
-  readonly #waiting: Map<string, PromiseWithResolvers<unknown>> = new Map();
+  /** The commands that the code waits for, by name. */
+  readonly #steps: Map<string, Pending> = new Map();
+  readonly #waits: Map<string, Pending> = new Map();
+  /** Commands whose outcome the code will not get, by name. */
+  #dropped: Map<string, Pending> | undefined;
+  #tickets: WeakMap<object, number | undefined> | undefined;
   /** How often the code has called `sleep` or `receive`. */
-  #waits = 0;
-  #isOpen = true;
-  #held: HeldError | undefined;
+  #waitCount = 0;
+  /** How the code will have ended once its steps have. */
+  #verdict: Verdict | undefined;
+  #cancelledSteps: number | undefined;
+  #hasSeenCancel = false;
+  /** How many steps were pending at the last look ahead. */
+  #probedSteps = 0;
+  #failure: HeldError | undefined;
 
-  private constructor(pause: () => Promise<void>, misplaced: (error: HeldError) => void, known: readonly Command[]) {
-    this.#misplaced = misplaced;
-    this.#pause = pause;
-    this.#known = known;
+  private constructor(options: ReplayOptions, entries: readonly Entry[]) {
+    this.#options = options;
+    this.#activations = new Activations(options.clock);
+    this.#log = [...entries];
+    this.#known = entries.filter((entry) => "asked" in entry).map(({ asked }) => asked);
   }
 
   /**
-   * Runs the code, and delivers the outcomes of a history one at a time in their original order.
+   * Runs the code, and delivers the stimuli of a history one at a time in their original order.
    *
-   * @throws {HeldError} When the code does not fit the history.
+   * @throws {MismatchError} If the code does not issue all commands of the history.
    */
-  static async run(
-    code: WorkflowCode<unknown, unknown, AnyMessage>,
-    { key, input, entries, pause, misplaced }: {
-      readonly key: string;
-      readonly input: string | undefined;
-      readonly entries: readonly Entry[];
-      /** Resolves in a later macrotask. */
-      readonly pause: () => Promise<void>;
-      /** Reports a command that was issued while the code should be waiting, such as a step within a step. */
-      readonly misplaced: (error: HeldError) => void;
-    },
-  ): Promise<Replay> {
-    const replay = new Replay(pause, misplaced, entries.filter((entry) => "asked" in entry).map(({ asked }) => asked));
-    replay.#begin(code, key, input);
-    await replay.#runUntilBlocked();
-    for (const entry of entries) if ("settled" in entry) await replay.deliver(entry.settled);
+  static async run(options: ReplayOptions, entries: readonly Entry[]): Promise<Replay> {
+    const replay = new Replay(options, entries);
+    await replay.#activate(() => replay.#begin());
+    for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry);
+    // These were stored with the entries.
+    replay.#replies = [];
     const missing = replay.#known[replay.#at];
-    if (missing !== undefined) throw new HeldError(`its code does not ask for "${missing.name}" any more`);
-    return replay;
+    if (missing === undefined) return replay;
+    const { message = `its code does not ask for "${missing.name}" any more`, cause } = replay.#failure ?? {};
+    throw Object.assign(new MismatchError(message), cause === undefined ? {} : { cause });
   }
 
-  /** Whether the code has ended or called `again`. Further outcomes are ignored. */
-  get isOver(): boolean {
-    return this.end !== undefined || this.next !== undefined;
+  /** Why the code cannot continue. It gets no further stimuli. */
+  get failure(): HeldError | undefined {
+    return this.#failure;
   }
 
-  /** Whether any command is pending. */
-  get isWaiting(): boolean {
-    return this.#waiting.size > 0;
+  /** Whether a cancel was delivered before the code failed. */
+  get hasSeenCancel(): boolean {
+    return this.#hasSeenCancel;
   }
 
-  /** Whether commands are pending, and the code has neither ended nor issued new ones. */
-  get isOnlyWaiting(): boolean {
-    return this.isWaiting && !this.isOver && this.#fresh.length === 0;
+  /** How many steps had been requested when the code got its `CancelledError`; undefined if it has got none. */
+  get cancelledSteps(): number | undefined {
+    return this.#cancelledSteps;
   }
 
-  /** Appends the new commands issued since the last call to `entries`. */
+  /** The `receive` calls that must take no message, because nothing waits for it. */
+  get paused(): string[] {
+    const paused: string[] = [];
+    for (const [name, { kind, promise }] of this.#waits) if (kind === "receive" && promise.hasLost) paused.push(name);
+    for (const [name, { kind }] of this.#dropped ?? []) if (kind === "receive") paused.push(name);
+    return paused;
+  }
+
+  /** Moves the commands issued since the last call to `entries`. */
   takeFresh(entries: Entry[]): void {
-    for (const asked of this.#fresh) entries.push({ asked });
+    for (const entry of this.#fresh) entries.push(entry);
     this.#fresh = [];
   }
 
+  /** The replies given since the last call. */
+  takeReplies(): TicketReply[] {
+    return this.#replies.splice(0);
+  }
+
+  /** Delivers a new stimulus, and lets the code run until it waits again. */
+  deliver(stimulus: Stimulus): Promise<void> | undefined {
+    this.#log.push(stimulus);
+    return this.#deliver(stimulus);
+  }
+
   /**
-   * Delivers an outcome, and lets the code run until it waits again.
-   *
-   * @throws {HeldError} If the code fails or deviates from its history.
+   * Judges the code once it has had all stimuli so far. Returns nothing while it goes on, or if it fails. With
+   * `wantsResult`, a result is given out before the remaining steps have ended, if none of them can spoil it.
    */
-  deliver({ name, value, refusal }: Settlement): Promise<void> | undefined {
-    if (this.isOver) return undefined;
-    const waiting = this.#waiting.get(name);
-    if (waiting === undefined) throw new HeldError(`its code does not ask for "${name}" any more`);
-    this.#waiting.delete(name);
-    if (refusal !== undefined) {
-      waiting.promise.catch(isAwaitedLater);
-      waiting.reject(rejectionFrom(refusal));
-    } else waiting.resolve(value === undefined ? undefined : JSON.parse(value));
-    return this.#runUntilBlocked();
+  conclude(wantsResult: boolean): Promise<Verdict | undefined> | Verdict | undefined {
+    const verdict = this.#verdict;
+    const { size } = this.#steps;
+    if (this.#failure !== undefined) return undefined;
+    if (verdict === undefined) return size + this.#waits.size > 0 ? undefined : this.#fail(FOREIGN_AWAIT);
+    if (size === 0) {
+      return this.#activations.hasErrors || this.#dropped !== undefined ? this.#checkEnd(verdict) : verdict;
+    }
+    if (!wantsResult || verdict.kind !== "ended" || verdict.refusal !== undefined) return undefined;
+    if (this.#probedSteps > 0 && (size === this.#probedSteps || size >= FEW_STEPS)) return undefined;
+    this.#probedSteps = size;
+    return this.#findUnawaitedStep(0).then((name) => name === undefined ? { ...verdict, kind: "returned" } : undefined);
   }
 
-  /** Lets the code run until it blocks, which takes only microtasks. */
-  #runUntilBlocked(): Promise<void> {
-    this.#isOpen = true;
-    return this.#pause().then(() => {
-      this.#isOpen = false;
-      if (this.#held !== undefined) throw this.#held;
-    });
-  }
+  // ------------------------------------------------------------------------------------------------ calls of the code
 
-  #begin(code: WorkflowCode<unknown, unknown, AnyMessage>, key: string, input: string | undefined): void {
-    const context: WorkflowContext<unknown, AnyMessage> = {
-      key,
-      step: (name, run, options = {}) => {
-        const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS } = options;
-        if (typeof run !== "function") throw new TypeError(`Cannot do "${name}": the second argument is no function`);
-        if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
-        refuseText("timeout", timeout);
-        if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
-        const unique = this.#unique(`${name}`);
-        const functions = { order: this.steps.size, run, undo: undo as Step["undo"], tries, timeout };
-        const make = (): Command => ({ kind: "step", name: unique, id: randomUuid() });
-        return this.#ask("step", unique, make, functions) as Promise<never>;
-      },
-      sleep: (ms) => {
-        refuseText("the time to sleep", ms);
-        if (!(ms >= 0 && ms < Infinity)) throw new RangeError(`Cannot sleep for ${ms} ms: it must be finite and >= 0`);
-        const name = this.#unique("~sleep");
-        return this.#ask("sleep", name, () => ({ kind: "sleep", name, ms })) as Promise<void>;
-      },
-      receive: (type: string, { timeout = Infinity }: { readonly timeout?: number } = {}) => {
-        refuseText("timeout", timeout);
-        if (!(timeout >= 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${type}": timeout must be >= 0`);
-        const ms = timeout === Infinity ? undefined : timeout;
-        const name = this.#unique(`~receive ${type}`);
-        return this.#ask("receive", name, () => ({ kind: "receive", name, type, ms })) as Promise<never>;
-      },
-      again: (next) => {
-        if (!this.isOver) this.next = { input: encodeGiven(next, "the input") };
-        return never();
-      },
-    };
-    const start = async () => await code(input === undefined ? undefined : JSON.parse(input), context);
-    start().then((result) => {
-      const value = encode(result, "its result");
-      if (value !== undefined && value.length > RESULT_LENGTH_MAX) {
-        throw new RangeError(
-          `Cannot store its result of ${value.length} characters: the limit is ${RESULT_LENGTH_MAX}`,
-        );
+  /** Matches a command against the history, or adds it. */
+  issue(kind: Command["kind"], label: string, make: (name: string) => Command, body?: StepBody): Promise<never> {
+    if (!this.#activations.isActive) return Promise.reject(this.#misplace(`"${label.replace(/^~/, "")}"`));
+    if (this.#failure !== undefined) return never();
+    const name = this.#unique(label);
+    const { promise, resolve, reject } = CommandPromise.pending();
+    const pending = { promise, resolve, reject, kind };
+    const { delaysEnd } = COMMANDS[kind];
+    if (!delaysEnd && this.#verdict !== undefined) (this.#dropped ??= new Map()).set(name, pending);
+    else {
+      const command = this.#match(kind, name, make);
+      if (command === undefined) return never();
+      if (command.kind === "step") {
+        const { run, undo, tries, timeout } = body!;
+        this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout });
       }
-      this.#endWith({ value });
-    }).catch((error) => {
-      if (!isRejection(error)) throw error;
-      this.#endWith({ refusal: refusalOf(error) });
-    }).catch((error) => {
-      this.#hold(`its code has failed: ${textOf(error)}`);
-    });
+      (delaysEnd ? this.#steps : this.#waits).set(name, pending);
+    }
+    return pending.promise as unknown as Promise<never>;
   }
 
-  /** Records the end, unless a concurrent branch of the code has already called `again`. */
-  #endWith(end: StepResult): void {
-    if (!this.isOver) this.end = end;
+  /** Answers a received message. Does nothing if its sender waits for no reply. */
+  reply(message: object, result: StepResult): void {
+    if (!this.#activations.isActive) throw this.#misplace("reply()");
+    if (!this.#tickets?.has(message)) {
+      throw new TypeError("Cannot reply: pass the very message that receive() returned");
+    }
+    const ticket = this.#tickets.get(message);
+    if (ticket !== undefined) this.#replies.push({ ticket, ...result });
+  }
+
+  /** Ends the round. */
+  again(input: string | undefined): Promise<never> {
+    if (!this.#activations.isActive) return Promise.reject(this.#misplace("again()"));
+    this.#decide({ kind: "again", value: input });
+    return never();
+  }
+
+  #misplace(call: string): HeldError {
+    const error = new HeldError(
+      `its code calls ${call} within a step, or after it has awaited something other than step(), sleep() or receive()`,
+    );
+    this.#options.misplaced(error);
+    return this.#activations.give(error);
   }
 
   /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */
@@ -206,33 +228,166 @@ export class Replay {
     return unique;
   }
 
-  /** Matches a command against the history, or creates it with `make` if it is new. */
-  #ask(kind: Command["kind"], name: string, make: () => Command, step?: Omit<Step, "command">): Promise<unknown> {
-    if (!this.#isOpen) {
-      this.#held ??= new HeldError(`"${name}" is asked for within another step, or after something that is no step`);
-      this.#misplaced(this.#held);
+  /** The next command of the history, or a new one. Returns nothing if the code has failed by asking for it. */
+  #match(kind: Command["kind"], name: string, make: (name: string) => Command): Command | undefined {
+    const known = this.#known[this.#at];
+    if (!COMMANDS[kind].runsHere && ++this.#waitCount > WAITS_MAX && known === undefined) {
+      return this.#fail(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
     }
-    // A concurrent branch may still be running after the end.
-    if (this.isOver || this.#held !== undefined) return never();
-    let command = this.#known[this.#at];
-    if (kind !== "step" && ++this.#waits > WAITS_MAX && command === undefined) {
-      return this.#hold(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
+    if (known === undefined) {
+      const entry = { asked: make(name) };
+      this.#fresh.push(entry);
+      this.#log.push(entry);
+      return entry.asked;
     }
-    if (command === undefined) this.#fresh.push(command = make());
-    else if (command.name !== name || command.kind !== kind) {
-      return this.#hold(`its code asks for "${name}", where it asked for "${command.name}" before`);
-    } else this.#at++;
-    if (step !== undefined) this.steps.set(name, { command: command as Step["command"], ...step });
-    const answer = Promise.withResolvers<unknown>();
-    this.#waiting.set(name, answer);
-    return answer.promise;
+    if (known.name !== name || known.kind !== kind) {
+      return this.#fail(`its code asks for "${name}", where it asked for "${known.name}" before`);
+    }
+    this.#at++;
+    return known;
   }
 
-  #hold(why: string): Promise<never> {
-    this.#held ??= new HeldError(why);
-    return never();
+  // --------------------------------------------------------------------------------------------------- running it
+
+  #begin(): void {
+    const { code, key, input } = this.#options;
+    const start = async () => await code(decodeValue(input), contextFor(key, this));
+    // Stored histories depend on how many microtasks these take.
+    start()
+      .then((result) => this.#mainSettled(() => ({ value: encodeValue(result, "its result") })))
+      .catch((error) => this.#mainSettled(() => this.#refusalFor(error)));
+  }
+
+  /** The end for an error of the main function. Rethrows an error that is a failure. */
+  #refusalFor(error: unknown): StepResult {
+    if (this.#cancelledSteps !== undefined && !isFailure(error)) return {};
+    const rejection = asRejection(error);
+    if (rejection === undefined) throw error;
+    return { refusal: refusalOf(rejection) };
+  }
+
+  #mainSettled(resultOf: () => StepResult): void {
+    try {
+      const result = resultOf();
+      if (this.#activations.isActive) return this.#decide({ kind: "ended", ...result });
+    } catch (error) {
+      if (this.#activations.isActive) return this.#fail("its code has failed", error);
+      // It was reported when it was made.
+      if (error instanceof HeldError) return;
+    }
+    this.#options.misplaced(new HeldError(FOREIGN_AWAIT));
+  }
+
+  /** The first end counts: a concurrent branch may have called `again`, or the workflow was cancelled. */
+  #decide(verdict: Verdict): void {
+    this.#verdict ??= verdict;
+  }
+
+  #deliver(stimulus: Stimulus): Promise<void> | undefined {
+    if (this.#failure !== undefined) return undefined;
+    if ("cancelled" in stimulus) return this.#cancel(stimulus.cancelled);
+    const { name, value, refusal, ticket } = stimulus.settled;
+    const pending = this.#steps.get(name) ?? this.#waits.get(name);
+    if (pending === undefined) {
+      return this.#dropped?.has(name) ? undefined : this.#fail(`its code does not ask for "${name}" any more`);
+    }
+    if (!this.#steps.delete(name)) this.#waits.delete(name);
+    if (refusal !== undefined) {
+      return this.#activate(() => pending.reject(this.#activations.give(rejectionFrom(refusal))));
+    }
+    const result = decodeValue(value);
+    if (pending.kind === "receive" && result !== undefined) {
+      (this.#tickets ??= new WeakMap()).set(result as object, ticket);
+    }
+    return this.#activate(() => pending.resolve(result));
+  }
+
+  #cancel(reason: string): Promise<void> | undefined {
+    this.#hasSeenCancel = true;
+    // The cancel is the way out for a workflow that these would hold.
+    this.#activations.forgive();
+    if (this.#cancelledSteps !== undefined) return undefined;
+    this.#verdict = { kind: "ended", refusal: { text: reason } };
+    return this.#unwind();
+  }
+
+  /** Runs an activation, and deals with the pending commands if the main function has ended in it. */
+  #activate(act: () => void): Promise<void> {
+    return this.#activations.run(act).then(() => {
+      if (this.#verdict === undefined || this.#failure !== undefined) return undefined;
+      if (this.#verdict.refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind();
+      return void this.#drop(this.#waits);
+    });
+  }
+
+  /** Rejects all pending commands, so that each branch of the code can clean up. */
+  #unwind(): Promise<void> | undefined {
+    this.#cancelledSteps = this.steps.size;
+    this.#drop(this.#steps);
+    this.#drop(this.#waits);
+    if (this.#dropped === undefined) return undefined;
+    const pending = [...this.#dropped.values()];
+    return this.#activate(() => this.#interrupt(pending, this.#verdict!.refusal!.text));
+  }
+
+  #interrupt(commands: Iterable<Pending>, reason: string): void {
+    const error = this.#activations.give(new CancelledError(reason));
+    for (const { reject } of commands) reject(error);
+  }
+
+  #drop(commands: Map<string, Pending>): void {
+    for (const [name, pending] of commands) (this.#dropped ??= new Map()).set(name, pending);
+    commands.clear();
+  }
+
+  #fail(reason: string, cause?: unknown): undefined {
+    this.#failure ??= new HeldError(reason, cause);
+    return undefined;
+  }
+
+  // ---------------------------------------------------------------------------------------------- missing awaits
+
+  /** Returns the verdict, unless the code has left an error unhandled, or steps undone. */
+  async #checkEnd(verdict: Verdict): Promise<Verdict | undefined> {
+    const errors = this.#activations.hasErrors ? await this.#activations.unhandled() : [];
+    const isUndone = verdict.refusal !== undefined;
+    for (const error of errors) {
+      if (isFailure(error)) return this.#fail("a part of its code that nothing awaits has failed", error);
+      if (!isUndone) return this.#fail("its code does not await a step that was refused", error);
+    }
+    const name = isUndone || this.#sleepers().length === 0
+      ? undefined
+      : await this.#findUnawaitedStep(SLEEPS_AHEAD_MAX);
+    if (name === undefined) return verdict;
+    return this.#fail(`its code has ended without awaiting the part that sleeps before the step "${name}"`);
+  }
+
+  /** The dropped sleeps after which the code may have more to do. */
+  #sleepers(): [name: string, sleep: Pending][] {
+    const dropped = [...this.#dropped ?? []];
+    return dropped.filter(([, { kind, promise }]) => kind === "sleep" && promise.isUsed && !promise.hasLost);
+  }
+
+  /**
+   * Looks ahead in a second execution of the code, which runs no step: skips some sleeps, lets all pending steps fail,
+   * and returns the name of the first if a failure stays unhandled. That tells a missing `await` from a lost race.
+   */
+  async #findUnawaitedStep(sleeps: number): Promise<string | undefined> {
+    const copy = await Replay.run({ ...this.#options, misplaced: () => {} }, this.#log);
+    for (let left = sleeps; left > 0 && copy.#steps.size === 0; left--) {
+      const sleepers = copy.#sleepers();
+      for (const [name] of sleepers) copy.#dropped!.delete(name);
+      await copy.#activate(() => sleepers.forEach(([, { resolve }]) => resolve(undefined)));
+    }
+    const [first] = copy.#steps.keys();
+    if (first === undefined) return undefined;
+    const pending = [...copy.#steps.values()];
+    await copy.#activate(() => copy.#interrupt(pending, "The workflow has returned"));
+    return (await copy.#activations.unhandled()).length > 0 ? first : undefined;
   }
 }
 
-/** The code may await a step later, so its rejection must not count as unhandled meanwhile. */
-function isAwaitedLater(): void {}
+/** Whether an error of the code is a bug: neither a refusal nor the result of a cancel. */
+function isFailure(error: unknown): boolean {
+  return asRejection(error) === undefined && !causesOf(error).some((cause) => cause instanceof CancelledError);
+}

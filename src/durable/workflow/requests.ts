@@ -5,29 +5,33 @@
 
 import type { AnyMessage, Message } from "../../message.ts";
 import type { AnsweredId } from "../store/turn.ts";
-import type { Entry, Settlement, StepResult } from "./commands.ts";
-import type { Summary } from "./history.ts";
+import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
+import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
+import type { Version } from "./versions.ts";
 
-/** The data that a `Run` needs to start a replay. */
+/** The data that a `Run` needs to start a replay. The fields are those of `History`. */
 export interface Beginning {
-  readonly version: number;
+  readonly version: Version;
   readonly input?: string | undefined;
   readonly trace?: string | undefined;
-  /** See {@linkcode History.heard}. */
   readonly heard: number;
   readonly givenUp: readonly string[];
   readonly undone: readonly string[];
+  readonly tries: Readonly<Record<string, Tries>> | undefined;
+  readonly admitted: number | undefined;
 }
 
 /** A page of the history. */
 export interface Progress {
   readonly summary: Summary;
+  /** Whether the code is needed only for the functions of its steps, because its end is stored. */
+  readonly hasCodeEnded: boolean;
   readonly round: number;
   readonly entries: readonly Entry[];
   readonly isLast: boolean;
   /** Only on the first page. */
   readonly beginning?: Beginning | undefined;
-  /** The names of `sleep` and `receive` commands past their deadline. Their outcome is stored with the next advance. */
+  /** The names of the waits that end next, because of their deadline. Their outcome is stored with the next advance. */
   readonly expired: readonly string[];
   /** Whether the journal accepted the request. */
   readonly isTaken: boolean;
@@ -39,32 +43,68 @@ export interface Start extends Message<boolean> {
   readonly input?: string | undefined;
   /** The caller's trace context, if this message is delivered outside of that trace. */
   readonly trace?: string | undefined;
+  /** The time of the turn, if a durable actor has sent it. */
+  readonly sentAt?: number | undefined;
 }
 /** Asks for the summary. */
 export interface Look extends Message<Summary> {
   readonly type: "look";
 }
+/** A message for the workflow's inbox. */
+export interface Deliver extends Message {
+  readonly type: "deliver";
+  readonly message: AnyMessage;
+  readonly early?: boolean | undefined;
+}
+/** A message whose sender waits for a reply. It gets a ticket for that. */
+export interface Ask extends Message<number>, Omit<Deliver, keyof Message> {
+  readonly type: "ask";
+}
+/** Asks whether the reply to a ticket may still come. */
+export interface IsPending extends Message<boolean> {
+  readonly type: "isPending";
+  readonly ticket: number;
+}
+/** Cancels the workflow. The reply says whether it is, or will be, undone. */
+export interface Cancel extends Message<boolean> {
+  readonly type: "cancel";
+  readonly reason: string;
+  readonly early?: boolean | undefined;
+}
+/** Clears what holds the workflow, and moves it to `version` if there is one. */
+export interface Retry extends Message {
+  readonly type: "retry";
+  readonly version?: Version | undefined;
+}
+/** Ends the workflow as it is. The reply is `false` if it was not running. */
+export interface Terminate extends Message<boolean> {
+  readonly type: "terminate";
+  readonly reason: string;
+}
+
 /** Reads the entries of a round from index `after`. */
 export interface Read extends Message<Progress> {
   readonly type: "read";
   readonly round: number;
   readonly after: number;
 }
-/** The history on which a request of the code is based. */
-export interface Basis {
+/** What the code did after it had processed the first `after` entries. Has no effect if the history has changed. */
+export interface Advance extends Message<Progress> {
+  readonly type: "advance";
   readonly round: number;
   readonly after: number;
   /** The page that the code was replayed from, if its start or its latest messages were not yet stored then. */
   readonly unconfirmed: Progress | undefined;
-}
-/** Appends entries after the code has processed the first `after`. Has no effect if the history has changed since. */
-export interface Advance extends Message<Progress>, Basis {
-  readonly type: "advance";
   readonly entries: readonly Entry[];
-  readonly end?: StepResult | undefined;
+  /** The pending `receive` calls that must take no message. */
+  readonly paused: readonly string[];
+  readonly replies: readonly TicketReply[];
   /** Idempotency records of the completed steps, which can now be deleted. */
   readonly spent: readonly AnsweredId[];
+  readonly verdict: Verdict | undefined;
 }
+/** How the code has ended, or has returned while steps go on, or begins `again` with an input. */
+export type Verdict = { readonly kind: "ended" | "returned" | "again" } & StepResult;
 /** Records outcomes without the code processing them, because it has ended or is held. */
 export interface Settle extends Message {
   readonly type: "settle";
@@ -72,10 +112,27 @@ export interface Settle extends Message {
   readonly outcomes: readonly Settlement[];
   readonly spent: readonly AnsweredId[];
 }
-/** The code called `again`. */
-export interface Repeat extends Message<Progress>, Basis {
-  readonly type: "repeat";
-  readonly input?: string | undefined;
+/** The code fails before it gets to the cancel, so the steps are undone without it. */
+export interface DropCode extends Message {
+  readonly type: "dropCode";
+}
+/** Replaces what is known of the tries of a step or an undo. The reply is the latest failure. */
+export interface NoteTries extends Message<StepFailure | undefined> {
+  readonly type: "noteTries";
+  readonly name: string;
+  readonly isUndo: boolean;
+  readonly tries: Tries;
+  readonly spent: readonly AnsweredId[];
+}
+/** The first `count` steps may begin; all of them if there is no count. */
+export interface Admit extends Message {
+  readonly type: "admit";
+  readonly count: number | undefined;
+}
+/** The workflow is held, or goes on if there is no `hold`. */
+export interface SetHold extends Message<Summary> {
+  readonly type: "setHold";
+  readonly hold: Hold | undefined;
 }
 /** A step ran out of tries. It is undone before the code gets the error. */
 export interface GiveUp extends Message {
@@ -92,10 +149,10 @@ export interface Undo extends Message {
 export interface Finish extends Message {
   readonly type: "finish";
 }
-/** A message for the workflow's inbox. */
-export interface Deliver extends Message {
-  readonly type: "deliver";
-  readonly message: AnyMessage;
+
+/** Puts a reply into the table of answers, where its sender finds it. A turn can write only one. */
+export interface FileReply extends Message, TicketReply {
+  readonly type: "fileReply";
 }
 /** A `sleep` has ended, or a `receive` has timed out. */
 export interface Wake extends Message {
@@ -105,28 +162,18 @@ export interface Wake extends Message {
 export interface Resume extends Message {
   readonly type: "resume";
 }
-/** Cancels the workflow. */
-export interface Cancel extends Message {
-  readonly type: "cancel";
-  readonly reason: string;
-}
-/** The retention period of the history has ended. */
+/** The retention period has ended: of the history, or of what came for a workflow that never started. */
 export interface Forget extends Message {
   readonly type: "forget";
 }
-/** Everything that a journal is sent. */
+
+/** Everything that a journal is sent: by clients, by its `Run`, and by itself. */
 export type JournalMessage =
-  | Start
-  | Look
-  | Read
-  | Advance
-  | Settle
-  | Repeat
-  | GiveUp
-  | Undo
-  | Finish
-  | Deliver
-  | Wake
-  | Resume
-  | Cancel
-  | Forget;
+  | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
+  | (Read | Advance | Settle | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
+  | (FileReply | Wake | Resume | Forget);
+
+/** The id under which the reply to a ticket is kept in the table of answers. */
+export function replyIdOf(ticket: number): string {
+  return `reply ${ticket}`;
+}

@@ -3,33 +3,22 @@
  * @module
  */
 
-import { textOf } from "../../internal/error_text.ts";
+import { ignore } from "../../internal/ignore.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
-import type { Semaphore } from "../../internal/semaphore.ts";
-import type { AnyMessage } from "../../message.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
-import { KEPT_ENTRIES_MIN, RETRY } from "../limits.ts";
-import { type AnsweredId, streamOf } from "../store/turn.ts";
-import type { Entry, Settlement } from "./commands.ts";
-import type { History, Summary } from "./history.ts";
-import type { Beginning, JournalMessage, Progress } from "./requests.ts";
-import type { WorkflowCode } from "./kind.ts";
-import { HeldError, never, Replay } from "./replay.ts";
+import { KEPT_ENTRIES_MIN, RESULT_LENGTH_MAX, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
+import { streamOf } from "../store/turn.ts";
+import type { Entry, Stimulus } from "./commands.ts";
+import { HeldError, MismatchError } from "./errors.ts";
+import type { History, Hold, Summary } from "./history.ts";
+import { never, Replay } from "./replay.ts";
+import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
-import type { StepFailure } from "./task.ts";
+import { Try } from "./try.ts";
+import type { AnyCode } from "./versions.ts";
 
 /** What the runs of a kind of workflow share. */
 export interface RunHost extends StepRunnerHost {
-  /**
-   * The code of the given version.
-   *
-   * @throws {HeldError} When there is none.
-   */
-  codeOf(version: number): WorkflowCode<unknown, unknown, AnyMessage>;
-  /** Limits how many workflows run their code concurrently. */
-  readonly replays: Semaphore;
-  /** Resolves in a later macrotask. */
-  pause(): Promise<void>;
   /** The run has ended, because the workflow is over or only waits for a timer or a message. */
   runEnded(key: string, run: Run): void;
   /** Reports the latest summary, which may have the result while steps are still running. */
@@ -39,165 +28,238 @@ export interface RunHost extends StepRunnerHost {
 /** The history length from which the test store replays the code less often; see `Run.#advanced`. */
 const RERUNS_MIN = 100;
 
-/** See the module. */
+/** The number of new entries from which their length is checked before they are stored. */
+const MANY_ENTRIES = 1_000;
+
+/** The work of this process on one workflow. It lasts while steps are pending, or the workflow is held. */
 export class Run implements StepRunnerOwner {
-  /** Whether this run has failed, so that a new one is needed to continue. */
-  hasFailed = false;
-  /** The latest summary from the journal. */
-  summary: Summary = { isStarted: true, isOver: false, done: 0 };
   readonly #host: RunHost;
   readonly #key: string;
   readonly #stream: string;
   readonly #steps: StepRunner;
-  /** Whether the run has stopped only because the workflow waits; see {@linkcode Run.resume}. */
-  #isSuspended = false;
-  #isStopped = false;
+  /** Suspended means stopped only because the workflow waits; see {@linkcode Run.resume}. */
+  #state: "working" | "suspended" | "stopped" = "working";
+  #wake: (() => void) | undefined;
+  /** See {@linkcode Run.caughtUp}. */
+  #caughtUp: PromiseWithResolvers<void> | undefined;
+
+  #summary: Summary = { isStarted: true, isOver: false, done: 0 };
+  #hasCodeEnded = false;
+  #round: number;
+  /** How many entries of the history are known here. */
+  #position = 0;
   /** Whether the history may have changes that this run has not read. */
   #hasUnread = true;
   /** Whether a message, a timer or a cancel has arrived since the last read. */
   #isWoken = false;
+  /** Whether a cancel has arrived that the steps do not know of yet. */
+  #isCancelling = false;
   /** The history that came with the wake-up, which saves the first read. Its latest change may yet be refused. */
   #first: Progress | undefined;
   /** `#first` once the code has been replayed from it, until the journal has confirmed it. */
   #unconfirmed: Progress | undefined;
-  /** Whether the next read must replay the code from the start. */
-  #mustReplay = false;
-  #codeError: HeldError | undefined;
-  #wake: (() => void) | undefined;
 
   /** The suspended code; undefined if it must be replayed from the start. */
   #replay: Replay | undefined;
-  #round = 0;
-  /** How many entries of the history are known here. */
-  #position = 0;
-  /** Stored outcomes that have not been delivered to the code. */
-  #undelivered: Settlement[] = [];
+  /** Stored stimuli that have not been delivered to the code. */
+  #undelivered: Stimulus[] = [];
   /** Commands past their deadline. Their outcome is stored with the code's reaction. */
   #expired: readonly string[] = [];
   #rerunAt = 0;
-
-  /** See {@linkcode Run.caughtUp}. */
-  #caughtUp: PromiseWithResolvers<void> | undefined;
+  /** Why the code cannot continue. It is tried again when something happens to the workflow. */
+  #codeError: HeldError | undefined;
 
   /** Starts the run. `known` is the whole history, if the caller has it. */
   constructor(host: RunHost, key: string, known?: Progress) {
     this.#host = host;
     this.#key = key;
-    this.#stream = streamOf(host.name, key);
+    this.#stream = streamOf(host.plan.name, key);
     this.#steps = new StepRunner(host, key, this);
     this.#first = known;
     this.#round = known?.round ?? 0;
     // The code and its steps must not inherit the async context of the sender that woke the workflow.
-    queueInRootContext(() => this.#start());
+    queueInRootContext(() => this.#loop());
   }
 
-  /** Why the workflow is held. */
-  get held(): HeldError | undefined {
-    return this.#codeError ?? this.#steps.held;
+  /** The latest summary from the journal. */
+  get summary(): Summary {
+    return this.#summary;
   }
 
-  /** The latest failure of a step that is being retried. */
-  get failure(): StepFailure | undefined {
-    return this.#steps.failure;
+  /** Why the workflow is held. The journal learns of it a moment later. */
+  get held(): Hold | undefined {
+    if (this.#codeError !== undefined) return { error: this.#codeError.message };
+    const [step, error] = this.#steps.held ?? [];
+    return error && { error: error.message, step };
+  }
+
+  /** Whether a new run is needed to continue. */
+  get isStopped(): boolean {
+    return this.#state !== "working";
+  }
+
+  /** See {@linkcode StepRunnerOwner.isBlocked}. */
+  get isBlocked(): boolean {
+    return this.#codeError !== undefined || this.#isCancelling || this.#host.plan.process.isDraining;
   }
 
   /** Continues a run that ended because the workflow was waiting. Returns `false` if a new run is needed. */
-  resume({ round, heard }: History): boolean {
-    // After `retry`, another run may have advanced the history.
-    if (!this.#isSuspended || round !== this.#round || heard > this.#position) return false;
-    this.#isSuspended = this.#isStopped = false;
-    this.wake();
-    queueInRootContext(() => this.#start());
+  resume(history: History): boolean {
+    // After `retry`, another run may have advanced the history, or moved it to another version.
+    const isSame = history.round === this.#round && history.version === this.#summary.version;
+    if (this.#state !== "suspended" || !isSame || history.heard > this.#position) return false;
+    this.#state = "working";
+    this.wake(history);
+    queueInRootContext(() => this.#loop());
     return true;
   }
 
-  /** See {@linkcode StepRunnerOwner.stepEnded}. */
-  stepEnded(): void {
+  /** See {@linkcode StepRunnerOwner.stepChanged}. */
+  stepChanged(): void {
     this.#wake?.();
   }
 
   /** Something has happened to the workflow. */
-  wake(): void {
+  wake(history: History | undefined): void {
     this.#first = undefined;
-    this.#isWoken = true;
-    this.#hasUnread = true;
+    this.#isWoken = this.#hasUnread = true;
+    this.#isCancelling ||= history?.cancel !== undefined;
     this.#wake?.();
   }
 
   /** Resolves when the code has processed all outcomes so far, and its reaction is stored. */
   caughtUp(): Promise<void> | undefined {
-    if (this.hasFailed || this.#isStopped) return undefined;
+    if (this.isStopped) return undefined;
     // An idle loop would otherwise answer only when a step ends.
     this.#wake?.();
     return (this.#caughtUp ??= Promise.withResolvers()).promise;
   }
 
+  /** Resolves when the tries that are running have ended, and their outcomes are stored. */
+  async drain(): Promise<void> {
+    await this.#steps.running;
+    await this.#host.clock.yield();
+    await this.caughtUp();
+  }
+
   /** Stops the run, because the process is shutting down or another run takes over. */
   stop(): void {
-    this.#isStopped = true;
-    this.#caughtUp?.resolve();
+    if (this.#state === "stopped") return;
     this.#steps.stop();
+    this.#state = "stopped";
+    this.#caughtUp?.resolve();
   }
 
   /** Completes a running step manually. Resolves once that is stored, or with `false` if there is no such step. */
   async skip(step: string, value: string | undefined): Promise<boolean> {
     const stored = this.#steps.skip(step, value);
-    if (stored === undefined) return false;
-    if (!this.hasFailed && this.#codeError !== undefined) {
-      // The misplaced command may have come from this step.
-      this.#codeError = undefined;
-      this.#mustReplay = this.#hasUnread = true;
-    }
-    return await stored;
+    // If the code is held, the step may have been the reason.
+    if (stored !== undefined && this.#codeError !== undefined) this.wake(undefined);
+    return await stored ?? false;
   }
 
-  #start(): void {
-    this.#run().catch((error) => {
-      const mayBeOutdated = this.#isWoken || this.#unconfirmed !== undefined;
-      if (!(error instanceof HeldError && mayBeOutdated)) return this.fail(error);
-      // The workflow may have been cancelled meanwhile, or the code may have failed on a message that was not stored.
-      this.#resetReplay();
-      this.#start();
-    });
+  /**
+   * See {@linkcode StepRunnerOwner.record}. Retries until the message is stored. Never settles once the run is stopped.
+   */
+  async record<R>(message: JournalMessage): Promise<R> {
+    while (!this.isStopped) {
+      try {
+        const reply = await this.#host.shard.actors.send(this.#stream, message, { timeout: Infinity }) as R;
+        if (!this.isStopped) return reply;
+      } catch (error) {
+        if (this.isStopped) break;
+        if (error instanceof NotStoredError) {
+          // The message had no effect, so retrying it cannot record a step twice.
+          await new Promise<void>((resolve) => void this.#host.clock.schedule(RETRY.minMs, resolve));
+          continue;
+        }
+        // Without its journal, this process must not continue the workflow.
+        if (!(error instanceof StoreLostError)) this.#hold(new HeldError("its history cannot be updated", error));
+        this.stop();
+      }
+    }
+    return await never();
+  }
+
+  /** See {@linkcode StepRunnerOwner.note}. */
+  async note(message: NoteTries): Promise<void> {
+    const failure = await this.record<Summary["failure"]>(message);
+    this.#summary = { ...this.#summary, failure };
   }
 
   /** Loops until the workflow is over, or only waits for a timer or a message. */
-  async #run(): Promise<void> {
-    while (!this.#isStopped && !this.hasFailed) {
-      if (this.#hasUnread) await this.#read();
-      const { isStarted, isOver, end } = this.summary;
-      this.#host.progressed(this.#key, this.summary);
-      if (isStarted && !isOver) {
-        if (this.#hasWorkForCode && await this.#resumeCode()) continue;
-        this.#steps.begin();
-        if (end?.refusal !== undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
-          await this.record({ type: "finish" });
-          this.#hasUnread = true;
-        }
-        if (this.#steps.hasEnded) continue;
+  async #loop(): Promise<void> {
+    while (!this.isStopped) {
+      try {
+        if (await this.#work()) continue;
+      } catch (error) {
+        // The code may have failed on a start or a message that was not stored.
+        if (this.#unconfirmed !== undefined) this.#resetReplay();
+        else this.#hold(error instanceof HeldError ? error : new HeldError("it has failed", error));
+        continue;
       }
-      if (this.#hasUnread) continue;
+      if (this.#steps.hasEnded || this.#isWoken || this.isStopped) continue;
+      const { held } = this;
+      if (held?.error !== this.#summary.held?.error && this.#summary.isStarted && !this.#summary.isOver) {
+        this.#summary = await this.record<Summary>({ type: "setHold", hold: held });
+        // Messages and deadlines have waited meanwhile.
+        this.#hasUnread ||= held === undefined;
+        continue;
+      }
       this.#caughtUp?.resolve();
       this.#caughtUp = undefined;
-      if (this.#isStopped) return;
-      if (!this.#steps.isBusy) {
-        this.#isStopped = true;
-        this.#isSuspended = !isOver && this.held === undefined;
-        // `Workflows` resumes only runs of long histories. Others release their code now, because V8 keeps entries
-        // that were deleted from the map of runs until a major collection.
-        if (isOver || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
-        return this.#host.runEnded(this.#key, this);
-      }
+      if (this.#summary.isOver || (held === undefined && !this.#steps.isBusy)) return this.#end();
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
+  }
+
+  #end(): void {
+    const { isOver } = this.#summary;
+    if (isOver) this.stop();
+    else this.#state = "suspended";
+    // `Workflows` resumes only runs of long histories. Others release their code now, because V8 keeps entries that
+    // were deleted from the map of runs until a major collection.
+    if (isOver || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
+    this.#host.runEnded(this.#key, this);
+  }
+
+  /** Does the next thing. Returns whether there may be more to do at once. */
+  async #work(): Promise<boolean> {
+    if (this.#codeError !== undefined) {
+      // Steps that were running still get their outcomes stored.
+      if (!this.#isWoken) return await this.#settle();
+      this.#codeError = undefined;
+      this.#resetReplay();
+    }
+    if (this.#hasUnread) await this.#read();
+    const { isStarted, isOver, end } = this.#summary;
+    this.#host.progressed(this.#key, this.#summary);
+    if (!isStarted || isOver) return this.#hasUnread;
+    if (this.#hasCodeEnded ? this.#steps.hasEnded && await this.#settle() : await this.#resumeCode()) return true;
+    if (this.#hasUnread) return true;
+    const isUndoing = end?.refusal !== undefined;
+    this.#isCancelling = false;
+    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps);
+    if (isUndoing && !this.#steps.undoNext() && !this.#steps.isBusy) {
+      await this.record({ type: "finish" });
+      this.#hasUnread = true;
+    }
+    return this.#hasUnread;
+  }
+
+  #hold(error: HeldError): void {
+    if (this.isStopped || this.#codeError !== undefined) return;
+    this.#codeError = error;
+    this.#host.emit({ kind: "held", workflow: this.#host.plan.name, key: this.#key, error });
+    this.#wake?.();
   }
 
   // -------------------------------------------------------------------------------------- the history and the code
 
   /** Reads new entries from the journal, and replays the code if it is not running. */
   async #read(): Promise<void> {
-    if (this.#mustReplay || this.#unconfirmed !== undefined) this.#resetReplay();
-    this.#hasUnread = this.#isWoken = this.#mustReplay = false;
+    if (this.#unconfirmed !== undefined) this.#resetReplay();
+    this.#hasUnread = this.#isWoken = false;
     this.#unconfirmed = this.#first;
     const entries: Entry[] = [];
     let beginning: Beginning | undefined;
@@ -208,145 +270,156 @@ export class Run implements StepRunnerOwner {
       this.#first = undefined;
       if (progress.round !== this.#round) {
         this.#resetReplay(progress.round);
+        this.#hasUnread = this.#isWoken;
         entries.length = 0;
       }
       if (progress.beginning !== undefined) beginning = progress.beginning;
       for (const entry of progress.entries) entries.push(entry);
       this.#position += progress.entries.length;
     } while (!progress.isLast);
-    this.summary = progress.summary;
-    this.#expired = progress.expired;
-    if (!this.summary.isStarted || this.summary.isOver) return;
+    this.#learn(progress);
+    const { isStarted, isOver, end } = this.#summary;
+    if (!isStarted || isOver) return;
     if (this.#replay !== undefined) return this.#index(entries, entries);
-    const { version, input, heard } = beginning!;
-    this.#steps.restore(beginning!);
-    // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
-    const needsCode = this.summary.end === undefined || this.summary.step !== undefined;
-    const code = needsCode ? this.#host.codeOf(version) : never;
-    const options = {
-      key: this.#key,
-      input,
-      entries: needsCode ? entries.slice(0, heard) : [],
-      pause: () => this.#host.pause(),
-      misplaced: (error: HeldError) => this.#misplaced(error),
-    };
-    await this.#host.replays.acquire();
+    this.#steps.restore(beginning!, entries, end?.refusal !== undefined);
+    await this.#host.plan.replays.acquire();
     try {
-      this.#replay = await Replay.run(code, options);
+      this.#replay = await this.#replayFrom(beginning!, entries.slice(0, beginning!.heard));
     } finally {
-      this.#host.replays.release();
+      this.#host.plan.replays.release();
     }
-    this.#index(entries, entries.slice(heard));
+    this.#index(entries, entries.slice(beginning!.heard));
+  }
+
+  #learn({ summary, hasCodeEnded, expired }: Progress): void {
+    this.#summary = summary;
+    this.#hasCodeEnded = hasCodeEnded;
+    this.#expired = expired;
+  }
+
+  /** @throws {HeldError} If no code fits the history. */
+  async #replayFrom({ version, input }: Beginning, entries: readonly Entry[]): Promise<Replay> {
+    const { plan: { codes: versions }, clock } = this.#host;
+    const misplaced = (error: HeldError) => Try.current === undefined ? this.#hold(error) : Try.current.spoil(error);
+    const replay = (code: AnyCode, entries: readonly Entry[]) =>
+      Replay.run({ code, key: this.#key, input, clock, misplaced }, entries);
+    // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
+    if (this.#summary.step === undefined && this.#hasCodeEnded) return await replay(never, []);
+    try {
+      return await replay(versions.codeOf(version), entries);
+    } catch (error) {
+      for (const other of error instanceof MismatchError ? versions.alternativesTo(version) : []) {
+        const fitting = await replay(versions.codeOf(other), entries).catch(ignore("The next version may fit"));
+        if (fitting === undefined) continue;
+        this.#host.shard.notify(this.#stream, { type: "retry", version: other } as JournalMessage);
+        return fitting;
+      }
+      const { step, cancel } = this.#summary;
+      if (step !== undefined || cancel === undefined) throw error;
+      return await replay(() => Promise.reject(error), []);
+    }
   }
 
   /** Indexes stored entries. `undelivered` is the subset that the code has not seen. */
   #index(entries: readonly Entry[], undelivered: readonly Entry[]): void {
     this.#steps.index(entries, this.#replay!.steps);
-    for (const entry of undelivered) if ("settled" in entry) this.#undelivered.push(entry.settled);
+    if (this.#hasCodeEnded) return;
+    for (const entry of undelivered) if (!("asked" in entry)) this.#undelivered.push(entry);
   }
 
   /** Discards the cached history, so that it is read and replayed from the start. */
   #resetReplay(round: number = this.#round): void {
     if (round !== this.#round) this.#rerunAt = 0;
+    this.#steps.forgetHistory(round !== this.#round);
     this.#round = round;
     this.#position = 0;
-    this.#replay = undefined;
+    this.#replay = this.#unconfirmed = undefined;
     this.#undelivered = [];
-    this.#steps.forgetHistory();
     this.#hasUnread = true;
   }
 
-  /** False while the code only waits for commands that are stored and have no outcome. */
-  get #hasWorkForCode(): boolean {
-    return !this.#replay!.isOnlyWaiting || this.#steps.hasEnded || this.#expired.length + this.#undelivered.length > 0;
-  }
-
-  /** Delivers outcomes to the code, and stores its new commands. Returns whether anything was stored. */
+  /**
+   * Delivers what has happened to the code, and stores its reaction. Returns whether anything was stored.
+   *
+   * @throws {HeldError} If the code fails.
+   */
   async #resumeCode(): Promise<boolean> {
     const replay = this.#replay!;
-    if (this.summary.end !== undefined) return await this.#settle();
     const entries: Entry[] = [];
-    const delivered: Ended[] = [];
+    const ended: Ended[] = [];
+    const hasStimuli = this.#undelivered.length + this.#expired.length > 0 || this.#steps.hasEnded;
     replay.takeFresh(entries);
-    try {
-      const hasEnded = this.#steps.hasEnded || this.#expired.length > 0;
-      if (this.#undelivered.length > 0 || (hasEnded && !replay.isOver)) {
-        await this.#deliver(replay, entries, delivered);
-      }
-    } catch (error) {
-      // The steps have completed, so their outcomes are stored even though the code failed.
-      this.#steps.putBack(delivered);
-      while (await this.#settle());
-      throw error;
-    }
-    if (entries.length > 0 || replay.end !== undefined) {
-      const progress = await this.record<Progress>({
-        type: "advance",
-        round: this.#round,
-        after: this.#position,
-        unconfirmed: this.#unconfirmed,
-        entries,
-        spent: spentBy(delivered),
-        end: replay.end,
-      });
-      this.#advanced(progress, entries, delivered);
-      return true;
-    }
-    if (replay.next !== undefined) {
-      if (await this.#settle()) return true;
-      this.#steps.begin();
-      if (this.#steps.isBusy) return false;
-      const { input } = replay.next;
-      await this.record({
-        type: "repeat",
-        round: this.#round,
-        after: this.#position,
-        unconfirmed: this.#unconfirmed,
-        input,
-      });
+    if (hasStimuli) await this.#deliver(replay, entries, ended);
+    const concluding = replay.conclude(this.#summary.end === undefined);
+    const verdict = concluding instanceof Promise ? await concluding : concluding;
+    const failure = replay.failure ?? this.#codeError ?? tooLarge(entries);
+    if (failure !== undefined) {
+      // The steps have completed, so their outcomes are stored even though the code has failed.
+      this.#steps.putBack(ended.filter(({ outcome }) => this.#steps.has(outcome.name)));
+      if (this.#summary.cancel === undefined || replay.hasSeenCancel) throw failure;
+      await this.record({ type: "dropCode" });
       this.#resetReplay();
       return true;
     }
-    if (!replay.isWaiting) throw new HeldError("its code waits for something that is no step");
-    return false;
+    if (!hasStimuli && entries.length === 0 && verdict === undefined) return false;
+    const progress = await this.record<Progress>({
+      type: "advance",
+      round: this.#round,
+      after: this.#position,
+      unconfirmed: this.#unconfirmed,
+      entries,
+      paused: replay.paused,
+      replies: replay.takeReplies(),
+      spent: ended.flatMap(({ kept }) => kept),
+      verdict,
+    });
+    this.#advanced(progress, entries, ended, verdict);
+    return true;
   }
 
-  /** Delivers the stored outcomes, then the new ones. Adds the latter to `delivered`, and the history to `entries`. */
-  async #deliver(replay: Replay, entries: Entry[], delivered: Ended[]): Promise<void> {
-    await this.#host.replays.acquire();
+  /** Delivers the stored stimuli, then the new outcomes. Adds the latter to `ended`, and the history to `entries`. */
+  async #deliver(replay: Replay, entries: Entry[], ended: Ended[]): Promise<void> {
+    await this.#host.plan.replays.acquire();
     try {
-      for (const outcome of this.#undelivered.splice(0)) {
-        await replay.deliver(outcome);
+      for (const stimulus of this.#undelivered.splice(0)) {
+        await replay.deliver(stimulus);
         replay.takeFresh(entries);
       }
-      if (replay.isOver) return;
-      delivered.push(...this.#takeExpired(), ...this.#steps.takeEnded());
-      for (const { outcome } of delivered) {
-        entries.push({ settled: outcome });
-        await replay.deliver(outcome);
+      for (const name of this.#expired) ended.push({ outcome: { name }, kept: [] });
+      this.#expired = [];
+      for (const one of this.#steps.takeEnded()) ended.push(one);
+      for (const { outcome } of ended) {
+        const entry = { settled: outcome };
+        entries.push(entry);
+        await replay.deliver(entry);
         replay.takeFresh(entries);
       }
     } finally {
-      this.#host.replays.release();
+      this.#host.plan.replays.release();
     }
   }
 
-  /** Takes the journal's reply to new entries. */
-  #advanced(progress: Progress, entries: readonly Entry[], delivered: readonly Ended[]): void {
+  /** Takes the journal's reply to an advance. */
+  #advanced(
+    progress: Progress,
+    entries: readonly Entry[],
+    ended: readonly Ended[],
+    verdict: Verdict | undefined,
+  ): void {
     this.#unconfirmed = undefined;
     if (!progress.isTaken) {
       // The history changed meanwhile, so the code is replayed. The journal reports expired commands again.
-      this.#steps.putBack(delivered.filter(({ outcome: { name } }) => this.#steps.has(name)));
+      this.#steps.putBack(ended.filter(({ outcome }) => this.#steps.has(outcome.name)));
       return this.#resetReplay();
     }
-    this.summary = progress.summary;
-    this.#expired = progress.expired;
+    for (const { outcome } of ended) this.#steps.stored(outcome.name);
+    if (verdict?.kind === "again") return this.#resetReplay(progress.round);
+    this.#learn(progress);
     const others = progress.entries;
     this.#position += entries.length + others.length;
     this.#hasUnread ||= !progress.isLast;
     this.#index(entries, []);
     this.#index(others, others);
-    for (const { outcome: { name } } of delivered) this.#steps.stored(name);
     // With the test store, the code is replayed after each turn to expose nondeterminism. A long history is replayed
     // only each time it has grown by one percent.
     if (!this.#host.shard.store.forgets || this.#position < this.#rerunAt) return;
@@ -359,68 +432,21 @@ export class Run implements StepRunnerOwner {
     const ended = this.#steps.takeEnded();
     if (ended.length === 0) return false;
     const outcomes = ended.map(({ outcome }) => outcome);
-    await this.record({ type: "settle", round: this.#round, outcomes, spent: spentBy(ended) });
+    await this.record({ type: "settle", round: this.#round, outcomes, spent: ended.flatMap(({ kept }) => kept) });
     for (const { name } of outcomes) this.#steps.stored(name);
     this.#hasUnread = true;
     return true;
   }
-
-  #takeExpired(): Ended[] {
-    const expired = this.#expired.map((name) => ({ outcome: { name }, kept: [] }));
-    this.#expired = [];
-    return expired;
-  }
-
-  /** Reports a misplaced command at once, because a step that awaits it never ends. Undoing still works. */
-  #misplaced(error: HeldError): void {
-    if (this.#isStopped || this.#codeError !== undefined) return;
-    this.#codeError = error;
-    this.#host.held(this.#key, error);
-  }
-
-  /** Holds the workflow. Running steps still finish, and their outcomes are stored. */
-  fail(error: unknown): void {
-    if (this.#isStopped) return;
-    this.hasFailed = true;
-    this.#codeError = error instanceof HeldError ? error : new HeldError(textOf(error));
-    this.#host.held(this.#key, this.#codeError);
-    if (!(error instanceof HeldError)) this.#steps.rejectSkips(error);
-    // If the journal takes no outcomes either, there is no use in running the remaining steps.
-    this.#settleRemaining().catch(() => this.stop());
-  }
-
-  async #settleRemaining(): Promise<void> {
-    // Expired commands are settled too, or their timers would keep firing.
-    this.#steps.putBack(this.#takeExpired());
-    while (this.#steps.hasEnded || this.#steps.isBusy) {
-      if (await this.#settle()) continue;
-      this.#caughtUp?.resolve();
-      await new Promise<void>((resolve) => this.#wake = resolve);
-    }
-    this.#caughtUp?.resolve();
-  }
-
-  /** Sends a message to the journal, retrying until it is stored. Never settles once the run is stopped. */
-  async record<R>(message: JournalMessage): Promise<R> {
-    while (!this.#isStopped) {
-      try {
-        const reply = await this.#host.shard.actors.send(this.#stream, message, { timeout: Infinity }) as R;
-        if (!this.#isStopped) return reply;
-      } catch (error) {
-        // Without the store, this process must not continue the workflow.
-        if (error instanceof StoreLostError) this.stop();
-        else if (!(error instanceof NotStoredError) && !this.#isStopped) throw error;
-        // The message had no effect, so retrying it cannot record a step twice.
-        else await new Promise<void>((resolve) => void this.#host.clock.schedule(RETRY.minMs, resolve));
-      }
-    }
-    return await never();
-  }
 }
 
-/** The idempotency records that can be deleted once these outcomes are stored. */
-function spentBy(ended: readonly Ended[]): AnsweredId[] {
-  const spent: AnsweredId[] = [];
-  for (const { kept } of ended) for (const id of kept) spent.push(id);
-  return spent;
+/** The error for code that issues more commands at once than one event can hold. */
+function tooLarge(entries: readonly Entry[]): HeldError | undefined {
+  // Results have a limit of their own, and the event needs room for one more.
+  if (entries.length < MANY_ENTRIES || JSON.stringify(entries).length < VALUE_LENGTH_MAX - RESULT_LENGTH_MAX) {
+    return undefined;
+  }
+  return new HeldError(
+    `its code asks for ${entries.filter((entry) => "asked" in entry).length} steps and waits at once, ` +
+      `which take more than the limit of ${VALUE_LENGTH_MAX} characters: ask for them in batches`,
+  );
 }

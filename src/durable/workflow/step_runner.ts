@@ -6,35 +6,41 @@
 import type { Clock } from "../../clock.ts";
 import { textOf } from "../../internal/error_text.ts";
 import type { Handling } from "../../internal/instrument.ts";
+import { Queue } from "../../internal/queue.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import { StoreLostError } from "../errors.ts";
+import type { DurableEvent } from "../events.ts";
+import type { Routes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
-import { PAGE_LENGTH } from "../limits.ts";
+import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, type Settlement, type StepResult } from "./commands.ts";
-import type { Beginning, JournalMessage } from "./requests.ts";
-import { type HeldError, never, type Step } from "./replay.ts";
-import { type StepFailure, Task, type TaskHost, type TaskOptions } from "./task.ts";
+import type { HeldError } from "./errors.ts";
+import { taskKey, type Tries } from "./history.ts";
+import type { WorkflowPlan } from "./plan.ts";
+import { never, type Step } from "./replay.ts";
+import type { Beginning, JournalMessage, NoteTries } from "./requests.ts";
+import { Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { decodeValue } from "./values.ts";
 
 /** What the steps of a kind of workflow share. */
 export interface StepRunnerHost {
-  readonly name: string;
+  readonly plan: WorkflowPlan;
   readonly shard: Shard;
   readonly clock: Clock;
-  /** Limits concurrent steps. */
-  readonly steps: Semaphore;
-  /** Reports that a workflow is held. */
-  held(key: string, error: HeldError): void;
+  readonly emit: (event: DurableEvent) => void;
 }
 
 /** The run that the steps belong to. */
 export interface StepRunnerOwner {
-  /** Sends a message to the journal, and resolves once it is stored. */
+  /** Whether no try may begin now. `StepRunner.begin` is called when that may have changed. */
+  readonly isBlocked: boolean;
+  /** Sends a message to the journal, and resolves once it is stored. Never rejects. */
   record(message: JournalMessage): Promise<unknown>;
-  /** A step has an outcome, or was undone. */
-  stepEnded(): void;
-  /** Holds the workflow. */
-  fail(error: unknown): void;
+  /** Like `record`, for a message that changes the summary. */
+  note(message: NoteTries): Promise<unknown>;
+  /** A step has an outcome, was undone, is held, or has made room for another. */
+  stepChanged(): void;
 }
 
 /** A completed step whose outcome is not stored yet. */
@@ -44,55 +50,74 @@ export interface Ended {
   readonly kept: readonly AnsweredId[];
 }
 
-/** See the module. */
+/** The outcome of a step that the workflow no longer needs, and that never ran. */
+const NOT_BEGUN: StepResult = { refusal: { text: "The step was cancelled before it began" } };
+
+/**
+ * Works on the steps of one workflow. At most `maxSteps` of them compete for the permits of their kind, so that a wide
+ * fan-out leaves room for other workflows. The journal knows which are still in line, so that a cancel drops them, also
+ * after a restart.
+ */
 export class StepRunner implements TaskHost {
-  /** The latest failure of a step that is being retried. */
-  failure: StepFailure | undefined;
-  readonly shard: Shard;
+  readonly routes: Routes;
   readonly clock: Clock;
   readonly permits: Semaphore;
+  readonly quarantine: Semaphore;
   readonly #host: StepRunnerHost;
   readonly #key: string;
   readonly #owner: StepRunnerOwner;
-  #trace: string | undefined;
   #isStopped = false;
+  /** What earlier runs have stored of this round. */
+  #stored: Pick<Beginning, "trace" | "tries"> & { readonly givenUp?: ReadonlySet<string> | undefined } | undefined;
+  /** How many of the steps an earlier run may have tried, and whether it may have tried the next undo. */
+  #resumedSteps = 0;
+  #isUndoResumed = false;
+  /** See `History.admitted`. Steps wait until a change of it is stored. */
+  #admitted: number | undefined;
+  #admitting: Promise<unknown> | undefined;
+  /** How many of the steps the workflow no longer needs; undefined unless it is being undone. */
+  #cancelledSteps: number | undefined;
   /** The steps that the code has requested, by name. */
   #steps: ReadonlyMap<string, Step> | undefined;
+  /** Names of steps that are in the history, and may have to begin. */
+  readonly #line: Queue<string> = new Queue();
+  /** Stored outcomes, by name. */
+  #settled: Map<string, Settlement> | undefined;
+  #undone: Set<string> | undefined;
+  /** The steps left to undo, with the next one last. Computed when undoing begins. */
+  #toUndo: Step[] | undefined;
+  #isUndoing = false;
+  /** Tasks by step name. Each stays until its outcome is stored. */
+  readonly #tasks: Map<string, Task | undefined> = new Map();
+  /** The steps whose first try is running, waits for a permit, or has an outcome that is not stored. */
+  readonly #active: Set<string> = new Set();
+  #ended: Ended[] = [];
   /** Why steps are held, by name. */
   #heldSteps: Map<string, HeldError> | undefined;
   /** Callers of `skip` that wait for the outcome to be stored, by step name. */
   #skips: Map<string, PromiseWithResolvers<boolean>> | undefined;
-  /** Names of steps that are in the history, and may have to begin. */
-  #asked: string[] = [];
-  /** Stored outcomes, by name. */
-  #settled: Map<string, Settlement> | undefined;
-  #givenUp: ReadonlySet<string> | undefined;
-  #undone: Set<string> | undefined;
-  /** The steps left to undo, with the next one last. Computed when undoing begins. */
-  #toUndo: Step[] | undefined;
-  /** Tasks by step name. Each stays until its outcome is stored. */
-  readonly #tasks: Map<string, Task | undefined> = new Map();
-  #ended: Ended[] = [];
-  #isUndoing = false;
+  /** What tasks wait for while they are blocked. */
+  #unblocked: PromiseWithResolvers<void> | undefined;
 
   /** No step runs before `begin`. */
   constructor(host: StepRunnerHost, key: string, owner: StepRunnerOwner) {
     this.#host = host;
     this.#key = key;
     this.#owner = owner;
-    this.shard = host.shard;
+    this.routes = host.shard.routes;
     this.clock = host.clock;
-    this.permits = host.steps;
+    this.permits = host.plan.permits;
+    this.quarantine = host.plan.process.quarantine;
   }
 
-  /** Why the first held step is held. */
-  get held(): HeldError | undefined {
-    return this.#heldSteps?.values().next().value;
+  /** The first held step, and why it is held. */
+  get held(): readonly [step: string, error: HeldError] | undefined {
+    return this.#heldSteps?.entries().next().value;
   }
 
-  /** Whether any step or undo has begun whose outcome is not stored. */
+  /** Whether any step or undo has yet to get a stored outcome. */
   get isBusy(): boolean {
-    return this.#tasks.size > 0;
+    return this.#tasks.size + this.#line.length > 0;
   }
 
   /** Whether `takeEnded` has outcomes. */
@@ -100,26 +125,32 @@ export class StepRunner implements TaskHost {
     return this.#ended.length > 0;
   }
 
+  /** Resolves when the tries that are running now have ended. */
+  get running(): Promise<unknown> {
+    return Promise.all([...this.#tasks.values()].map((task) => task?.running));
+  }
+
   /** Whether this step has begun, and its outcome is not stored. */
   has(name: string): boolean {
     return this.#tasks.has(name);
   }
 
-  /** Takes over what earlier runs have stored. */
-  restore({ trace, givenUp, undone }: Beginning): void {
-    this.#trace = trace;
-    this.#givenUp = givenUp.length === 0 ? undefined : new Set(givenUp);
-    for (const name of undone) (this.#undone ??= new Set()).add(name);
+  /** Takes over what earlier runs have stored, unless it has done so in this round. `entries` is the whole history. */
+  restore({ trace, givenUp, undone, tries, admitted }: Beginning, entries: readonly Entry[], isUndoing: boolean): void {
+    if (this.#stored !== undefined) return;
+    this.#stored = { trace, tries, givenUp: givenUp.length === 0 ? undefined : new Set(givenUp) };
+    this.#undone = undone.length === 0 ? undefined : new Set(undone);
+    this.#admitted = admitted;
+    this.#resumedSteps = admitted ?? entries.filter((entry) => "asked" in entry && entry.asked.kind === "step").length;
+    this.#isUndoResumed = isUndoing;
   }
 
   /** Indexes stored entries. `steps` has the functions of their steps. */
   index(entries: readonly Entry[], steps: ReadonlyMap<string, Step>): void {
     this.#steps = steps;
     for (const entry of entries) {
-      if ("asked" in entry) {
-        if (entry.asked.kind === "step") this.#asked.push(entry.asked.name);
-        continue;
-      }
+      if ("asked" in entry && entry.asked.kind === "step") this.#line.push(entry.asked.name);
+      if (!("settled" in entry)) continue;
       (this.#settled ??= new Map()).set(entry.settled.name, entry.settled);
       if (this.#toUndo === undefined) continue;
       // The step was still running when undoing began.
@@ -130,23 +161,30 @@ export class StepRunner implements TaskHost {
   }
 
   /** Discards the indexed entries before a replay. Running steps continue. */
-  forgetHistory(): void {
-    this.#asked = [];
+  forgetHistory(isNewRound: boolean): void {
+    this.#line.clear();
     this.#settled = this.#steps = this.#toUndo = undefined;
+    if (isNewRound) this.#stored = undefined;
   }
 
   /** Aborts running steps, and starts no more. */
   stop(): void {
     this.#isStopped = true;
-    const reason = new Error("This process does not work on the workflow any more");
-    for (const task of this.#tasks.values()) task?.stop(reason);
+    const reason = new Error("This process no longer works on the workflow");
+    for (const task of this.#tasks.values()) {
+      if (task === undefined) continue;
+      // Otherwise the next process would suspect the step of having killed this one.
+      if (!task.isOver && task.tries.restarts !== undefined && !this.#heldSteps?.has(task.step)) {
+        task.note({ restarts: undefined, crashes: undefined });
+      }
+      task.stop(reason);
+    }
     this.rejectSkips(reason);
   }
 
   /** Completes a running step manually, and resolves once that is stored. Returns nothing if there is no such step. */
   skip(step: string, value: string | undefined): Promise<boolean> | undefined {
-    if (!this.#tasks.get(step)?.settle(value)) return undefined;
-    this.#heldSteps?.delete(step);
+    if (!this.#settle(step, { value })) return undefined;
     const stored = Promise.withResolvers<boolean>();
     (this.#skips ??= new Map()).set(step, stored);
     return stored.promise;
@@ -160,7 +198,7 @@ export class StepRunner implements TaskHost {
   /** Fails the pending calls of `skip`. */
   rejectSkips(cause: unknown): void {
     for (const [step, { reject }] of this.#skips ?? []) {
-      const target = `/${streamOf(this.#host.name, this.#key)}`;
+      const target = `/${streamOf(this.#host.plan.name, this.#key)}`;
       const text = `Cannot tell whether "${step}" of ${target} was skipped: ${textOf(cause)}`;
       reject(new StoreLostError(text, { target, messageType: "skip", cause }));
     }
@@ -169,6 +207,7 @@ export class StepRunner implements TaskHost {
   /** The outcome of a task is stored. */
   stored(name: string): void {
     this.#tasks.delete(name);
+    this.#active.delete(name);
     this.#skips?.get(name)?.resolve(true);
     this.#skips?.delete(name);
   }
@@ -182,31 +221,28 @@ export class StepRunner implements TaskHost {
     return this.#ended.splice(0, count);
   }
 
-  /** Starts the steps that have no outcome and are not running. */
-  begin(): void {
-    for (const name of this.#asked.splice(0)) {
-      if (this.#settled?.has(name) || this.#tasks.has(name)) continue;
-      this.#doStep(this.#steps!.get(name)!).catch((error) => this.#owner.fail(error));
+  /** Starts the steps that have no outcome, as far as there is room. The first `cancelledSteps` are not needed. */
+  begin(cancelledSteps: number | undefined): void {
+    this.#cancelledSteps = cancelledSteps;
+    if (cancelledSteps !== undefined) this.#dropCancelled(cancelledSteps);
+    const steps: Step[] = [];
+    let next: Step | undefined;
+    while ((next = this.#nextInLine()) !== undefined) {
+      const { name } = next.command;
+      if (next.order < (cancelledSteps ?? 0) && next.order >= this.#resumedSteps) {
+        this.#tasks.set(name, undefined);
+        this.#ended.push({ outcome: { name, ...NOT_BEGUN }, kept: [] });
+      } else if (this.#active.size + 1 <= this.#host.plan.maxSteps) {
+        this.#active.add(name);
+        steps.push(next);
+      } else break;
+      this.#line.shift();
     }
-  }
-
-  /** Does a step until it has an answer, or all its tries are over. */
-  async #doStep({ command: { name, id }, run, undo, tries, timeout }: Step): Promise<void> {
-    const kept: AnsweredId[] = [];
-    const step = { step: name, isUndo: false, idempotencyKey: id, run, tries, timeout };
-    const isGivenUp = this.#givenUp?.has(name);
-    // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
-    if (isGivenUp) this.#tasks.set(name, undefined);
-    let answer = isGivenUp ? undefined : await this.#do(step, kept);
-    if (answer === undefined) {
-      if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
-      // The step's effect is unknown, so it is undone before the code gets the error.
-      const isUndo = { isUndo: true, idempotencyKey: undoIdOf(id) };
-      if (undo !== undefined) await this.#do({ ...step, ...isUndo, run: (ctx) => undo(undefined, ctx) }, kept);
-      answer = { refusal: { text: `"${name}" got no answer after ${tries} tries`, isGivenUp: true } };
-    }
-    this.#ended.push({ outcome: { name, ...answer }, kept });
-    this.#owner.stepEnded();
+    if (steps.length > 0) this.#admit(next && Math.max(next.order, this.#resumedSteps));
+    for (const step of steps) this.#doStep(step);
+    if (this.#unblocked === undefined || this.#isBlocked) return;
+    this.#unblocked.resolve();
+    this.#unblocked = undefined;
   }
 
   /** Starts undoing the last completed step that is not undone yet. Returns whether an undo is running. */
@@ -216,61 +252,168 @@ export class StepRunner implements TaskHost {
     const last = this.#toUndo.pop();
     if (last === undefined) return false;
     this.#isUndoing = true;
-    this.#undo(last).catch((error) => this.#owner.fail(error));
+    this.#undo(last);
     return true;
+  }
+
+  // ------------------------------------------------------------------------------------------------ for its tasks
+
+  blocked(): Promise<unknown> | undefined {
+    return this.#isBlocked ? (this.#unblocked ??= Promise.withResolvers()).promise : this.#admitting;
+  }
+
+  note({ step: name, isUndo, tries }: Task, spent: readonly AnsweredId[]): Promise<unknown> {
+    return this.#owner.note({ type: "noteTries", name, isUndo, tries, spent });
+  }
+
+  trying({ step, isUndo }: Task, attempt: number): Handling | undefined {
+    const { plan: { name: workflow }, shard } = this.#host;
+    return shard.probe?.step({ workflow, key: this.#key, step, isUndo, attempt, trace: this.#stored?.trace });
+  }
+
+  tryFailed(task: Task, error: unknown): void {
+    const { step, isUndo, tries: { failures } } = task;
+    const { plan: { name: workflow }, emit } = this.#host;
+    if (failures! >= REPORTED_TRIES_MIN) {
+      emit({ kind: "step-failed", workflow, key: this.#key, step, isUndo, tries: failures!, error });
+    }
+    this.idles(task);
+  }
+
+  idles({ step }: Task): void {
+    if (this.#active.delete(step) && this.#line.length > 0) this.#owner.stepChanged();
+  }
+
+  holds({ step }: Task, error: HeldError): void {
+    (this.#heldSteps ??= new Map()).set(step, error);
+    this.#active.delete(step);
+    this.#host.emit({ kind: "held", workflow: this.#host.plan.name, key: this.#key, step, error });
+    this.#owner.stepChanged();
+  }
+
+  /** A held step stops the others, but not their undoing. */
+  get #isBlocked(): boolean {
+    return this.#owner.isBlocked || (this.#cancelledSteps === undefined && this.held !== undefined);
+  }
+
+  #nextInLine(): Step | undefined {
+    for (let name; (name = this.#line.first) !== undefined; this.#line.shift()) {
+      if (!this.#settled?.has(name) && !this.#tasks.has(name)) return this.#steps!.get(name);
+    }
+    return undefined;
+  }
+
+  /** Stores how many steps may have begun. */
+  #admit(count: number | undefined): void {
+    if (count === this.#admitted) return;
+    this.#admitted = count;
+    const record = () => this.#owner.record({ type: "admit", count });
+    const admitting = this.#admitting = (this.#admitting?.then(record) ?? record()).then(() => {
+      if (this.#admitting === admitting) this.#admitting = undefined;
+    });
+  }
+
+  /** Ends the cancelled steps that have left the line and leave nothing to undo: untried ones, and held ones. */
+  #dropCancelled(count: number): void {
+    for (const name of this.#active) {
+      if (this.#tasks.get(name)?.isUntried && this.#steps!.get(name)!.order < count) this.#settle(name, NOT_BEGUN);
+    }
+    for (const [name, { message }] of this.#heldSteps ?? []) {
+      const { order, undo } = this.#steps!.get(name)!;
+      if (order < count && undo === undefined) this.#settle(name, { refusal: { text: message } });
+    }
+  }
+
+  #settle(step: string, result: StepResult): boolean {
+    if (!this.#tasks.get(step)?.settle(result)) return false;
+    this.#heldSteps?.delete(step);
+    return true;
+  }
+
+  /** Runs a step until it has a result, or is out of tries. */
+  async #doStep(step: Step): Promise<void> {
+    const { command: { name, id }, order, run, undo, tries: triesMax, timeout } = step;
+    const kept: AnsweredId[] = [];
+    const isResumed = order < this.#resumedSteps;
+    let tries = this.#storedTries(name, false);
+    let result: StepResult | undefined;
+    // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
+    this.#tasks.set(name, undefined);
+    const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
+    if (!isGivenUp) {
+      const task = await this.#start({
+        step: name,
+        isUndo: false,
+        idempotencyKey: id,
+        run,
+        triesMax,
+        timeout,
+        tries,
+        isResumed,
+      });
+      result = await task.ended;
+      tries = task.tries;
+      for (const one of task.kept) kept.push(one);
+    }
+    if (result === undefined) {
+      if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
+      // The step's effect is unknown, so it is undone before the code gets the error.
+      if (undo !== undefined) await this.#runUndo(step, undefined, isGivenUp, kept);
+      result = {
+        refusal: { text: `"${name}" got no answer after ${triesMax} tries`, cause: tries?.error, isGivenUp: true },
+      };
+    }
+    this.#ended.push({ outcome: { name, ...result }, kept });
+    this.#owner.stepChanged();
   }
 
   #needsUndo({ undo, command: { name } }: Step): boolean {
     const outcome = this.#settled?.get(name);
-    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name);
+    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name) &&
+      !this.#tasks.get(name)?.isUndo;
   }
 
-  async #undo({ command: { name, id }, undo, timeout }: Step): Promise<void> {
-    const { value } = this.#settled!.get(name)!;
+  async #undo(step: Step): Promise<void> {
+    const { name } = step.command;
     const kept: AnsweredId[] = [];
-    await this.#do({
-      step: name,
-      isUndo: true,
-      idempotencyKey: undoIdOf(id),
-      run: (ctx) => undo!(value === undefined ? undefined : JSON.parse(value), ctx),
-      tries: Infinity,
-      timeout,
-    }, kept);
+    const isResumed = this.#isUndoResumed;
+    this.#isUndoResumed = false;
+    await this.#runUndo(step, this.#settled!.get(name)!.value, isResumed, kept);
     await this.#owner.record({ type: "undo", name, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
     this.#isUndoing = false;
-    this.#owner.stepEnded();
+    this.#owner.stepChanged();
   }
 
-  /** Runs a task to its outcome. Returns `undefined` if it runs out of tries. */
-  async #do(options: TaskOptions, kept: AnsweredId[]): Promise<StepResult | undefined> {
+  async #runUndo(step: Step, value: string | undefined, isResumed: boolean, kept: AnsweredId[]): Promise<void> {
+    const { command: { name, id }, undo, timeout } = step;
+    // It is not one of the steps that a cancel drops.
+    this.#active.delete(name);
+    const task = await this.#start({
+      step: name,
+      isUndo: true,
+      idempotencyKey: undoIdOf(id),
+      run: (ctx) => undo!(decodeValue(value), ctx),
+      triesMax: Infinity,
+      timeout,
+      tries: this.#storedTries(name, true),
+      isResumed,
+    });
+    await task.ended;
+    for (const one of task.kept) kept.push(one);
+  }
+
+  #storedTries(name: string, isUndo: boolean): Tries | undefined {
+    return this.#stored!.tries?.[taskKey(name, isUndo)];
+  }
+
+  #start(options: TaskOptions): Task | Promise<never> {
     // The run may have been stopped during a replay. A task that started now would never be stopped.
-    if (this.#isStopped) return await never();
-    const { promise, resolve } = Promise.withResolvers<StepResult | undefined>();
-    const task = new Task(this, options, resolve);
+    if (this.#isStopped) return never();
+    const task = new Task(this, options);
     this.#tasks.set(options.step, task);
-    const answer = await promise;
-    if (this.failure?.step === options.step) this.failure = undefined;
-    if (task.kept !== undefined) { for (const one of task.kept.values()) kept.push(one); }
-    return answer;
-  }
-
-  /** See {@linkcode TaskHost.trying}. */
-  trying(step: string, isUndo: boolean, attempt: number): Handling | undefined {
-    const { name: workflow } = this.#host;
-    return this.shard.probe?.step({ workflow, key: this.#key, step, isUndo, attempt, trace: this.#trace });
-  }
-
-  /** See {@linkcode TaskHost.tryFailed}. */
-  tryFailed(failure: StepFailure): void {
-    this.failure = failure;
-  }
-
-  /** See {@linkcode TaskHost.holds}. */
-  holds(step: string, error: HeldError): void {
-    (this.#heldSteps ??= new Map()).set(step, error);
-    this.#host.held(this.#key, error);
+    return task;
   }
 }
 

@@ -3,43 +3,39 @@
  * @module
  */
 
-import type { Clock } from "../../clock.ts";
-import { isRejection } from "../../errors.ts";
-import { textOf } from "../../internal/error_text.ts";
+import type { ClockTimer } from "../../clock.ts";
+import { backoffMs } from "../../internal/backoff.ts";
 import type { Handling } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
-import type { AnyMessage } from "../../message.ts";
-import { encode } from "../actor/state.ts";
-import { KeyedRef } from "../entity_ref.ts";
-import type { Routes } from "../host/routes.ts";
-import type { Shard } from "../host/shard.ts";
-import { checkKey, type Entity } from "../kind.ts";
-import { RESULT_LENGTH_MAX, RETRY } from "../limits.ts";
-import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { lengthOf, type StepResult } from "./commands.ts";
+import { isKeyConflict } from "../actor/answers.ts";
+import { CRASHES_MAX, QUARANTINE_MIN_MS, RESTARTS_TRUSTED, RETRY } from "../limits.ts";
+import type { AnsweredId } from "../store/turn.ts";
+import type { StepResult } from "./commands.ts";
+import { describe, HeldError } from "./errors.ts";
+import type { Tries } from "./history.ts";
+import { isInboxFull } from "./inbox.ts";
 import type { StepContext } from "./kind.ts";
-import { refusalOf } from "./refusal.ts";
-import { HeldError } from "./replay.ts";
-
-/** Why a step has no answer yet, and how often it was tried. */
-export interface StepFailure {
-  readonly step: string;
-  readonly error: string;
-  readonly tries: number;
-}
+import { asRejection, refusalOf } from "./refusal.ts";
+import { conflictError } from "./sends.ts";
+import { Try, type TryHost, type TryOwner } from "./try.ts";
+import { encodeValue } from "./values.ts";
 
 /** What a task needs. */
-export interface TaskHost {
-  readonly shard: Shard;
-  readonly clock: Clock;
-  /** Limits concurrent steps. Each try takes a permit. */
-  readonly permits: Semaphore;
+export interface TaskHost extends TryHost {
+  /** Lets one task at a time run of those that may have killed a process. */
+  readonly quarantine: Semaphore;
+  /** Returns nothing if a try may begin now. Otherwise resolves when it is worth asking again. */
+  blocked(): Promise<unknown> | undefined;
+  /** Stores what is known of the tries of a task. Never rejects. */
+  note(task: Task, spent: readonly AnsweredId[]): Promise<unknown>;
   /** Reports the start of a try to telemetry. */
-  trying(step: string, isUndo: boolean, attempt: number): Handling | undefined;
+  trying(task: Task, attempt: number): Handling | undefined;
   /** Reports a failed try. */
-  tryFailed(failure: StepFailure): void;
+  tryFailed(task: Task, error: unknown): void;
+  /** Reports that the task waits for something else than its own code, and so can make room for another. */
+  idles(task: Task): void;
   /** Reports that the task has stopped until it is settled manually. */
-  holds(step: string, error: HeldError): void;
+  holds(task: Task, error: HeldError): void;
 }
 
 /** What is to be done. */
@@ -48,230 +44,254 @@ export interface TaskOptions {
   readonly isUndo: boolean;
   readonly idempotencyKey: string;
   readonly run: (ctx: StepContext) => unknown;
-  readonly tries: number;
+  readonly triesMax: number;
   /** Ms after which a try is given up. */
   readonly timeout: number;
+  /** What is stored of earlier tries. */
+  readonly tries: Tries | undefined;
+  /** Whether an earlier run may have tried it. */
+  readonly isResumed: boolean;
 }
 
-/** See the module. */
-export class Task {
-  /** The idempotency records that durable actors keep in case this task is retried. */
-  kept: Map<string, AnsweredId> | undefined;
+/** How a try has ended. A `Rejection` is an outcome, a `HeldError` holds the task, and any other error is retried. */
+type TryResult = StepResult | { readonly error: unknown };
+
+const NO_TRIES: Tries = {};
+
+/** The tries of one step or undo in this process. */
+export class Task implements TryOwner {
+  readonly step: string;
+  readonly isUndo: boolean;
+  readonly idempotencyKey: string;
+  /** Resolves with the outcome, or with `undefined` if the task runs out of tries. Never settles after `stop`. */
+  readonly ended: Promise<StepResult | undefined>;
+  readonly #end: (result: StepResult | undefined) => void;
   readonly #host: TaskHost;
   readonly #options: TaskOptions;
-  readonly #ended: (answer: StepResult | undefined) => void;
-  /** Interrupts the current try or backoff. */
-  #interrupt: ((reason: Error) => void) | undefined;
+  #tries: Tries;
+  #kept: Map<string, AnsweredId> | undefined;
+  #try: Try | undefined;
+  #running: Promise<unknown> | undefined;
+  /** What it waits for between tries, or the end of its quarantine. */
+  #timer: ClockTimer | undefined;
+  #isInQuarantine = false;
+  #hasBegun = false;
   #isOver = false;
 
-  /** Starts at once. `ended` receives the outcome, or `undefined` if the task runs out of tries. */
-  constructor(host: TaskHost, options: TaskOptions, ended: (answer: StepResult | undefined) => void) {
+  /** Starts as soon as the host lets it. */
+  constructor(host: TaskHost, options: TaskOptions) {
     this.#host = host;
     this.#options = options;
-    this.#ended = ended;
+    this.step = options.step;
+    this.isUndo = options.isUndo;
+    this.idempotencyKey = options.idempotencyKey;
+    this.#tries = options.tries ?? NO_TRIES;
+    const { promise, resolve } = Promise.withResolvers<StepResult | undefined>();
+    this.ended = promise;
+    this.#end = resolve;
     this.#run();
   }
 
-  /** Completes the task manually with this value. Returns `false` if it has already ended. */
-  settle(value: string | undefined): boolean {
+  /** What is known of its tries. */
+  get tries(): Tries {
+    return this.#tries;
+  }
+
+  /** The idempotency records that durable actors keep in case this task is retried. */
+  get kept(): Iterable<AnsweredId> {
+    return this.#kept?.values() ?? [];
+  }
+
+  /** Whether it certainly has had no effect. */
+  get isUntried(): boolean {
+    return !this.#hasBegun && !this.#options.isResumed;
+  }
+
+  /** Resolves when the current try has ended; undefined if there is none. */
+  get running(): Promise<unknown> | undefined {
+    return this.#try && this.#running;
+  }
+
+  /** Whether it has ended or was stopped. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Completes the task without its code. Returns `false` if it has already ended. */
+  settle(result: StepResult): boolean {
     if (this.#isOver) return false;
     this.stop(new Error("The step was settled by hand"));
-    this.#ended({ value });
+    this.#end(result);
     return true;
   }
 
-  /** Stops the task without calling `ended`. */
+  /** Stops the task. */
   stop(reason: Error): void {
     this.#isOver = true;
-    this.#interrupt?.(reason);
+    this.#try?.abort(reason);
+    this.#timer?.cancel();
+    this.#leaveQuarantine();
+  }
+
+  /** Stores changes to what is known of its tries. */
+  note(changes: Tries, spent: readonly AnsweredId[] = []): Promise<unknown> {
+    this.#tries = { ...this.#tries, ...changes };
+    return this.#host.note(this, spent);
+  }
+
+  /** See {@linkcode TryOwner.keep}. */
+  keep(id: AnsweredId): void {
+    (this.#kept ??= new Map()).set(`${id.id} ${id.stream}`, id);
+  }
+
+  /** See {@linkcode TryOwner.idles}. */
+  idles(): void {
+    this.#host.idles(this);
   }
 
   async #run(): Promise<void> {
-    const { step, isUndo, tries } = this.#options;
-    let pauseMs = RETRY.minMs;
-    for (let count = 1;; count++) {
-      const result = await this.#try(count);
+    const { crashes = 0, restarts = 0 } = this.#tries;
+    if (crashes >= CRASHES_MAX) return this.#host.holds(this, crashError(this.step, restarts + 1));
+    while (this.#failures < this.#options.triesMax) {
+      const admission = this.#admit();
+      if (admission !== undefined) await admission;
+      if (this.#isOver) return this.#host.permits.release();
+      const attempt = this.#try = new Try(this.#host, this);
+      const result = await (this.#running = this.#attempt(attempt));
+      this.#try = undefined;
+      this.#leaveQuarantine();
       if (this.#isOver) return;
-      if (!("error" in result)) return this.#end(result);
-      const { error } = result;
-      // The task stays pending until it is settled manually.
-      if (error instanceof HeldError) return this.#host.holds(step, error);
-      this.#host.tryFailed({ step, error: textOf(error), tries: count });
-      if (count >= tries && !isUndo) return this.#end(undefined);
-      await this.#pause(pauseMs);
+      if (!("error" in result)) return this.#finish(result);
+      if (result.error instanceof HeldError) return this.#hold(result.error);
+      await this.#noteFailure(result.error, attempt);
       if (this.#isOver) return;
-      pauseMs = Math.min(2 * pauseMs, RETRY.maxMs);
+      if (this.#failures >= this.#options.triesMax) break;
+      await new Promise<void>((resume) =>
+        this.#timer = this.#host.clock.schedule(backoffMs(this.#failures, RETRY), resume)
+      );
     }
+    this.#finish(undefined);
   }
 
-  #end(answer: StepResult | undefined): void {
+  get #failures(): number {
+    return this.#tries.failures ?? 0;
+  }
+
+  #finish(result: StepResult | undefined): void {
     this.#isOver = true;
-    this.#ended(answer);
+    this.#end(result);
   }
 
-  /** Runs one try. A `Rejection` is an outcome; any other error is a failed try. */
-  async #try(count: number): Promise<StepResult | { readonly error: unknown }> {
-    const { step, isUndo, run } = this.#options;
-    const queued = this.#host.permits.acquire();
-    if (queued !== undefined) await queued;
-    const context = new TryContext(this.#host.shard.routes, this.#options, this);
-    let handling: Handling | undefined;
+  #hold(error: HeldError): void {
+    // The process has survived it.
+    if (this.#tries.restarts !== undefined) this.note({ restarts: undefined, crashes: undefined });
+    this.#host.holds(this, error);
+  }
+
+  /** Takes a permit for the next try. Returns a promise only if that needs waiting. */
+  #admit(): Promise<void> | undefined {
+    if (this.#options.isResumed && !this.#hasBegun) return this.#resume();
+    return this.#acquire();
+  }
+
+  #acquire(): Promise<void> | undefined {
+    const blocked = this.#isOver ? undefined : this.#host.blocked();
+    if (blocked !== undefined) return blocked.then(() => this.#acquire());
+    return this.#host.permits.acquire()?.then(() => {
+      if (this.#isOver || this.#host.blocked() === undefined) return undefined;
+      this.#host.permits.release();
+      return this.#acquire();
+    });
+  }
+
+  /**
+   * Prepares the first try after another run. The step may be what killed that process, but so may any other that was
+   * running. After a few restarts each suspect therefore runs alone for a while, and only a death within that time
+   * counts against it. The time grows with each restart, so that a step that kills slowly is found too.
+   */
+  async #resume(): Promise<void> {
+    const { restarts = 0, crashes = 0 } = this.#tries;
+    const isSuspect = restarts >= RESTARTS_TRUSTED;
+    if (isSuspect) await this.#enterQuarantine();
+    await this.#acquire();
+    if (this.#isOver) return;
+    // Once the run has stopped, the note never settles, and the permit must still be given back.
+    const stopped = new Promise((resolve) => this.#timer = { cancel: () => resolve(undefined) });
+    await Promise.race([this.note({ restarts: restarts + 1, crashes: isSuspect ? crashes + 1 : undefined }), stopped]);
+    if (!isSuspect || this.#isOver) return;
+    this.#timer = this.#host.clock.schedule(QUARANTINE_MIN_MS * 4 ** (restarts - RESTARTS_TRUSTED), () => {
+      this.note({ crashes: undefined }).then(() => this.#leaveQuarantine());
+    });
+  }
+
+  async #enterQuarantine(): Promise<void> {
+    for (let blocked; (blocked = this.#host.blocked()) !== undefined;) await blocked;
+    await this.#host.quarantine.acquire();
+    this.#isInQuarantine = true;
+    if (this.#isOver) this.#leaveQuarantine();
+  }
+
+  #leaveQuarantine(): void {
+    if (!this.#isInQuarantine) return;
+    this.#isInQuarantine = false;
+    this.#timer?.cancel();
+    this.#host.quarantine.release();
+  }
+
+  async #attempt(attempt: Try): Promise<TryResult> {
+    const { run, timeout } = this.#options;
+    this.#hasBegun = true;
+    const handling = this.#host.trying(this, this.#failures + 1);
     try {
-      if (this.#isOver) return { error: undefined };
-      handling = this.#host.trying(step, isUndo, count);
-      const call = () => run(context.forUser);
-      const result = await this.#waitFor(handling === undefined ? call() : handling.run(call), context);
+      const call = () => attempt.run(run, timeout);
+      const value = await (handling === undefined ? call() : handling.run(call));
+      if (attempt.fault !== undefined) throw attempt.fault;
       // What an undo returns is of no interest.
-      const answer = isUndo ? {} : answerOf(step, result);
+      const result = this.isUndo ? {} : storable(() => ({ value: encodeValue(value, `the result of "${this.step}"`) }));
       handling?.succeeded();
-      return answer;
+      return result;
     } catch (error) {
       handling?.failed(error);
-      if (!isRejection(error)) return { error };
-      return isUndo ? { error: new HeldError(`"${step}" cannot be undone: ${error.message}`) } : refusedBy(step, error);
+      try {
+        return this.#judge(attempt.fault ?? error);
+      } catch (error) {
+        return { error };
+      }
     } finally {
-      context.close();
-      this.#host.permits.release();
-      this.#interrupt = undefined;
+      attempt.close();
     }
   }
 
-  /** Waits for the result of a try, up to its timeout. */
-  #waitFor(result: unknown, context: TryContext): unknown {
-    if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result;
-    const { timeout } = this.#options;
-    return new Promise((resolve, reject) => {
-      const stop = (reason: Error) => {
-        timer?.cancel();
-        context.abort(reason);
-        reject(reason);
-      };
-      const timer = timeout === Infinity
-        ? undefined
-        : this.#host.clock.schedule(timeout, () => stop(new Error(`There was no answer within ${timeout} ms`)));
-      this.#interrupt = stop;
-      (result as PromiseLike<unknown>).then((value) => {
-        timer?.cancel();
-        resolve(value);
-      }, (error) => {
-        timer?.cancel();
-        reject(error);
-      });
-    });
+  /** Only a refusal by the step's own code or by an actor's handler means that the step had no effect. */
+  #judge(error: unknown): TryResult {
+    const rejection = asRejection(error);
+    if (rejection === undefined || isInboxFull(rejection)) return { error };
+    if (isKeyConflict(rejection)) return { error: conflictError(this.step, "a message") };
+    if (this.isUndo) return { error: new HeldError(`"${this.step}" cannot be undone`, rejection) };
+    return storable(() => ({ refusal: refusalOf(rejection) }), `"${this.step}" was refused. `);
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#host.clock.schedule(ms, resolve);
-      this.#interrupt = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
-  }
-}
-
-/** The argument of a step. All its members are own properties, so that it can be destructured and spread. */
-class UserContext implements StepContext {
-  // Shared by all instances. A getter in an object literal would keep the whole run alive until a major collection.
-  static readonly #lazySignal: PropertyDescriptor = {
-    enumerable: true,
-    get(this: UserContext): AbortSignal {
-      return this.#source.signal;
-    },
-  };
-  declare readonly signal: AbortSignal;
-  readonly idempotencyKey: string;
-  readonly at: StepContext["at"];
-  readonly #source: TryContext;
-
-  constructor(source: TryContext, idempotencyKey: string, at: StepContext["at"]) {
-    this.#source = source;
-    this.idempotencyKey = idempotencyKey;
-    this.at = at;
-    Object.defineProperty(this, "signal", UserContext.#lazySignal);
-  }
-}
-
-/** What a try can use, until it is over. */
-class TryContext {
-  readonly forUser: StepContext;
-  readonly #options: TaskOptions;
-  readonly #task: Task;
-  #stop: AbortController | undefined;
-  #abortedBy: { readonly reason: Error } | undefined;
-  #isOver = false;
-  /** How many messages of a type were sent to an actor. */
-  #counts: Map<string, number> | undefined;
-
-  constructor(routes: Routes, options: TaskOptions, task: Task) {
-    this.#options = options;
-    this.#task = task;
-    this.forUser = new UserContext(
-      this,
-      options.idempotencyKey,
-      <M extends AnyMessage>(kind: Entity<M>, key: string) => {
-        const stream = streamOf(kind.name, checkKey(key));
-        return KeyedRef.of<M>(routes, stream, (type) => this.#idOf(type, stream));
-      },
+  #noteFailure(error: unknown, attempt: Try): Promise<unknown> {
+    const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
+    for (const { id, stream } of spent) this.#kept!.delete(`${id} ${stream}`);
+    const noted = this.note(
+      { ...tries, failures: this.#failures + 1, error: describe(error), crashes: undefined },
+      spent,
     );
-  }
-
-  /** Aborts the try's signal. */
-  abort(reason: Error): void {
-    this.#abortedBy = { reason };
-    this.#stop?.abort(reason);
-  }
-
-  /** Refuses further sends, because the step's idempotency records may be deleted from now on. */
-  close(): void {
-    this.#isOver = true;
-  }
-
-  /** Created on first use: most steps do not need it, and it costs more than many of them. */
-  get signal(): AbortSignal {
-    if (this.#stop === undefined) {
-      this.#stop = new AbortController();
-      if (this.#abortedBy !== undefined) this.#stop.abort(this.#abortedBy.reason);
-    }
-    return this.#stop.signal;
-  }
-
-  /** The idempotency key for the next message of a type to an actor. Every try produces the same sequence. */
-  #idOf(type: string, stream: string): string {
-    const { step, idempotencyKey } = this.#options;
-    if (this.#isOver) throw new TypeError(`Cannot send to /${stream}: this try of "${step}" is over`);
-    const name = `${type} ${stream}`;
-    const count = (this.#counts?.get(name) ?? 0) + 1;
-    (this.#counts ??= new Map()).set(name, count);
-    const id = `${type} ${idempotencyKey} ${count}`;
-    (this.#task.kept ??= new Map()).set(`${id} ${stream}`, { stream, id });
-    return id;
+    this.#host.tryFailed(this, error);
+    return noted;
   }
 }
 
-/** Encodes a result. If it cannot be stored, the workflow is held: a retry would repeat the step's effect. */
-function answerOf(step: string, result: unknown): StepResult {
-  let value: string | undefined;
+/** Encodes an outcome. If it cannot be stored, the workflow is held: a retry would repeat the step's effect. */
+function storable(encode: () => StepResult, prefix = ""): StepResult {
   try {
-    value = encode(result, `the result of "${step}"`);
+    return encode();
   } catch (error) {
-    throw new HeldError((error as Error).message);
+    throw new HeldError(`${prefix}${describe(error)}`);
   }
-  if (value !== undefined && value.length > RESULT_LENGTH_MAX) {
-    throw new HeldError(`the result of "${step}" has ${value.length} characters: the limit is ${RESULT_LENGTH_MAX}`);
-  }
-  return { value };
 }
 
-function refusedBy(step: string, error: Parameters<typeof refusalOf>[0]): StepResult | { readonly error: HeldError } {
-  try {
-    const refusal = refusalOf(error);
-    const length = lengthOf({ refusal });
-    if (length <= RESULT_LENGTH_MAX) return { refusal };
-    const why = `the rejection of "${step}" has ${length} characters: the limit is ${RESULT_LENGTH_MAX}`;
-    return { error: new HeldError(why) };
-  } catch (cause) {
-    return { error: new HeldError((cause as Error).message) };
-  }
+function crashError(step: string, deaths: number): HeldError {
+  return new HeldError(`the process has died ${deaths} times while "${step}" was running: call retry() or skip()`);
 }

@@ -3,64 +3,37 @@
  * @module
  */
 
-import type { Clock, ClockTimer } from "../../clock.ts";
-import { onAbort } from "../../internal/abort_listeners.ts";
-import { Semaphore } from "../../internal/semaphore.ts";
-import type { AnyMessage } from "../../message.ts";
-import { checkIdleTimeout, HostedKind } from "../actor/hosted_kind.ts";
-import { NotStoredError } from "../errors.ts";
+import type { Clock } from "../../clock.ts";
+import { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
-import { closedError } from "../host/living_actors.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
-import { IDLE_TIMEOUT_MS, KEPT_ENTRIES_MIN, REPLAYS_MAX, RETRY, STEPS_MAX, WAITING_SHOWN_MAX } from "../limits.ts";
+import { KEPT_ENTRIES_MIN, WAITING_SHOWN_MAX } from "../limits.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
+import type { Operation } from "./client.ts";
+import type { StepResult } from "./commands.ts";
 import type { History, Summary } from "./history.ts";
+import { isTemporary } from "./inbox.ts";
 import { Journal, type JournalHost } from "./journal.ts";
-import type { Progress } from "./requests.ts";
-import type { WorkflowCode, WorkflowOptions, WorkflowStatus } from "./kind.ts";
-import type { Operation } from "./ref.ts";
-import { HeldError } from "./replay.ts";
+import type { WorkflowStatus } from "./kind.ts";
+import type { WorkflowPlan } from "./plan.ts";
+import { type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { Run, type RunHost } from "./run.ts";
+import { hasResult, optional, statusOf } from "./status.ts";
+import { versionNamed } from "./versions.ts";
+import { Waiters } from "./waiters.ts";
 
-/** The configuration of a kind of workflow, shared by all shards of this process. */
-export interface WorkflowPlan {
-  readonly name: string;
-  /** The code of each version; undefined for a removed version. */
-  readonly codes: readonly (WorkflowCode<unknown, unknown, AnyMessage> | undefined)[];
-  /** Limits concurrent steps. */
-  readonly steps: Semaphore;
-  /** Limits concurrent replays. */
-  readonly replays: Semaphore;
-  readonly idleTimeout: number;
-}
+/** What the sender of a message gets if the code never replies to it. */
+const NO_REPLY: StepResult = { refusal: { text: "The workflow has ended, or begun again, without a reply" } };
 
-/** Checks the options of a kind of workflow. */
-export function planOf(
-  name: string,
-  code: WorkflowCode<unknown, unknown, AnyMessage>,
-  options: WorkflowOptions<unknown, unknown, AnyMessage>,
-): WorkflowPlan {
-  const { older = [], maxSteps = STEPS_MAX, idleTimeout = IDLE_TIMEOUT_MS } = options;
-  if (!(maxSteps >= 1)) {
-    throw new RangeError(`Cannot run ${maxSteps} steps of "${name}" at a time: maxSteps must be >= 1`);
-  }
-  const codes = [...older.toReversed(), code];
-  const limits = { steps: new Semaphore(maxSteps), replays: new Semaphore(REPLAYS_MAX) };
-  return { name, codes, ...limits, idleTimeout: checkIdleTimeout(name, idleTimeout) };
-}
-
-/** See the module. */
+/** Runs the workflows of one kind in one shard, and performs the operations on them. */
 export class Workflows implements RunHost {
-  readonly name: string;
+  readonly plan: WorkflowPlan;
   readonly shard: Shard;
   readonly clock: Clock;
-  readonly steps: Semaphore;
-  readonly replays: Semaphore;
+  readonly emit: (event: DurableEvent) => void;
   /** The kind of their journals. */
   readonly kind: HostedKind;
-  readonly #plan: WorkflowPlan;
-  readonly #emit: (event: DurableEvent) => void;
   readonly #runs: Map<string, Run> = new Map();
   /**
    * The runs of long histories, which continue after a wait without a replay. An entry goes when its journal is
@@ -69,41 +42,34 @@ export class Workflows implements RunHost {
   readonly #kept: WeakMap<History, Run> = new WeakMap();
   /** The most recently suspended workflows, for the observer. They are unloaded, or soon will be. */
   readonly #suspended: Map<string, WorkflowView> = new Map();
-  /** Callers that wait for the end of a workflow, by key. */
-  readonly #waiting: Map<string, Set<(summary?: Summary) => void>> = new Map();
-  #pausing: Promise<void> | undefined;
+  readonly #results: Waiters<Summary>;
+  readonly #replies: Waiters<StepResult>;
   #isClosed = false;
 
   /** Runs are created later, when a workflow is started or resumed. */
   constructor(plan: WorkflowPlan, shard: Shard, clock: Clock, emit: (event: DurableEvent) => void) {
     const { name, codes, idleTimeout } = plan;
-    this.name = name;
+    this.plan = plan;
     this.shard = shard;
     this.clock = clock;
-    this.steps = plan.steps;
-    this.replays = plan.replays;
-    this.#plan = plan;
-    this.#emit = emit;
+    this.emit = emit;
+    this.#results = new Waiters(clock);
+    this.#replies = new Waiters(clock);
     const host: JournalHost = {
-      version: codes.length - 1,
+      name,
+      version: codes.current,
       happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
+      answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
-    this.kind = new HostedKind(name, () => new Journal(host), { idleTimeout, isBuiltIn: true });
+    const isExtended = (history: object) => (history as History).isExtended === true;
+    this.kind = new HostedKind(name, () => new Journal(host), {
+      idleTimeout,
+      isBuiltIn: true,
+      isTemporary,
+      isExtended,
+    });
     this.kind.timerPassed = (stream) => this.#runs.get(keyOf(stream))?.caughtUp();
-  }
-
-  codeOf(version: number): WorkflowCode<unknown, unknown, AnyMessage> {
-    const { codes } = this.#plan;
-    if (version >= codes.length) throw new HeldError("it was begun with newer code than this");
-    const code = codes[version];
-    if (code === undefined) throw new HeldError("the code that it was begun with was taken out of `older`");
-    return code;
-  }
-
-  pause(): Promise<void> {
-    // Concurrent callers share one yield, because a yield takes longer than most workflow code.
-    return this.#pausing ??= this.clock.yield().then(() => void (this.#pausing = undefined));
   }
 
   runEnded(key: string, run: Run): void {
@@ -113,16 +79,12 @@ export class Workflows implements RunHost {
   }
 
   progressed(key: string, summary: Summary): void {
-    if (hasEnded(summary)) this.#waiting.get(key)?.forEach((wake) => wake(summary));
-  }
-
-  held(key: string, error: HeldError): void {
-    this.#emit({ kind: "held", workflow: this.name, key, error });
+    if (hasResult(summary)) this.#results.wake(streamOf(this.plan.name, key), { found: summary });
   }
 
   /** The keys of held workflows, with the reasons. */
   *heldOnes(): IterableIterator<{ readonly key: string; readonly error: string }> {
-    for (const [key, { held }] of this.#runs) if (held !== undefined) yield { key, error: held.message };
+    for (const [key, { held }] of this.#runs) if (held !== undefined) yield { key, error: held.error };
   }
 
   /** The number of held workflows. */
@@ -141,8 +103,8 @@ export class Workflows implements RunHost {
   underWay(count: number): { readonly urgency: number; readonly view: () => WorkflowView }[] {
     const working: [key: string, run: Run][][] = [[], [], []];
     for (const entry of this.#runs) {
-      const [, { held, failure }] = entry;
-      const alike = working[held !== undefined ? 0 : failure !== undefined ? 1 : 2]!;
+      const [, { held, summary }] = entry;
+      const alike = working[held !== undefined ? 0 : summary.failure !== undefined ? 1 : 2]!;
       if (alike.length < count) alike.push(entry);
     }
     return [
@@ -153,41 +115,82 @@ export class Workflows implements RunHost {
     ];
   }
 
+  /** Resolves when the steps that are running have ended, and their outcomes are stored. */
+  async drain(): Promise<void> {
+    await Promise.all([...this.#runs.values()].map((run) => run.drain()));
+  }
+
   /** Stops all runs, because the process is shutting down or has lost the store. */
   close(): void {
     this.#isClosed = true;
     for (const run of this.#runs.values()) run.stop();
     this.#runs.clear();
-    for (const waiting of this.#waiting.values()) for (const wake of waiting) wake();
+    this.#results.close();
+    this.#replies.close();
   }
 
-  /** Performs an operation on a workflow of this shard. `signal` ends a `wait` early. */
+  /** Performs an operation on a workflow of this shard. `signal` ends a wait early. */
   async operate(key: string, operation: Operation, signal?: AbortSignal): Promise<unknown> {
-    const run = this.#runs.get(key);
+    const stream = streamOf(this.plan.name, key);
     switch (operation.name) {
-      case "status": {
-        // The run is looked up again after the reply, because it may have changed meanwhile.
-        const summary = await this.#summaryOf(key);
-        return statusOf(summary, this.#runs.get(key));
+      case "status":
+        return await this.#statusOf(key);
+      case "wait": {
+        const look = () => this.#send<Summary>(key, LOOK).then((summary) => hasResult(summary) ? summary : undefined);
+        return await this.#results.wait(stream, look, { signal }) ?? NOT_YET;
       }
-      case "wait":
-        return await this.#waitForEnd(key, signal);
+      case "reply": {
+        const { ticket } = operation;
+        const reply = await this.#replies.wait(stream, () => this.#replyTo(key, ticket), { ticket, signal });
+        signal?.throwIfAborted();
+        return reply;
+      }
       case "retry":
-        run?.stop();
-        this.#runs.delete(key);
-        this.#wake(key);
-        return undefined;
-      case "skip":
-        return await run?.skip(operation.step, operation.result) ?? false;
+        return await this.#restart(key, { type: "retry" });
+      case "move":
+        if (!this.plan.codes.has(operation.version)) return `its node has only ${this.plan.codes}`;
+        await this.#restart(key, { type: "retry", version: versionNamed(operation.version) });
+        return true;
+      case "terminate":
+        return await this.#restart(key, { type: "terminate", reason: operation.reason });
+      case "skip": {
+        // A step that is held has its task again only once its workflow has been resumed.
+        await this.#statusOf(key);
+        return await this.#runs.get(key)?.skip(operation.step, operation.result) ?? false;
+      }
     }
+  }
+
+  async #statusOf(key: string): Promise<WorkflowStatus> {
+    let summary = await this.#send<Summary>(key, LOOK);
+    if (summary.held !== undefined && this.#runs.get(key)?.held === undefined) {
+      // An earlier process has held it, and this one may have other code.
+      if (!this.#runs.has(key)) this.#wake(key);
+      await this.#runs.get(key)?.caughtUp();
+      summary = await this.#send<Summary>(key, LOOK);
+    }
+    return statusOf(summary, this.#runs.get(key)?.held ?? summary.held);
+  }
+
+  async #replyTo(key: string, ticket: number): Promise<StepResult | undefined> {
+    if (await this.#send<boolean>(key, { type: "isPending", ticket })) return undefined;
+    const row = await this.shard.store.answered(streamOf(this.plan.name, key), replyIdOf(ticket));
+    return row === undefined ? NO_REPLY : JSON.parse(row.answer);
+  }
+
+  /** Stops the run of a workflow, sends its journal a message, and starts a new run that comes after that. */
+  #restart(key: string, message: JournalMessage): Promise<unknown> {
+    this.#runs.get(key)?.stop();
+    const sent = this.#send(key, message);
+    this.#wake(key);
+    return sent;
   }
 
   /** Wakes the run of a workflow, or starts one. */
   #wake(key: string, history?: History, firstPage?: () => Progress): void {
     if (this.#isClosed) return;
     const run = this.#runs.get(key);
-    if (run !== undefined && !run.hasFailed) return run.wake();
-    run?.stop();
+    if (run !== undefined && !run.isStopped) return run.wake(history);
     this.#suspended.delete(key);
     if (history !== undefined && history.entries.length >= KEPT_ENTRIES_MIN) {
       const kept = this.#kept.get(history);
@@ -195,9 +198,9 @@ export class Workflows implements RunHost {
       this.#kept.set(history, next);
       return void this.#runs.set(key, next);
     }
-    const known = firstPage?.();
     // Undoing must not start before the end is stored, so in that case the run reads from the journal.
-    this.#runs.set(key, new Run(this, key, known?.isLast && known.summary.end === undefined ? known : undefined));
+    const known = history?.end === undefined && history?.cancel === undefined ? firstPage?.() : undefined;
+    this.#runs.set(key, new Run(this, key, known?.isLast ? known : undefined));
   }
 
   /** Records what a suspended workflow waits for. */
@@ -207,67 +210,16 @@ export class Workflows implements RunHost {
   }
 
   #viewOf(key: string, run: Run): WorkflowView {
-    const { kind, ...rest } = statusOf(run.summary, run);
-    return { ...rest, workflow: this.name, key, status: kind === "held" || kind === "undoing" ? kind : "running" };
+    const { kind, ...rest } = statusOf(run.summary, run.held);
+    return { ...rest, workflow: this.plan.name, key, status: kind === "held" || kind === "undoing" ? kind : "running" };
   }
 
-  #summaryOf(key: string): Promise<Summary> {
-    return this.shard.actors.send(streamOf(this.name, key), LOOK, { timeout: Infinity }) as Promise<Summary>;
-  }
-
-  async #waitForEnd(key: string, signal: AbortSignal | undefined): Promise<Summary> {
-    for (;;) {
-      // Nothing would wake it any more.
-      if (this.#isClosed) throw closedError(streamOf(this.name, key), "the entities are closed");
-      const { promise, resolve: wake } = Promise.withResolvers<Summary | undefined>();
-      const waiting = this.#waiting.get(key) ?? new Set();
-      this.#waiting.set(key, waiting.add(wake));
-      const forget = signal && onAbort(signal, () => wake(undefined));
-      let retry: ClockTimer | undefined;
-      try {
-        const summary = await this.#summaryOf(key);
-        if (hasEnded(summary) || signal?.aborted) return summary;
-        const last = await promise;
-        if (last !== undefined && hasEnded(last)) return last;
-      } catch (error) {
-        if (!(error instanceof NotStoredError) || this.#isClosed || signal?.aborted) throw error;
-        // The read was queued behind a commit that the store refused. The workflow continues, and so does the wait.
-        retry = this.clock.schedule(RETRY.minMs, () => wake(undefined));
-        await promise;
-      } finally {
-        retry?.cancel();
-        forget?.();
-        waiting.delete(wake);
-        if (waiting.size === 0) this.#waiting.delete(key);
-      }
-    }
+  #send<R>(key: string, message: JournalMessage): Promise<R> {
+    return this.shard.actors.send(streamOf(this.plan.name, key), message, { timeout: Infinity }) as Promise<R>;
   }
 }
 
-const LOOK = { type: "look" } as AnyMessage;
+const LOOK: JournalMessage = { type: "look" };
 
-/** Whether `result()` can settle. */
-function hasEnded({ end, isOver }: Summary): boolean {
-  return end !== undefined && (end.refusal === undefined || isOver);
-}
-
-function statusOf({ isStarted, isOver, end, done, step, refusal }: Summary, run: Run | undefined): WorkflowStatus {
-  const isFailed = end?.refusal !== undefined;
-  const kind = !isStarted
-    ? "none"
-    : isOver
-    ? isFailed ? "undone" : "done"
-    : run?.held !== undefined
-    ? "held"
-    : isFailed
-    ? "undoing"
-    : "running";
-  const failure = isOver ? undefined : run?.failure;
-  const error = (isOver ? undefined : run?.held?.message) ?? failure?.error ?? end?.refusal?.text ?? refusal;
-  return { kind, done, ...optional("step", step), ...optional("error", error), ...optional("tries", failure?.tries) };
-}
-
-/** An object with this field, or an empty one if the value is undefined. */
-function optional<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
-  return value === undefined ? {} : { [name]: value } as { readonly [P in K]?: V };
-}
+/** What a wait for the end returns when nobody waits for it any more. */
+const NOT_YET: Summary = { isStarted: true, isOver: false, done: 0 };

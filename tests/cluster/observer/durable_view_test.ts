@@ -111,7 +111,7 @@ Deno.test("observer shows workflows under way with their steps, held ones first"
       id: "/order/breaks",
       status: "held",
       step: "reserve",
-      done: 0,
+      done: 1,
       error: "its code has failed: A bug",
       tries: 0,
     },

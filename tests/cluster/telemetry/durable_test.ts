@@ -132,7 +132,7 @@ Deno.test("the steps of a workflow are one trace, in each process that works on 
       ["step reserve", 1, "ok"],
       ["step charge", 1, "failed"],
       ["step charge", 2, "failed"],
-      ["step charge", 1, "rejected"],
+      ["step charge", 3, "rejected"],
       ["undo reserve", 1, "ok"],
     ],
   );

@@ -157,6 +157,7 @@ function whatText({ kind, about }) {
     "projection-incomplete": "projection incomplete",
     "delivery-failed": "delivery failed",
     "scan-failed": "scan failed",
+    "step-failed": "step failed",
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",

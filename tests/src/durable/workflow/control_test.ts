@@ -294,7 +294,7 @@ test("a step that was given up just before a restart does not fail the next roun
       let commits = 0;
       world.store.fault = () => commits++ > 0 ? "full" : undefined;
       throw new Error("No answer");
-    }, { tries: 1 });
+    }, { tries: 1 }).catch(String);
     return await again(2);
   };
   await live(code, (job, clock) => job.start(1).then(() => clock.advance(1)), world);

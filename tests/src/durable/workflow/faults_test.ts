@@ -234,13 +234,13 @@ test("a person settles a step whose result cannot be kept, and an undo that is r
     await clock.advance(1_000);
     assertEquals([...entities.held(Jobs)], [{
       key: "a",
-      error: 'the result of "load" has 2000002 characters: the limit is 1048576',
+      error: 'Cannot store the result of "load" of 2000002 characters: the limit is 1048576',
     }]);
     assertEquals([await job.skip("charge"), await job.skip("load", "a file")], [false, true]);
     await clock.advance(1_000);
     assertEquals(await job.status(), {
       kind: "held",
-      step: "charge",
+      step: "load",
       done: 2,
       error: '"load" cannot be undone: It is too late',
     });
@@ -425,12 +425,23 @@ test("steps have any names, and no two the same", async () => {
 
 test("what makes no sense is refused with a reason", async () => {
   const cases: readonly [code: Code, error: string][] = [
-    [(_, { step }) => step("a", "oops" as never), 'Cannot do "a": the second argument is no function'],
+    [
+      (_, { step }) => step("a", "oops" as never),
+      'Cannot run the step "a": its second argument and its undo must be functions',
+    ],
     [(_, { step }) => step("a", () => 1, { tries: 0 }), 'Cannot try "a" 0 times: tries must be >= 1'],
     [(_, { step }) => step("a", () => 1, { timeout: NaN }), 'Cannot wait NaN ms for "a": timeout must be > 0'],
     [(_, { sleep }) => sleep("5" as never), 'Cannot use "5" as the time to sleep: it must be a number, not a string'],
-    [(_, { sleep }) => sleep(Infinity), "Cannot sleep for Infinity ms: it must be finite and >= 0"],
-    [(_, { receive }) => receive("note", { timeout: -1 }), 'Cannot wait -1 ms for "note": timeout must be >= 0'],
+    [(_, { sleep }) => sleep(Infinity), "Cannot use Infinity as the time to sleep: it must be a finite number of ms"],
+    [
+      (_, { receive }) => receive("note", { timeout: NaN }),
+      "Cannot use NaN as timeout: it must be a finite number of ms",
+    ],
+    [(_, { receive }) => receive([]), "Cannot receive []: pass a message type, or a non-empty list of them"],
+    [
+      (_, { receive }) => receive("note", { match: { text: undefined as never } }),
+      'Cannot receive "note": match.text is undefined',
+    ],
     [
       () => Promise.resolve(new Map()),
       "Cannot store its result: it is an object of the class Map, which JSON cannot carry; convert it to plain data",
@@ -449,11 +460,11 @@ test("what makes no sense is refused with a reason", async () => {
   }
   await live(async (_, { receive }) => (await receive("note", { timeout: Infinity }))?.text, async (job, clock) => {
     const large = "x".repeat(2_000_000);
-    await assertRejects(() => job.start(large), RangeError, "Cannot take the input of 2000002 characters");
+    await assertRejects(() => job.start(large), RangeError, "Cannot store the input of 2000002 characters");
     await assertRejects(() => job.start(new Date()), TypeError, "Cannot store the input");
     await job.start(1);
-    await assertRejects(() => job.send({ type: "note", text: large }), RangeError, "Cannot take the message");
-    await assertRejects(() => job.send(undefined as never), TypeError, "no message");
+    await assertRejects(() => job.send({ type: "note", text: large }), RangeError, "Cannot store the message");
+    await assertRejects(() => job.send(undefined as never), TypeError, "must be an object");
     await job.retry();
     await clock.advance(1_000);
     await job.send({ type: "note", text: "hello" });
@@ -487,7 +498,8 @@ test("code that is not needed any more leaves its place, so that the others keep
   await live(third!, async (_, clock, entities) => {
     await clock.advance(2_000);
     assertEquals(await at(entities, "b").result(), "second");
-    const error = "the code that it was begun with was taken out of `older`";
+    const error = 'it runs version "0", but this process has only "1", "2": add that version to older, ' +
+      "or call retry({ version }) or terminate()";
     assertEquals([...entities.held(Jobs)], [{ key: "a", error }]);
   }, { ...world, options: { older: [second, undefined] } });
 });

@@ -81,7 +81,10 @@ test("code that waits for anything but a step is held before it does anything mo
     await wait();
     return await step("b", () => done.push("b"));
   });
-  assertEquals(outside, "held: its code waits for something that is no step");
+  assertEquals(
+    outside,
+    "held: its code awaits a promise outside step(), sleep() and receive(): move that call into a step",
+  );
   const within = await endOf(async (_, { step }) => {
     await step("a", async () => {
       await wait();
@@ -104,7 +107,7 @@ test("a failure between steps, and a result that cannot be kept, hold the workfl
     ],
     [
       async (_, { step }) => await step("a", () => "x".repeat(10_000_000)),
-      'held: the result of "a" has 10000002 characters: the limit is 1048576',
+      'held: Cannot store the result of "a" of 10000002 characters: the limit is 1048576',
     ],
     [async (_, { step }) => {
       await step("a", () => 1, {

@@ -1,0 +1,146 @@
+/**
+ * The messages that a step sends to durable actors. Each gets an idempotency key that every try repeats, so it is
+ * handled once, and later tries get its stored reply. A read gets a new key after a try that has changed no actor.
+ * @module
+ */
+
+import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import { isRejection } from "../../errors.ts";
+import type { AnyMessage } from "../../message.ts";
+import { isKeyConflict, unwrapRead } from "../actor/answers.ts";
+import { Delivery, type Origin } from "../actor/delivery.ts";
+import { type EntityRef, KeyedRef } from "../entity_ref.ts";
+import type { Mailboxes, Routes } from "../host/routes.ts";
+import { checkKey, type Entity } from "../kind.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
+import { HeldError } from "./errors.ts";
+import type { Tries } from "./history.ts";
+
+/** The task whose try sends. */
+export interface Sender {
+  readonly step: string;
+  readonly idempotencyKey: string;
+  /** What is known of its earlier tries. */
+  readonly tries: Tries;
+  /** Stores more of that. */
+  note(tries: Tries): Promise<unknown>;
+  /** Remembers an idempotency record, to delete it when the task has ended. */
+  keep(id: AnsweredId): void;
+}
+
+/** The sends of one try. */
+export class Sends implements Mailboxes {
+  readonly #routes: Routes;
+  readonly #sender: Sender;
+  readonly #spoil: (error: HeldError) => void;
+  /** How many messages of a type were sent to an actor. */
+  readonly #counts: Map<string, number> = new Map();
+  /** The name of each message that is the same in all tries, by its idempotency record. */
+  readonly #names: Map<string, string> = new Map();
+  /** The messages that have changed nothing. */
+  readonly #reads: { readonly name: string; readonly id: AnsweredId }[] = [];
+  #hasChanged = false;
+  /** Later messages wait for this, so that they keep their order. */
+  #noting: Promise<unknown> | undefined;
+  #isOver = false;
+
+  /** `spoil` makes the try end with an error, whatever its code does. */
+  constructor(routes: Routes, sender: Sender, spoil: (error: HeldError) => void) {
+    this.#spoil = spoil;
+    this.#routes = routes;
+    this.#sender = sender;
+  }
+
+  /** The address of a durable actor. */
+  at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M> {
+    const stream = streamOf(kind.name, checkKey(key));
+    return KeyedRef.of<M>({ to: () => this }, stream, (type) => this.#idOf(type, stream));
+  }
+
+  /** Refuses further sends, because the step's idempotency records may be deleted from now on. */
+  close(): void {
+    this.#isOver = true;
+  }
+
+  /** What to store after this try has failed, and the idempotency records that no later try will use. */
+  afterFailure(): { readonly tries: Tries; readonly spent: readonly AnsweredId[] } {
+    const { sent = 0, renewals } = this.#sender.tries;
+    const count = this.#names.size;
+    // An earlier try that got further may have changed an actor because of what it read.
+    if (this.#reads.length < count || count < sent) return { tries: { sent: Math.max(sent, count) }, spent: [] };
+    const renewed = Object.fromEntries(this.#reads.map(({ name }) => [name, (renewals?.[name] ?? 0) + 1]));
+    return {
+      tries: { sent: undefined, renewals: { ...renewals, ...renewed } },
+      spent: this.#reads.map(({ id }) => id),
+    };
+  }
+
+  async send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
+    const { message: content, origin } = message as Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
+    const noting = this.#beforeSend();
+    if (noting !== undefined) await noting;
+    this.#checkOpen(stream);
+    const read = () =>
+      this.#reads.push({ name: this.#names.get(`${origin.id} ${stream}`)!, id: { stream, id: origin.id } });
+    try {
+      const delivery = new Delivery(content, { ...origin, marksReads: true });
+      const { isRead, reply } = unwrapRead(await this.#routes.to(stream).send(stream, delivery, options));
+      if (isRead) read();
+      else this.#hasChanged = true;
+      return reply;
+    } catch (error) {
+      if (isKeyConflict(error)) this.#spoil(conflictError(this.#sender.step, `"${content.type}" to /${stream}`));
+      else if (isRejection(error)) read();
+      throw error;
+    }
+  }
+
+  async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    const noting = this.#beforeSend();
+    if (noting !== undefined) await noting;
+    this.#checkOpen(stream);
+    return await this.#routes.to(stream).doSend(stream, message, options);
+  }
+
+  trySend(stream: string, message: AnyMessage): TrySendResult {
+    this.#beforeSend();
+    return this.#routes.to(stream).trySend(stream, message);
+  }
+
+  /**
+   * Stores that a message follows reads. If the process then dies, and the next try fails before it gets this far, it
+   * must not take the step for one that has changed nothing.
+   */
+  #beforeSend(): Promise<unknown> | undefined {
+    const sent = this.#names.size;
+    if (this.#reads.length > 0 && !this.#hasChanged && sent > (this.#sender.tries.sent ?? 0)) {
+      this.#noting = this.#sender.note({ sent });
+    }
+    return this.#noting;
+  }
+
+  /** The idempotency key for the next message of a type to an actor. */
+  #idOf(type: string, stream: string): string {
+    this.#checkOpen(stream);
+    const count = (this.#counts.get(`${type} ${stream}`) ?? 0) + 1;
+    this.#counts.set(`${type} ${stream}`, count);
+    const name = `${count} ${type} ${stream}`;
+    const renewals = this.#sender.tries.renewals?.[name];
+    const id = `${type} ${this.#sender.idempotencyKey} ${count}${renewals === undefined ? "" : `.${renewals}`}`;
+    this.#names.set(`${id} ${stream}`, name);
+    this.#sender.keep({ stream, id });
+    return id;
+  }
+
+  #checkOpen(stream: string): void {
+    if (this.#isOver) throw new TypeError(`Cannot send to /${stream}: this try of "${this.#sender.step}" is over`);
+  }
+}
+
+/** Why a step is held whose message differs from the one that has already been handled. */
+export function conflictError(step: string, message: string): HeldError {
+  return new HeldError(
+    `the step "${step}" sent ${message} with other content than an earlier try, which may have taken effect: ` +
+      "compute what varies, such as the time, in an earlier step, and settle this one with skip()",
+  );
+}

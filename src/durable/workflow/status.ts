@@ -1,0 +1,44 @@
+/**
+ * What users are shown of a workflow.
+ * @module
+ */
+
+import type { Hold, Summary } from "./history.ts";
+import type { WorkflowStatus } from "./kind.ts";
+import { textOfRefusal } from "./refusal.ts";
+
+/** Whether `result()` can settle. */
+export function hasResult({ end, isOver }: Summary): boolean {
+  return end !== undefined && (end.refusal === undefined || isOver);
+}
+
+/** The status of a workflow. `held` may be newer than the summary. */
+export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStatus {
+  const { isOver, end, done, cancel, failure, version, isTerminated } = summary;
+  const hold = isOver ? undefined : held;
+  const ending = end?.refusal && textOfRefusal(end.refusal);
+  const step = hold?.step ?? (hold === undefined ? failure?.step : undefined) ?? summary.step;
+  return {
+    kind: kindOf(summary, held),
+    done,
+    ...optional("step", step),
+    ...optional("error", hold?.error ?? failure?.error ?? ending ?? cancel ?? summary.refusal),
+    ...optional("tries", hold === undefined ? failure?.tries : undefined),
+    ...optional("version", typeof version === "string" ? version : undefined),
+    ...optional("isTerminated", isTerminated),
+  };
+}
+
+/** The `kind` of the status of a workflow. */
+export function kindOf({ isStarted, isOver, end, cancel }: Summary, held: Hold | undefined): WorkflowStatus["kind"] {
+  const isUndone = end?.refusal !== undefined || cancel !== undefined;
+  if (!isStarted) return "none";
+  if (isOver) return isUndone ? "undone" : "done";
+  if (held !== undefined) return "held";
+  return isUndone ? "undoing" : "running";
+}
+
+/** An object with this field, or an empty one if the value is undefined. */
+export function optional<K extends string, V>(name: K, value: V | undefined): { readonly [P in K]?: V } {
+  return value === undefined ? {} : { [name]: value } as { readonly [P in K]?: V };
+}

@@ -1,0 +1,174 @@
+/**
+ * One try of a step or an undo: its context, its time limit, and its place among the steps that may run at a time.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../clock.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
+import type { Routes } from "../host/routes.ts";
+import type { HeldError } from "./errors.ts";
+import type { StepContext } from "./kind.ts";
+import { type Sender, Sends } from "./sends.ts";
+
+/** As much of `AsyncLocalStorage` as is used here. */
+interface AsyncVariable<T> {
+  run<R>(value: T, act: () => R): R;
+  getStore(): T | undefined;
+}
+
+/** The web has no async context yet. Without one, a step keeps its permit while it waits for a workflow. */
+function newAsyncVariable<T>(): AsyncVariable<T> {
+  type Hooks = { readonly AsyncLocalStorage: new () => AsyncVariable<T> };
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  const hooks = process?.getBuiltinModule?.("node:async_hooks") as Hooks | undefined;
+  return hooks === undefined ? { run: (_, act) => act(), getStore: () => undefined } : new hooks.AsyncLocalStorage();
+}
+
+/** Made by the first try, so that programs without workflows do not load the module. */
+let running: AsyncVariable<Try> | undefined;
+
+/** What a try needs. */
+export interface TryHost {
+  readonly routes: Routes;
+  readonly clock: Clock;
+  /** Limits concurrent steps. */
+  readonly permits: Semaphore;
+}
+
+/** The task to which a try belongs. */
+export interface TryOwner extends Sender {
+  /** The try waits for a workflow, and has given its permit back meanwhile. */
+  idles(): void;
+}
+
+/** A try that has taken a permit, and keeps it until `close`. */
+export class Try {
+  readonly #host: TryHost;
+  readonly #owner: TryOwner;
+  #sends: Sends | undefined;
+  #controller: AbortController | undefined;
+  #abortedBy: { readonly reason: Error } | undefined;
+  #reject: ((reason: Error) => void) | undefined;
+  #timer: ClockTimer | undefined;
+  #fault: HeldError | undefined;
+  #hasPermit = true;
+  /** For how many workflows it waits. */
+  #waits = 0;
+  #isOver = false;
+
+  constructor(host: TryHost, owner: TryOwner) {
+    this.#host = host;
+    this.#owner = owner;
+  }
+
+  /** The try whose code is running, if the runtime can tell. */
+  static get current(): Try | undefined {
+    const found = running?.getStore();
+    return found === undefined || found.#isOver ? undefined : found;
+  }
+
+  /** What it has sent to durable actors, if anything. */
+  get sends(): Sends | undefined {
+    return this.#sends;
+  }
+
+  /** The rule that its code has broken, if any. */
+  get fault(): HeldError | undefined {
+    return this.#fault;
+  }
+
+  /** Created on first use: most steps do not need it, and it costs more than many of them. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#abortedBy !== undefined) this.#controller.abort(this.#abortedBy.reason);
+    }
+    return this.#controller.signal;
+  }
+
+  /** Calls the step's code. If that returns a promise, so does this, which also rejects on `abort` or the timeout. */
+  run(code: (ctx: StepContext) => unknown, timeoutMs: number): unknown {
+    const context = new UserContext(this, this.#owner.idempotencyKey, (kind, key) => this.#sendsNow().at(kind, key));
+    const promise = (running ??= newAsyncVariable()).run(this, () => code(context)) as PromiseLike<unknown> | undefined;
+    if (typeof promise?.then !== "function") return promise;
+    return new Promise((resolve, reject) => {
+      this.#reject = reject;
+      promise.then(resolve, reject);
+      if (this.#abortedBy !== undefined) reject(this.#abortedBy.reason);
+      if (timeoutMs === Infinity) return;
+      const expire = () => this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
+      this.#timer = this.#host.clock.schedule(timeoutMs, expire);
+    });
+  }
+
+  /** Aborts the signal, and stops waiting for the code. */
+  abort(reason: Error): void {
+    this.#abortedBy = { reason };
+    this.#controller?.abort(reason);
+    this.#reject?.(reason);
+  }
+
+  /** Makes this error the outcome, even if the code catches it. */
+  spoil(error: HeldError): void {
+    this.#fault ??= error;
+  }
+
+  /** Waits for another workflow without a permit, which the steps of that workflow may need. */
+  async idle<T>(waiting: Promise<T>): Promise<T> {
+    this.#waits++;
+    this.#releasePermit();
+    this.#owner.idles();
+    try {
+      return await waiting;
+    } finally {
+      if (--this.#waits === 0 && !this.#isOver) await this.#regainPermit();
+    }
+  }
+
+  /** Ends the try. Its code may go on, but can send nothing more. */
+  close(): void {
+    this.#isOver = true;
+    this.#timer?.cancel();
+    this.#sends?.close();
+    this.#releasePermit();
+  }
+
+  async #regainPermit(): Promise<void> {
+    await this.#host.permits.acquire();
+    if (this.#hasPermit || this.#waits > 0 || this.#isOver) this.#host.permits.release();
+    else this.#hasPermit = true;
+  }
+
+  #releasePermit(): void {
+    if (this.#hasPermit) this.#host.permits.release();
+    this.#hasPermit = false;
+  }
+
+  #sendsNow(): Sends {
+    this.#sends ??= new Sends(this.#host.routes, this.#owner, (error) => this.spoil(error));
+    if (this.#isOver) this.#sends.close();
+    return this.#sends;
+  }
+}
+
+/** The argument of a step. All its members are own properties, so that it can be destructured and spread. */
+class UserContext implements StepContext {
+  // Shared by all instances. A getter in an object literal would keep the whole run alive until a major collection.
+  static readonly #lazySignal: PropertyDescriptor = {
+    enumerable: true,
+    get(this: UserContext): AbortSignal {
+      return this.#source.signal;
+    },
+  };
+  declare readonly signal: AbortSignal;
+  readonly idempotencyKey: string;
+  readonly at: StepContext["at"];
+  readonly #source: Try;
+
+  constructor(source: Try, idempotencyKey: string, at: StepContext["at"]) {
+    this.#source = source;
+    this.idempotencyKey = idempotencyKey;
+    this.at = at;
+    Object.defineProperty(this, "signal", UserContext.#lazySignal);
+  }
+}
