@@ -19,18 +19,21 @@ export interface TestClient extends AsyncDisposable {
 }
 
 /** A client of `npm:postgres`. */
-export function postgresJs(url: string, options: { prepare?: boolean; "max_pipeline"?: number } = {}): TestClient {
-  const client = postgres(url, { ...options, backoff: () => 0.5, onnotice: () => {} });
+export function postgresJs(url: string, options: Parameters<typeof postgres>[1] = {}): TestClient {
+  const client = postgres(url, { backoff: () => 0.5, onnotice: () => {}, ...options });
   return { client, run: (text) => client.unsafe(text), [Symbol.asyncDispose]: () => client.end({ timeout: 1 }) };
+}
+
+/** A pool of `npm:pg`. */
+export function pgPool(url: string, options: pg.PoolConfig = {}): TestClient {
+  const client = new pg.Pool({ connectionString: url, ...options });
+  return { client, run: (text) => client.query(text), [Symbol.asyncDispose]: () => client.end() };
 }
 
 /** How each client is made, by the name of its package. */
 export const CLIENTS: Readonly<Record<string, (url: string) => TestClient>> = {
   "npm:postgres": (url) => postgresJs(url),
-  "npm:pg": (url) => {
-    const client = new pg.Pool({ connectionString: url });
-    return { client, run: (text) => client.query(text), [Symbol.asyncDispose]: () => client.end() };
-  },
+  "npm:pg": (url) => pgPool(url),
 };
 
 /** Whether everything is to be tested, and not only what the gate has time for. */

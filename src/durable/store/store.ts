@@ -25,7 +25,7 @@ export interface ProgressOptions {
   /** Aborts the operation. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called periodically with the total so far: actors for {@linkcode SqliteStore.compact}, lines for `import`, and 4 KB
+   * Called periodically with the total so far: actors for `compact`, lines for `import`, and 4 KB
    * pages for {@linkcode SqliteStore.backup}.
    */
   readonly onProgress?: ((done: number) => void) | undefined;

@@ -7,6 +7,7 @@
 import type { Clock } from "../../../clock.ts";
 import { Delay } from "../../../internal/delay.ts";
 import { Semaphore } from "../../../internal/semaphore.ts";
+import { StoreError } from "../../errors.ts";
 import type { Client, Parameter, Row } from "./client.ts";
 import { Monitor } from "./monitor.ts";
 import { type Answer, type Attempt, type Failed, Pool } from "./pool.ts";
@@ -55,10 +56,10 @@ export interface RunOptions {
 
 /** A connection on which the caller runs a transaction. */
 export interface Session {
-  /** Runs a statement without parameters. Rejects with a `StoreError`. */
-  run(text: string): Promise<readonly Row[]>;
-  /** Closes the connection, which rolls back a transaction that is open. */
-  close(): void;
+  /** Runs a statement. Rejects with a `StoreError`. */
+  run(text: string, parameters?: readonly Parameter[]): Promise<readonly Row[]>;
+  /** Rolls the transaction back, and gives up the connection. It can be called again, and never rejects. */
+  close(): Promise<void>;
 }
 
 /** Runs statements with time-outs and retries. */
@@ -126,19 +127,23 @@ export class Database {
   async session(action: string): Promise<Session> {
     const connection = await this.#pool.connect(true);
     if ("fault" in connection) throw this.errorOf(action, connection.fault);
-    const { timeoutMs } = this.#options;
+    const limits = { isPrepared: false, timeoutMs: this.#options.timeoutMs };
+    let running: Promise<Answer> | undefined;
+    let closing: Promise<void> | undefined;
+    const close = async (): Promise<void> => {
+      const fault = (await running)?.fault;
+      if (fault !== undefined) connection.destroy();
+      else await this.#pool.runLast(connection, { text: "rollback", parameters: [], ...limits });
+    };
     return {
-      run: async (text) => {
-        const { rows, fault } = await this.#pool.run(connection, {
-          text,
-          parameters: [],
-          isPrepared: false,
-          timeoutMs,
-        });
+      run: async (text, parameters = []) => {
+        // The connection may be somebody else's by now.
+        if (closing !== undefined) throw new StoreError("closed", `Cannot ${action} in ${this.name}: it has ended`);
+        const { rows, fault } = await (running = this.#pool.run(connection, { text, parameters, ...limits }));
         if (rows === undefined) throw this.errorOf(action, fault);
         return rows;
       },
-      close: () => connection.destroy(),
+      close: () => closing ??= close(),
     };
   }
 

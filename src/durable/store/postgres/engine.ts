@@ -12,7 +12,7 @@ import { Batcher } from "./batcher.ts";
 import type { Row } from "./client.ts";
 import type { ShardCommit } from "./commit_arguments.ts";
 import { Commits } from "./commits.ts";
-import type { Database, Lane } from "./database.ts";
+import type { Database, Lane, Session } from "./database.ts";
 import { tidy } from "./housekeeping.ts";
 import type { Answer } from "./pool.ts";
 import type { ReadFields, ReadName, ReadRequests } from "./read_function.ts";
@@ -43,6 +43,7 @@ export class PostgresEngine implements SharedStore {
   readonly #database: Database;
   readonly #schema: string;
   readonly #underWay: Set<Promise<unknown>> = new Set();
+  readonly #sessions: Set<Session> = new Set();
   #closed: StoreError | undefined;
   readonly #requests: Requests;
   readonly #commits: Commits;
@@ -163,11 +164,25 @@ export class PostgresEngine implements SharedStore {
     return this.#track(() => this.#database.writeLong(inSchema(text, this.#schema), parameters));
   }
 
+  /** Takes a connection for a long transaction. Closing the store ends it. */
+  session(action: string): Promise<Session> {
+    return this.#track(async () => {
+      const opened = await this.#database.session(action);
+      const session: Session = {
+        run: (text, parameters) => opened.run(inSchema(text, this.#schema), parameters),
+        close: () => opened.close().then(() => void this.#sessions.delete(session)),
+      };
+      this.#sessions.add(session);
+      return session;
+    });
+  }
+
   /** Refuses new calls, and resolves when all pending ones have finished. */
   async close(): Promise<void> {
     this.#closed ??= new StoreError("closed", `Cannot use ${this.name}: the store is closed`);
     await this.#database.stopRetrying();
     await Promise.allSettled(this.#underWay);
+    await Promise.all(this.#sessions.values().map((session) => session.close()));
     this.#database.leave();
   }
 

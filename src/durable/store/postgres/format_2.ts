@@ -60,7 +60,8 @@ create index run_unfinished on cinema.run(shard, status, started_at, stream) whe
 -- It advances with "position" in commits that keep "run" up to date. Nodes of format 1 and imports leave it behind.
 alter table cinema.shard add column indexed bigint not null default 0;
 
--- Imports.
+-- Imports. A cursor below 0 was imported, and may be in a kind that its projection does not follow.
+create index cursor_imported on cinema.cursor(projection) where id < 0;
 alter table cinema.incoming add column tries int not null default 0;
 
 ${DURABLE_FUNCTION}

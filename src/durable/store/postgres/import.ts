@@ -3,17 +3,19 @@
  * @module
  */
 
+import { ignore } from "../../../internal/ignore.ts";
 import { StoreError } from "../../errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import { type IncomingRow, newLineReader } from "../exported_lines.ts";
 import { readImport } from "../import_source.ts";
-import { shardOf } from "../shard_of.ts";
 import { newClaimId } from "../store.ts";
-import { keyOf, kindOf } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresEngine } from "./engine.ts";
+import { shardIdOf } from "./housekeeping.ts";
 import * as sql from "./statements.ts";
 import { storeError } from "./store_error.ts";
+
+const REMOVED_LATER = "A later import removes staged lines that are over a day old";
 
 /** What an import needs. */
 export interface ImportOptions {
@@ -37,8 +39,6 @@ export async function importLines(
   const rows: IncomingRow[] = [];
   let length = 0;
   const reader = newLineReader((row) => {
-    // Projections start over, because the export does not record which kinds they follow.
-    if (row[1] === "projection") return;
     rows.push(row);
     length += row[8]?.length ?? 0;
   });
@@ -59,13 +59,13 @@ export async function importLines(
     if (rows.length > 0) await add();
     await takeIn(engine, id, action);
   } catch (error) {
-    await engine.ask("forget lines", sql.DROP_LINES, id).catch(isRemovedLater);
+    await engine.ask("remove staged lines", sql.DROP_LINES, id).catch(ignore(REMOVED_LATER));
     signal.throwIfAborted();
     // The line reader throws "Invalid" for a malformed line.
     if (!(error instanceof Error) || error.name !== "Invalid") throw error;
     throw new StoreError("invalid", `${action}: ${error.message}`, { cause: error });
   } finally {
-    await engine.ask("forget lines", sql.DROP_LINES, markOf(id)).catch(isRemovedLater);
+    await engine.ask("remove staged lines", sql.DROP_LINES, markOf(id)).catch(ignore(REMOVED_LATER));
   }
 }
 
@@ -100,12 +100,9 @@ async function takeIn(engine: PostgresEngine, id: string, action: string): Promi
 function columnsOf(rows: readonly IncomingRow[], shards: number): (string | number)[][] {
   const columns: (string | number)[][] = Array.from({ length: 12 }, () => []);
   for (const [line, part, stream, name, seq, version, at, until, text, more, , tries] of rows) {
-    const shard = `${kindOf(stream)}/${shardOf(keyOf(stream), shards)}`;
+    const shard = part === "projection" ? "" : shardIdOf(stream, shards);
     const values = [line, part, shard, stream, name, seq, version ?? 0, at ?? 0, until ?? 0, text ?? "", more ?? ""];
     for (const [index, value] of [...values, tries ?? 0].entries()) columns[index]!.push(value);
   }
   return columns;
 }
-
-/** Ignores a failed cleanup: a later import removes staged lines that are over a day old. */
-function isRemovedLater(): void {}

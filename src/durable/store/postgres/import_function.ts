@@ -27,7 +27,7 @@ begin
   perform from cinema.incoming where import = this_import order by line limit 1 for update;
   select name into wrong from cinema.node where heard_at > now() - interval '${LEASE_MS} ms' limit 1;
   if found then
-    raise exception 'the node % uses the store', wrong.name using errcode = '${LOCKED}';
+    raise exception 'the node % is using the store: stop all nodes first', wrong.name using errcode = '${LOCKED}';
   end if;
   select max(line) as line, part into wrong from cinema.incoming where import = this_import and part <> 'tell'
     group by part, stream, name, seq having count(*) > 1 limit 1;
@@ -62,8 +62,12 @@ begin
       + row_number() over (partition by stream order by line) - 1, version, text
     from cinema.incoming as i where import = this_import and part = 'release'
       and not exists (select from cinema.release where kind = i.stream and id = i.name);
-  -- All other lines belong to a shard.
   delete from cinema.incoming where import = this_import and part = 'release';
+  -- Projections start over. Until one moves and so shows which kind it follows, it holds back the events of all.
+  with projections as (delete from cinema.incoming where import = this_import and part = 'projection' returning name)
+  insert into cinema.cursor select shard, name, -1 from projections,
+    (select distinct shard from cinema.incoming where import = this_import and part = 'event') as shards
+    on conflict do nothing;
   insert into cinema.shard select distinct shard, 0, '', 0, null from cinema.incoming where import = this_import
     on conflict do nothing;
   perform from cinema.shard where shard in (select shard from cinema.incoming where import = this_import)

@@ -83,7 +83,8 @@ const READS: Readonly<Record<ReadName, Read>> = {
   },
   cursor: {
     request: "shard text, projection text",
-    query: "select json_build_array(id), '' from cinema.cursor where shard = r.shard and projection = r.projection",
+    query:
+      "select json_build_array(greatest(id, 0)), '' from cinema.cursor where shard = r.shard and projection = r.projection",
   },
   nextTimer: {
     request: "shard text, now bigint",

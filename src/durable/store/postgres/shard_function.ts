@@ -87,6 +87,12 @@ begin
         where r.claim is null or (coalesce(r.timeline = ${TIMELINE}, true)
           and exists (select from cinema.shard where shard = r.shard and claim = r.claim and position >= r.position))
         on conflict (shard, projection) do update set id = excluded.id where c.id < excluded.id;
+      -- An import cannot tell which kind a projection follows. Now that is known.
+      if exists (select from cinema.cursor where projection = r.projection and id < 0) then
+        delete from cinema.cursor
+          where projection = r.projection and id < 0 and split_part(shard, '/', 1) <> split_part(r.shard, '/', 1);
+        update cinema.cursor set id = 0 where projection = r.projection and id < 0;
+      end if;
     when 'markIndexed' then
       update cinema.shard set indexed = position where shard = r.shard and epoch = r.epoch and claim = r.claim;
     when 'compact' then

@@ -5,11 +5,13 @@
 
 import { systemClock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
-import type { Backend, ProgressOptions, Store } from "../store.ts";
+import { type Backend, type Compaction, compactionOf, type ProgressOptions, type Store } from "../store.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
 import { checkClient, clientFrom } from "./client_check.ts";
 import { Database } from "./database.ts";
 import { PostgresEngine } from "./engine.ts";
+import { exportStream } from "./export.ts";
+import { compact } from "./housekeeping.ts";
 import { importLines } from "./import.ts";
 import {
   checkTables,
@@ -127,7 +129,27 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * Imports the output of {@linkcode SqliteStore.export}, all or nothing. Actors that already have data in the store
+   * Streams a consistent snapshot of the store as JSON lines while the store is in use. Both this store and a
+   * `SqliteStore` can import it. The consumer sets the pace. Until the stream ends or is cancelled it keeps a connection
+   * and a transaction, which holds back the server's vacuum, so save it locally before you send it over a slow network.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres@^4.3.0";
+   * import { PostgresStore } from "@cinema/cinema/durable";
+   *
+   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using store = await PostgresStore.open(sql);
+   * const file = await Deno.open("shop.jsonl", { write: true, createNew: true });
+   * await store.export().pipeTo(file.writable);
+   * ```
+   */
+  export(): ReadableStream<Uint8Array<ArrayBuffer>> {
+    return exportStream(() => this.#engine.session("export the store"), this.#closed.signal);
+  }
+
+  /**
+   * Imports the export of either store, all or nothing. Actors that already have data in the store
    * are never overwritten, and projections start again from the first event. Call it before any `Entities` use the
    * store.
    *
@@ -148,10 +170,17 @@ export class PostgresStore implements Store {
    * ```
    */
   async import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
-    const { signal, onProgress } = options;
-    const closed = this.#closed.signal;
-    const ended = signal === undefined ? closed : AbortSignal.any([closed, signal]);
-    await importLines(this.#engine, lines, { signal: ended, onProgress });
+    await importLines(this.#engine, lines, { signal: this.#endedBy(options.signal), onProgress: options.onProgress });
+  }
+
+  /**
+   * Deletes events that a snapshot covers and that every projection has processed, while the store is in use. States
+   * are preserved, but their history is lost. Aborting keeps the work done so far. One process can do it for a whole
+   * cluster, without `Entities`. The server's vacuum then makes the space available again.
+   */
+  async compact(options: ProgressOptions = {}): Promise<Compaction> {
+    await compact(this.#engine, this.#endedBy(options.signal), options.onProgress);
+    return await compactionOf(this.#engine);
   }
 
   /** Closes the store once all pending writes have finished. The client stays open. Calling it again does nothing. */
@@ -163,5 +192,10 @@ export class PostgresStore implements Store {
   /** Closes. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** Aborts with `signal`, or when the store is closed. */
+  #endedBy(signal: AbortSignal | undefined): AbortSignal {
+    return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
   }
 }

@@ -1,0 +1,191 @@
+/**
+ * Exports a PostgreSQL store from one snapshot, a few megabytes at a time.
+ * @module
+ */
+
+import { ignore } from "../../../internal/ignore.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
+import { ExportWriter } from "../export_writer.ts";
+import { kindOf } from "../turn.ts";
+import { arrayOf } from "./arrays.ts";
+import type { Session } from "./database.ts";
+
+/** Bytes of a text that comes with its row. Larger ones are read afterwards, as many as fit into a page. */
+const SMALL_BYTES = 4_096;
+
+/** Beyond every event id. */
+const LAST_ID = Number.MAX_SAFE_INTEGER;
+
+/** Rows that become lines. */
+interface Selection {
+  readonly table: string;
+  /** The small columns. */
+  readonly fields: string;
+  /** The one column that may be large. */
+  readonly text: string;
+  /** Selects the rows of the table, as `t`, in their order. */
+  readonly from: string;
+  readonly parameters?: readonly string[];
+}
+
+/** How far a projection has come in each shard that it has a cursor for. */
+type Cursors = Map<string, number>;
+
+/** The export of what a session reads, in pieces that end with a line. The snapshot is taken for the first one. */
+async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
+  const writer = new ExportWriter();
+  await session.run("begin isolation level repeatable read read only");
+  const shards = (await session.run("select shard from cinema.shard order by shard")).map(([shard]) => `${shard}`);
+  yield writer.start();
+  for (const part of ["state", "snapshot"] as const) {
+    yield* linesOf<[string, number, number, string]>(
+      session,
+      whole(part, "stream, seq, version, missing", "stream"),
+      ([stream, seq, version, missing], text) => writer.state(part, stream, { seq, version, missing, text }),
+    );
+  }
+  yield* linesOf<[string, string, string, number, number]>(
+    session,
+    whole("answered", "stream, id, content, at, until", "stream, id", "answer"),
+    ([stream, id, content, at, until], answer) => writer.answered(stream, { id, content, at, until, answer }),
+  );
+  yield* linesOf<[string, string, number, number, number]>(
+    session,
+    whole("timer", "stream, name, due_at, version, tries", "stream, name"),
+    ([stream, name, dueAt, version, tries], text) => writer.timer(stream, { name, dueAt, version, tries, text }),
+  );
+  yield* historyOf(session, writer, shards);
+  yield* linesOf<[string, number, number, number]>(
+    session,
+    whole("tell", "target, version, tries, at", "shard, position, n"),
+    ([target, version, tries, at], text) => writer.tell({ target, version, tries, at, text }),
+  );
+  yield writer.end();
+}
+
+/**
+ * The events, and between them the projections. A projection has a cursor in each shard but only one line, so the
+ * events that it has processed come first, from all shards. Where no order suits two projections, one of them will get
+ * some events again; none misses any.
+ */
+async function* historyOf(session: Session, writer: ExportWriter, shards: readonly string[]): AsyncGenerator<string> {
+  const projections = await projectionsOf(session);
+  let after = shards.map(() => 0);
+  for (let at = 0; at <= projections.length; at++) {
+    const later = projections.slice(at).map(([, cursors]) => processedIn(shards, cursors));
+    const upTo = shards.map((_, index) => Math.min(LAST_ID, ...later.map((ids) => ids[index]!)));
+    const events: Selection = {
+      table: "event",
+      fields: "stream, seq, version, name, at",
+      text: "text",
+      from: `unnest($1::text::text[], $2::text::bigint[], $3::text::bigint[]) as r(shard, after, up_to),
+        lateral (select ctid, * from cinema.event where shard = r.shard and id > r.after and id <= r.up_to
+          order by id offset 0) as t`,
+      parameters: [shards, after, upTo].map(arrayOf),
+    };
+    yield* linesOf<[string, number, number, string, number]>(
+      session,
+      events,
+      ([stream, seq, version, name, at], text) => writer.event(stream, { seq, version, name, at, text }),
+    );
+    if (at < projections.length) yield writer.projection(projections[at]![0]);
+    after = upTo;
+  }
+}
+
+/** The projections, from the one that is furthest behind. */
+async function projectionsOf(session: Session): Promise<readonly [name: string, Cursors][]> {
+  const rows = await session.run(
+    `select projection, shard, greatest(id, 0) from cinema.cursor
+    order by sum(id) over (partition by projection), projection`,
+  );
+  return [...Map.groupBy(rows, ([name]) => `${name}`)].map((
+    [name, cursors],
+  ) => [name, new Map(cursors.map(([, shard, id]) => [`${shard}`, Number(id)]))]);
+}
+
+/** For each shard, the id up to which a projection needs no event: all of them, in a kind that it does not follow. */
+function processedIn(shards: readonly string[], cursors: Cursors): readonly number[] {
+  const kinds = new Set(cursors.keys().map(kindOf));
+  return shards.map((shard) => cursors.get(shard) ?? (kinds.has(kindOf(shard)) ? 0 : LAST_ID));
+}
+
+function whole(table: string, fields: string, order: string, text = "text"): Selection {
+  return { table, fields, text, from: `cinema.${table} as t order by ${order}` };
+}
+
+/** The lines of some rows. */
+async function* linesOf<Fields>(
+  session: Session,
+  { table, fields, text, from, parameters }: Selection,
+  lineOf: (fields: Fields, text: string) => string,
+): AsyncGenerator<string> {
+  await session.run(
+    `declare exported no scroll cursor for select json_build_array(${fields})::text, t.ctid::text, octet_length(${text}),
+      case when octet_length(${text}) <= ${SMALL_BYTES} then ${text} end from ${from}`,
+    parameters,
+  );
+  const large = `select ctid::text, ${text} from cinema.${table} where ctid = any ($1::text::tid[])`;
+  for (let count = PAGE_ROWS; count === PAGE_ROWS;) {
+    const rows = await session.run(`fetch ${PAGE_ROWS} from exported`);
+    count = rows.length;
+    for (const page of pagesOf(rows, (row) => Number(row[2]))) {
+      const places = page.filter((row) => row[3] === null).map((row) => `${row[1]}`);
+      const found = places.length === 0 ? [] : await session.run(large, [arrayOf(places)]);
+      const texts = new Map(found.map(([place, text]) => [place, text]));
+      yield page.map(([fields, place, , text]) => lineOf(JSON.parse(`${fields}`), `${text ?? texts.get(place)}`))
+        .join("");
+    }
+  }
+  await session.run("close exported");
+}
+
+/** Divides rows into pages. Each ends with the row that takes it to `PAGE_LENGTH` bytes. */
+function* pagesOf<T>(rows: readonly T[], bytesOf: (row: T) => number): Generator<readonly T[]> {
+  for (let start = 0; start < rows.length;) {
+    let end = start;
+    for (let bytes = 0; end < rows.length && bytes < PAGE_LENGTH; end++) bytes += bytesOf(rows[end]!);
+    yield rows.slice(start, end);
+    start = end;
+  }
+}
+
+/**
+ * Streams an export at its consumer's pace. Its session ends with it. It fails when `closed` is aborted.
+ *
+ * @param open Begins the session at once, so that the snapshot is not taken only when the consumer starts to read.
+ */
+export function exportStream(
+  open: () => Promise<Session>,
+  closed: AbortSignal,
+): ReadableStream<Uint8Array<ArrayBuffer>> {
+  const encoder = new TextEncoder();
+  let session: Promise<Session>;
+  let pieces: AsyncGenerator<string, undefined>;
+  let abort: () => void;
+  const end = async (): Promise<void> => {
+    closed.removeEventListener("abort", abort);
+    await session.then((opened) => opened.close(), ignore("The stream has failed with this error"));
+  };
+  const read = async (controller: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> => {
+    try {
+      pieces ??= exportOf(await session);
+      const { value } = await pieces.next();
+      if (value !== undefined) return controller.enqueue(encoder.encode(value));
+      await end();
+      controller.close();
+    } catch (error) {
+      await end();
+      controller.error(error);
+    }
+  };
+  return new ReadableStream({
+    start(controller) {
+      session = open();
+      closed.addEventListener("abort", abort = () => controller.error(closed.reason));
+      return read(controller);
+    },
+    pull: read,
+    cancel: end,
+  });
+}

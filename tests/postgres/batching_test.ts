@@ -1,0 +1,130 @@
+// What is asked of many shards at once travels in few statements, and no part of it harms the others.
+
+import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
+import { PAGE_LENGTH } from "../../src/durable/limits.ts";
+import type { SharedShard, SharedStore } from "../../src/durable/store/shared_store.ts";
+import type { Claim } from "../../src/durable/store/store.ts";
+import { batch, event, state, turn } from "../src/durable/engines.ts";
+import { inStore, postgresJs, type Trial } from "./clients.ts";
+
+/** Runs a test with a function that counts the statements of an action. */
+function counting(check: (trial: Trial, count: (act: () => Promise<unknown>) => Promise<number>) => Promise<void>) {
+  let statements = 0;
+  const count = async (act: () => Promise<unknown>): Promise<number> => {
+    statements = 0;
+    await act();
+    return statements;
+  };
+  return inStore((trial) => check(trial, count), { client: (url) => postgresJs(url, { debug: () => statements++ }) });
+}
+
+function taken(store: SharedStore, count: number): Promise<{ shard: SharedShard; claim: Claim; stream: string }[]> {
+  return Promise.all(Array.from({ length: count }, async (_, n) => {
+    const shard = store.shard(`kind${n % 5}`, n);
+    return { shard, claim: (await shard.take("a")).claim!, stream: `kind${n % 5}/${n}` };
+  }));
+}
+
+const answer = { id: "once", content: "", answer: "1", at: 1, until: 9 };
+
+Deno.test("Shards of several kinds are taken, scanned, tidied and released in a statement or two each time", () =>
+  counting(async ({ engine }, count) => {
+    let all: Awaited<ReturnType<typeof taken>> = [];
+    assertEquals(await count(async () => all = await taken(engine, 100)), 1);
+    const each = (act: (one: typeof all[number], n: number) => Promise<unknown>) => count(() => Promise.all(all.map(act)));
+    const written = await each(({ shard, claim, stream }, n) => {
+      const timers = new Map([["t", { name: "t", dueAt: n, text: "{}" }]]);
+      const tells = [{ target: stream, text: `${n}` }];
+      return shard.commit(claim, batch(claim, turn(stream, { state: state(`${n}`), events: [event(1)], timers, tells })));
+    });
+    const read = await each(async ({ shard, stream }, n) => {
+      const [loaded, due, next, tells, cursor, { events }] = await Promise.all([
+        shard.load(stream),
+        shard.dueTimers(n, undefined),
+        shard.nextTimerAt(-1),
+        shard.tells(undefined),
+        shard.cursor("p"),
+        shard.history(`kind${n % 5}`, 0),
+      ]);
+      assertEquals(
+        [loaded.state?.text, due[0]?.stream, next, tells[0]?.text, cursor, events[0]?.stream],
+        [`${n}`, stream, n, `${n}`, 0, stream],
+      );
+    });
+    const moved = await each(({ shard, claim }) => shard.moveCursor("p", 1, claim));
+    const tidied = await each(({ shard }) => shard.tidy(0));
+    const released = await each(({ shard, claim }) => shard.release(claim));
+    assertEquals([written, read, moved, tidied, released], [1, 1, 1, 2, 1]);
+  }));
+
+Deno.test("A duplicate, a refused row and a lost claim cost the other shards of a commit no further statement", () =>
+  counting(async ({ engine }, count) => {
+    const all = await taken(engine, 11);
+    const [duplicate, handled, refused, fenced] = [all[0]!, all[3]!, all[4]!, all[10]!];
+    await duplicate.shard.commit(duplicate.claim, batch(duplicate.claim, turn(duplicate.stream, { answered: answer })));
+    duplicate.claim = { ...duplicate.claim, position: 1 };
+    await fenced.shard.take("b");
+    const extra = new Map<unknown, object>([
+      [duplicate, { answered: answer }],
+      [handled, { handled: { position: 7, n: 0 } }],
+      [refused, { events: [event(1), event(1)] }],
+    ]);
+    const write = (one: typeof all[number], fields: object | undefined) =>
+      one.shard.commit(one.claim, batch(one.claim, turn(one.stream, { state: state("1"), ...fields })));
+    let kinds: string[] = [];
+    const statements = await count(async () => {
+      kinds = (await Promise.all(all.map((one) => write(one, extra.get(one))))).map(({ kind }) => kind);
+    });
+    assertEquals(kinds, ["handled", "stored", "stored", "handled", "refused", ...Array(5).fill("stored"), "fenced"]);
+    // The second one finds out why the claim was lost.
+    assertEquals(statements, 2);
+    for (const [at, { shard, stream }] of all.entries()) {
+      assertEquals((await shard.load(stream)).state !== undefined, kinds[at] === "stored");
+    }
+    for (const one of [duplicate, handled, refused]) assertEquals((await write(one, undefined)).kind, "stored");
+  }));
+
+Deno.test("A value that the server cannot read fails only the commit or read that has it", () =>
+  inStore(async ({ engine }) => {
+    const all = await taken(engine, 3);
+    const streams = all.map(({ stream }, n) => n === 1 ? `${stream}\0` : stream);
+    const commits = all.map(({ shard, claim }, n) =>
+      shard.commit(claim, batch(claim, turn(streams[n]!, { state: state("1") })))
+    );
+    assertEquals((await Promise.all(commits)).map(({ kind }) => kind), ["stored", "refused", "stored"]);
+    const loads = await Promise.allSettled(all.map(({ shard }, n) => shard.load(streams[n]!)));
+    assertEquals(loads.map(({ status }) => status), ["fulfilled", "rejected", "fulfilled"]);
+  }));
+
+Deno.test("Large actors that are read at once arrive in several bounded replies", () =>
+  counting(async ({ engine, run, schema }, count) => {
+    await run(`insert into "${schema}".state select 'k/' || n, n, 0, '', repeat('x', ${PAGE_LENGTH})
+      from generate_series(0, 11) as n`);
+    const shard = engine.shard("k", 0);
+    const statements = await count(async () => {
+      const loaded = await Promise.all(Array.from({ length: 14 }, (_, n) => shard.load(`k/${n}`)));
+      assertEquals(loaded.map(({ state }) => state?.seq), [...Array(12).keys(), undefined, undefined]);
+      assert(loaded.slice(0, 12).every(({ state }) => state!.text.length === PAGE_LENGTH));
+    });
+    assertLess(2, statements);
+    assertLessOrEqual(statements, 4);
+  }));
+
+Deno.test("An idempotency key with half of a surrogate pair finds its answer", () =>
+  inStore(async ({ engine }) => {
+    const { shard, claim, stream } = (await taken(engine, 1))[0]!;
+    await shard.commit(claim, batch(claim, turn(stream, { answered: { ...answer, id: "\ud800" } })));
+    assertEquals((await shard.answered(stream, "\ud800"))?.answer, "1");
+  }));
+
+Deno.test("A claim of another timeline stores nothing, confirms nothing and moves no cursor", () =>
+  inStore(async ({ engine }) => {
+    const { shard, claim, stream } = (await taken(engine, 1))[0]!;
+    const old = { ...claim, timeline: "earlier" };
+    assertEquals((await shard.commit(old, batch(old, turn(stream, { state: state("1") })))).kind, "went-back");
+    assertEquals((await shard.commit(old, batch(old))).kind, "went-back");
+    for (const wrong of [old, { ...claim, id: "other" }, { ...claim, position: 1 }]) await shard.moveCursor("p", 5, wrong);
+    assertEquals([(await shard.load(stream)).state, await shard.cursor("p")], [undefined, 0]);
+    await shard.moveCursor("p", 5, claim);
+    assertEquals(await shard.cursor("p"), 5);
+  }));

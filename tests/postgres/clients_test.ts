@@ -1,0 +1,83 @@
+// The store shares its client with a program, which configures and uses it as it likes.
+
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+// @ts-types="@types/pg"
+import type pg from "pg";
+import type postgres from "postgres";
+import { type PostgresJsClient, PostgresStore } from "@cinema/cinema/durable";
+import { batch, event, state, turn, Writer } from "../src/durable/engines.ts";
+import { inStore, newSchema, pgPool, postgresJs, serverUrl, type TestClient } from "./clients.ts";
+import { engineIn } from "./engine_in.ts";
+
+const spoil = (): string => "spoiled";
+
+const CONFIGURED: Readonly<Record<string, (url: string) => TestClient>> = {
+  "npm:postgres": (url) =>
+    postgresJs(url, {
+      transform: { value: spoil, row: spoil },
+      types: { text: { to: 25, from: [20, 23, 25], serialize: spoil, parse: spoil } },
+    }),
+  "npm:pg": (url) => pgPool(url, { types: { getTypeParser: () => spoil } }),
+};
+
+for (const [name, client] of Object.entries(CONFIGURED)) {
+  Deno.test(`The program's transforms and type parsers change nothing (${name})`, () =>
+    inStore(async ({ engine }) => {
+      const writer = await Writer.of(engineIn(engine));
+      assertEquals(await writer.write(turn("k/a", { state: state("1"), events: [event(1)] })), "stored");
+      const { state: found, events } = await writer.engine.load("k/a");
+      assertEquals([found, events], [state("1"), [{ ...event(1), id: 1_024 }]]);
+      assertEquals((await engine.renewLease("a")).nodes, ["a"]);
+    }, { client }));
+}
+
+Deno.test("A client that changes values or errors is refused, and so is a transaction", async () => {
+  await using owner = postgresJs(serverUrl());
+  const sql = owner.client as postgres.Sql;
+  const changing = (change: (rows: Promise<readonly unknown[]>) => Promise<readonly unknown[]>): PostgresJsClient => ({
+    unsafe: (...query) => ({ values: () => change(sql.unsafe(...query).values()) }),
+  });
+  const open = (client: PostgresJsClient) => PostgresStore.open(client, { schema: newSchema() });
+  const likeBun = changing((rows) =>
+    rows.catch(({ code }) => Promise.reject(Object.assign(new Error(), { code: "ERR_SERVER_ERROR", errno: code })))
+  );
+  await assertRejects(() => open(likeBun), TypeError, "reports errors in its own way");
+  const noNull = changing(async (rows) => (await rows).map((row) => (row as unknown[]).map((one) => one ?? undefined)));
+  await assertRejects(() => open(noNull), TypeError, "changes the values of rows");
+  await assertRejects(() => sql.begin(open), TypeError, "Cannot use a transaction");
+});
+
+Deno.test("PostgresStore.open() does not repeat a password that it is given", async () => {
+  const url = "postgres://shop:secret@127.0.0.1:1/shop";
+  for (const given of [url, new URL(url), [url], { password: "secret" }, () => "secret"]) {
+    const { message } = await assertRejects(() => PostgresStore.open(given as never), TypeError);
+    assertEquals(message.includes("secret"), false);
+    assertStringIncludes(message, "pass what postgres()");
+  }
+});
+
+for (const version of ["current", "without getTransactionStatus()"]) {
+  Deno.test(`A commit does not count inside a transaction that the program has left open (npm:pg, ${version})`, () =>
+    inStore(async ({ engine, client }) => {
+      const shard = engine.shard("k", 0);
+      const claim = (await shard.take("a")).claim!;
+      const leaked = await (client as pg.Pool).connect();
+      await leaked.query("begin");
+      if (version !== "current") Object.assign(leaked, { getTransactionStatus: undefined });
+      leaked.release();
+      const { kind } = await shard.commit(claim, batch(claim, turn("k/a", { state: state("1") })));
+      assertEquals(kind, version === "current" ? "stored" : "unknown");
+      await (client as pg.Pool).query("rollback");
+      assertEquals((await shard.settle(claim)).endedAt, kind === "stored" ? 1 : 0);
+    }, { client: (url) => pgPool(url, { max: 1 }) }));
+}
+
+Deno.test("A commit does not count inside the transaction of a program with one connection (npm:postgres)", () =>
+  inStore(async ({ engine, run }) => {
+    const shard = engine.shard("k", 0);
+    const claim = (await shard.take("a")).claim!;
+    await run("begin; create temporary table own()");
+    assertEquals((await shard.commit(claim, batch(claim, turn("k/a", { state: state("1") })))).kind, "unknown");
+    await run("select from own; rollback");
+    assertEquals((await shard.settle(claim)).endedAt, 0);
+  }, { client: (url) => postgresJs(url, { max: 1 }) }));
