@@ -31,11 +31,15 @@ Deno.test("Shards of several kinds are taken, scanned, tidied and released in a 
   counting(async ({ engine }, count) => {
     let all: Awaited<ReturnType<typeof taken>> = [];
     assertEquals(await count(async () => all = await taken(engine, 100)), 1);
-    const each = (act: (one: typeof all[number], n: number) => Promise<unknown>) => count(() => Promise.all(all.map(act)));
+    const each = (act: (one: typeof all[number], n: number) => Promise<unknown>) =>
+      count(() => Promise.all(all.map(act)));
     const written = await each(({ shard, claim, stream }, n) => {
       const timers = new Map([["t", { name: "t", dueAt: n, text: "{}" }]]);
       const tells = [{ target: stream, text: `${n}` }];
-      return shard.commit(claim, batch(claim, turn(stream, { state: state(`${n}`), events: [event(1)], timers, tells })));
+      return shard.commit(
+        claim,
+        batch(claim, turn(stream, { state: state(`${n}`), events: [event(1)], timers, tells })),
+      );
     });
     const read = await each(async ({ shard, stream }, n) => {
       const [loaded, due, next, tells, cursor, { events }] = await Promise.all([
@@ -123,7 +127,9 @@ Deno.test("A claim of another timeline stores nothing, confirms nothing and move
     const old = { ...claim, timeline: "earlier" };
     assertEquals((await shard.commit(old, batch(old, turn(stream, { state: state("1") })))).kind, "went-back");
     assertEquals((await shard.commit(old, batch(old))).kind, "went-back");
-    for (const wrong of [old, { ...claim, id: "other" }, { ...claim, position: 1 }]) await shard.moveCursor("p", 5, wrong);
+    for (const wrong of [old, { ...claim, id: "other" }, { ...claim, position: 1 }]) {
+      await shard.moveCursor("p", 5, wrong);
+    }
     assertEquals([(await shard.load(stream)).state, await shard.cursor("p")], [undefined, 0]);
     await shard.moveCursor("p", 5, claim);
     assertEquals(await shard.cursor("p"), 5);

@@ -69,7 +69,10 @@ for (const size of [2, 10]) {
         await clock.advance(900);
       }
       assertEquals(waiting, size / 2);
-      assertStringIncludes(errors.at(-1)!, "PostgreSQL: the server is unavailable: earlier statements are waiting for a lock");
+      assertStringIncludes(
+        errors.at(-1)!,
+        "PostgreSQL: the server is unavailable: earlier statements are waiting for a lock",
+      );
       isLocked = false;
       const commit = clock.advance(1_000).then(() => Promise.all([commitTo(engine), clock.advance(1)]));
       assertEquals((await commit)[0], { kind: "stored" });

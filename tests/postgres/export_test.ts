@@ -14,7 +14,8 @@ const clock = systemClock as ManualClock;
 /** The lines of an export, apart from their order and the projections. */
 async function contentOf(store: PostgresStore | SqliteStore): Promise<string[]> {
   const lines = (await new Response(store.export()).text()).trimEnd().split("\n");
-  return lines.filter((line) => !/^\{"(projection|end)"/.test(line)).map((line) => line.replace(/,"order":\d+/, "")).sort();
+  return lines.filter((line) => !/^\{"(projection|end)"/.test(line)).map((line) => line.replace(/,"order":\d+/, ""))
+    .sort();
 }
 
 /** The amounts that a projection gets until it has caught up. */
@@ -41,14 +42,17 @@ for (const [name, client] of Object.entries(CLIENTS)) {
         const terms = { version: 2, tries: 3 };
         await shard.commit(
           claim,
-          batch(claim, turn('other/"é🎬\\', {
-            state: state(JSON.stringify("x".repeat(5_000))),
-            snapshot: { ...state("{}", 2), missing: '["a"]' },
-            events: [event(1), event(2, JSON.stringify("y".repeat(5_000)))],
-            answered: { id: "once", content: "c", answer: '{"reply":"1"}', at: 1, until: 9e12 },
-            timers: new Map([["t", { name: "t", dueAt: 5, text: '{"type":"t"}', ...terms }]]),
-            tells: [{ target: "other/b", text: '{"type":"t"}', at: 4, ...terms }],
-          })),
+          batch(
+            claim,
+            turn('other/"é🎬\\', {
+              state: state(JSON.stringify({ x: "x".repeat(5_000) })),
+              snapshot: { ...state("{}", 2), missing: '["a"]' },
+              events: [event(1), event(2, JSON.stringify({ y: "y".repeat(5_000) }))],
+              answered: { id: "once", content: "c", answer: '{"reply":"1"}', at: 1, until: 9e12 },
+              timers: new Map([["t", { name: "t", dueAt: 5, text: '{"type":"t"}', ...terms }]]),
+              tells: [{ target: "other/b", text: '{"type":"t"}', at: 4, ...terms }],
+            }),
+          ),
         );
         const content = await contentOf(store);
         assertEquals(content.length, 8);
@@ -67,23 +71,25 @@ Deno.test("Projections go on in SQLite where they were in the shards of PostgreS
     inStore(async ({ store }) => {
       await inLife(store, async (entities) => {
         for (const [round, name] of ["early", "late", undefined].entries()) {
-          for (const key of [1, 2, 3]) await entities.at(Kept, `${key}`).send(add(10 * round + key));
+          for (const key of [1, 2, 3]) await entities.at(Kept, `${key}`).send(add(100 * round + key));
           if (name !== undefined) await project(entities, name);
         }
       });
       await using copy = await SqliteStore.open(`${folder}/copy.db`, { durability: "crash" });
       await copy.import(store.export());
       await inLife(copy, async (entities) => {
-        assertEquals(await project(entities, "early"), [11, 12, 13, 21, 22, 23]);
-        assertEquals(await project(entities, "late"), [21, 22, 23]);
+        assertEquals(await project(entities, "early"), [101, 102, 103, 201, 202, 203]);
+        assertEquals(await project(entities, "late"), [201, 202, 203]);
       });
     }, { shards: 4 })
   ));
 
 Deno.test("An export shows one moment, comes in bounded pieces, and ends with its store", () =>
   inStore(async ({ store, run, schema }) => {
-    await run(`insert into "${schema}".state select 'k/' || n, 0, 0, '', to_json(repeat('x', (n % 200 = 0)::int * 900000))
-      from generate_series(1, 1200) as n`);
+    await run(
+      `insert into "${schema}".state select 'k/' || n, 0, 0, '', to_json(repeat('x', (n % 200 = 0)::int * 900000))
+      from generate_series(1, 1200) as n`,
+    );
     const reader = store.export().getReader();
     await reader.read();
     await run(`delete from "${schema}".state`);
@@ -131,11 +137,21 @@ Deno.test("An imported projection starts over, and the events of a deleted actor
     });
     const lines = (await new Response(old.export()).text()).replace(/\{"end".*/, "");
     const other = '{"kind":"other","key":"a"';
-    const more = [`${other},"state":{},"seq":0,"version":0}`, `${other},"event":"e","seq":1,"at":0,"version":0,"data":{}}`];
-    const edited = [lines.replace(/"version":2.*/, '"version":1}').replaceAll(/,"order":\d+/g, "").trimEnd(), ...more, '{"end":true}'];
+    const more = [
+      `${other},"state":{},"seq":0,"version":0}`,
+      `${other},"event":"e","seq":1,"at":0,"version":0,"data":{}}`,
+    ];
+    const edited = [
+      lines.replace(/"version":2.*/, '"version":1}').replaceAll(/,"order":\d+/g, "").trimEnd(),
+      ...more,
+      '{"end":true}',
+    ];
     await store.import(new Blob([edited.join("\n")]).stream());
     assertEquals(await store.compact(), { heldBackBy: ["sums"] });
-    await inLife(store, async (entities) => assertEquals((await project(entities, "sums")).slice(0, 2), [-1, 1]));
+    await inLife(store, async (entities) => {
+      await entities.at(Kept, "ada").send(add(0));
+      assertEquals((await project(entities, "sums")).slice(0, 2), [-1, 1]);
+    });
     // It no longer holds back the kind that it does not follow.
     assertEquals([await countOf(trial, "cursor"), (await engine.projections()).length], [1, 1]);
   }, { shards: 1 }));

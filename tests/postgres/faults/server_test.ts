@@ -8,6 +8,7 @@ import { add, Kept, live } from "../../src/durable/accounts.ts";
 import { hasOwnDisks } from "../../support/own_disk.ts";
 import { CLIENTS, inStore, postgresJs, type Trial, type TrialOptions } from "../clients.ts";
 import { PostgresServer, type ServerOptions } from "../server.ts";
+import { retried } from "./retried.ts";
 
 /** What a test has: a server, a store in it, and the actors of a process. */
 interface Parts extends Trial {
@@ -41,18 +42,6 @@ async function onServer(act: (parts: Parts) => Promise<void>, options: Options =
         await listening;
       }
     }, systemClock as ManualClock), { ...options, url: server.url });
-}
-
-/** Sends until it works, or fails after some tries. */
-async function retried<T>(act: () => T): Promise<Awaited<T>> {
-  for (let tries = 1;; tries++) {
-    try {
-      return await act();
-    } catch (error) {
-      if (tries === 100) throw error;
-      await new Promise<void>((resolve) => void systemClock.schedule(100, resolve));
-    }
-  }
 }
 
 const CLIENTS_AT_A_TIME = 20;
@@ -112,7 +101,7 @@ Deno.test("A server that can only be read refuses changes, says so, and takes th
     };
     await setReadOnly("on");
     await retried(() => assertRejects(() => entities.at(Kept, "bob").send(add(1))));
-    await assertRefused(entities, "read-only", "the server can only be read");
+    await assertRefused(entities, "read-only", "the server is read-only");
     assert(events.some((event) => event.kind === "not-stored" && !event.isRetried));
     await setReadOnly("off");
     await retried(() => entities.at(Kept, "ada").send(add(1)));
@@ -167,7 +156,7 @@ Deno.test({
       }
       // What there is on pages that are begun is used up first.
       await retried(() => assertRejects(() => entities.at(Kept, "bob").send(add(1))));
-      await assertRefused(entities, "full", "the disk of the server is full");
+      await assertRefused(entities, "full", "the server's disk is full");
       await run("drop table filler");
       await retried(() => entities.at(Kept, "ada").send(add(1)));
     }, {
