@@ -73,11 +73,13 @@ async function measure({ store, run }: Trial): Promise<string> {
 
 for (const [client, connect] of Object.entries(CLIENTS)) {
   const name = `PostgreSQL ${LATENCY_MS} ms away: ${PER_SECOND} new actors a second with a timer each (${client})`;
-  const results: string[] = [];
+  let result: string | undefined;
   Deno.bench({ name, n: 1, warmup: 0 }, async () => {
+    // Deno runs it more than once, whatever `n` is.
+    if (result !== undefined) return;
     await using server = await PostgresServer.start();
     await using relay = new Relay(server.url, { latencyMs: LATENCY_MS });
-    results.push(await inStore(measure, { client: connect, url: relay.url }));
+    result = await inStore(measure, { client: connect, url: relay.url });
   });
-  globalThis.addEventListener("unload", () => results.forEach((result) => console.log(`${name}: ${result}`)));
+  globalThis.addEventListener("unload", () => result && console.log(`${name}: ${result}`));
 }
