@@ -9,8 +9,8 @@ import postgres from "postgres";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled, times } from "../../bench/compare.ts";
-import { columnsOf, type ListName, LISTS } from "../../src/durable/store/postgres/commit_function.ts";
-import { COMMIT } from "../../src/durable/store/postgres/statements.ts";
+import { columnsOf, type ListName } from "../../src/durable/store/postgres/commit_function.ts";
+import { commitOf } from "../../src/durable/store/postgres/statements.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { PostgresServer } from "./server.ts";
 
@@ -53,7 +53,6 @@ entities.host(Kept, () => new KeptCounter(new Total()));
 
 await raw.unsafe(PostgresStore.script({ schema: "raw" }));
 await raw.unsafe("insert into raw.shard select 'plain/' || i, 1, 'c', 0, 'raw' from generate_series(0, 63) as i");
-const statement = inSchema(COMMIT, "raw");
 let written = 0;
 const positions = new Map<number, number>();
 
@@ -79,13 +78,13 @@ async function writeRaw(isEvent: boolean, rows: number, each: number): Promise<v
       if (isEvent) add("events", shard, written * 1_024, stream, written, 0, "added", text, 0, i % shards + 1);
       else add("states", stream, 0, 0, text, "", i % shards + 1);
     }
-    const parameters = (Object.keys(LISTS) as ListName[]).flatMap((list) =>
-      Object.values(columnsOf(list)).map((type, at) => {
-        const column = lists[list]?.[at] ?? null;
-        return type === "json" && column !== null ? column.join("\n") : column;
-      })
+    const used = Object.keys(lists) as ListName[];
+    const parameters = used.flatMap((list) =>
+      Object.values(columnsOf(list)).map((type, at) =>
+        type === "json" ? lists[list]![at]!.join("\n") : lists[list]![at]
+      )
     );
-    await raw.unsafe(statement, parameters as never, { prepare: true });
+    await raw.unsafe(inSchema(commitOf(used), "raw"), parameters as never, { prepare: true });
   }
 }
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Clock } from "../../../clock.ts";
+import type { Clock, ClockTimer } from "../../../clock.ts";
 import { Queue } from "../../../internal/queue.ts";
 
 /** An item of a batch, and its caller. */
@@ -32,12 +32,25 @@ export interface BatcherOptions<Item, Result> {
 /** The most macrotasks to wait for a batch to fill. */
 const MACROTASKS_MAX = 3;
 
-/** Runs a few batches at a time. Items that arrive meanwhile go into the next one. */
+/**
+ * The bounds of the time between the starts of two batches that overlap. A near server answers within the lower one, so
+ * its batches stay large.
+ */
+const SPACING_MS = { min: 10, max: 100 } as const;
+
+/**
+ * Runs a few batches at a time. Items that arrive meanwhile go into the next one. Batches that overlap are spread evenly
+ * over a round trip, so that an item waits for only a part of one.
+ */
 export class Batcher<Item, Result> {
   readonly #options: BatcherOptions<Item, Result>;
   readonly #waiting: Queue<Call<Item, Result>> = new Queue();
   #running = 0;
   #isGathering = false;
+  /** When the latest batch began, and how long the last one to end took. */
+  #startedAt = 0;
+  #tookMs = 0;
+  #spacing: ClockTimer | undefined;
 
   constructor(options: BatcherOptions<Item, Result>) {
     this.#options = options;
@@ -52,7 +65,21 @@ export class Batcher<Item, Result> {
   }
 
   #start(expected: number): void {
-    if (this.#isGathering || this.#running === this.#options.width || this.#waiting.length === 0) return;
+    const { clock, width } = this.#options;
+    if (this.#isGathering || this.#running === width || this.#waiting.length === 0) return;
+    if (this.#running > 0) {
+      const spacingMs = Math.min(Math.max(this.#tookMs / width, SPACING_MS.min), SPACING_MS.max);
+      const ms = this.#startedAt + spacingMs - clock.now();
+      if (ms > 0) {
+        this.#spacing ??= clock.schedule(ms, () => {
+          this.#spacing = undefined;
+          this.#start(0);
+        });
+        return;
+      }
+    }
+    this.#spacing?.cancel();
+    this.#spacing = undefined;
     this.#running++;
     this.#run(expected);
   }
@@ -63,6 +90,7 @@ export class Batcher<Item, Result> {
     this.#isGathering = true;
     for (let yields = 0; yields < MACROTASKS_MAX && this.#waiting.length < expected; yields++) await clock.yield();
     this.#isGathering = false;
+    const startedAt = this.#startedAt = clock.now();
     const calls = this.#next();
     const acting = act(calls);
     this.#start(0);
@@ -71,6 +99,7 @@ export class Batcher<Item, Result> {
     } catch (error) {
       for (const { reject } of calls) reject(error);
     }
+    this.#tookMs = clock.now() - startedAt;
     this.#running--;
     this.#start(calls.length + this.#waiting.length);
   }

@@ -7,7 +7,6 @@ import type { Batch, Writes } from "../batch.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
 import { elementOf } from "./arrays.ts";
-import type { Parameter } from "./client.ts";
 import { columnsOf, type ListName, LISTS } from "./commit_function.ts";
 
 /** Later timers are stored with this time, 285,000 years from now, because theirs may not fit into a `bigint`. */
@@ -20,8 +19,14 @@ export interface ShardCommit {
   readonly batch: Batch;
 }
 
+/** The lists that have rows, and their columns one after the other. */
+export interface CommitArguments {
+  readonly lists: readonly ListName[];
+  readonly parameters: readonly string[];
+}
+
 /** The arguments of the function for these shards. */
-export function parametersOf(commits: readonly ShardCommit[]): readonly Parameter[] {
+export function argumentsOf(commits: readonly ShardCommit[]): CommitArguments {
   const rows = new Rows();
   for (const { shard, claim: { epoch, id, timeline = null }, batch } of commits) {
     rows.part++;
@@ -33,7 +38,7 @@ export function parametersOf(commits: readonly ShardCommit[]): readonly Paramete
     }
     for (const { stream, id } of batch.spent) rows.add("spent", stream, id);
   }
-  return rows.parameters;
+  return rows.arguments;
 }
 
 function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): void {
@@ -86,14 +91,16 @@ class Rows {
     }
   }
 
-  /** In the order of `LISTS`: `null` for each column of a list that has no row. */
-  get parameters(): readonly Parameter[] {
-    return LIST_NAMES.flatMap((list) =>
-      typesOf(list).map((type, at) => {
-        const column = this.#columns[list]?.[at];
-        return column === undefined ? null : type === "json" ? column : `${column}}`;
-      })
-    );
+  get arguments(): CommitArguments {
+    const lists = LIST_NAMES.filter((list) => this.#columns[list] !== undefined);
+    const parameters: string[] = [];
+    for (const list of lists) {
+      const types = typesOf(list);
+      for (const [at, column] of this.#columns[list]!.entries()) {
+        parameters.push(types[at] === "json" ? column : `${column}}`);
+      }
+    }
+    return { lists, parameters };
   }
 }
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { FIXED_PLANS, TIMELINE } from "./sql.ts";
+import { DURABLY, FIXED_PLANS, TIMELINE } from "./sql.ts";
 
 /** Why a shard's part was not stored: its claim no longer holds. */
 export const FENCED = "ZC001";
@@ -69,10 +69,11 @@ export function columnsOf(list: ListName): Readonly<Record<string, string>> {
   return { ...LISTS[list], part: "int" };
 }
 
-/** The arguments of the function, with their types. */
-export const ARGUMENTS: readonly (readonly string[])[] = (Object.keys(LISTS) as ListName[]).map((list) =>
-  Object.entries(columnsOf(list)).map(([column, type]) => `${list}_${column} ${type === "json" ? "text" : `${type}[]`}`)
-);
+/** The arguments of the function for a list. A call leaves out those of the lists that have no rows. */
+function argumentsOf(list: ListName): string {
+  return Object.entries(columnsOf(list))
+    .map(([column, type]) => `${list}_${column} ${type === "json" ? "text" : `${type}[]`} = null`).join(", ");
+}
 
 /** All rows of a list, as `r`. */
 function allRows(list: ListName): string {
@@ -142,30 +143,33 @@ export const COMMIT_FUNCTION =
   `-- Writes the parts of a commit, one for each shard, and each whole or not at all. Returns those that it has left out.
 -- Each argument is a column of the rows of the commit.
 create function cinema.commit_2(
-  ${ARGUMENTS.map((columns) => columns.join(", ")).join(",\n  ")}
+  ${(Object.keys(LISTS) as ListName[]).map(argumentsOf).join(",\n  ")}
 ) returns table(left_out int, code text, reason text) language plpgsql
 ${FIXED_PLANS}
 as $commit$
 #variable_conflict use_column
 declare
-  is_held boolean[] := array_fill(false, array[cardinality(claims_part)]);
+  is_held boolean[] := array_fill(true, array[cardinality(claims_part)]);
   -- The parts from low to high are written next, and then those up to each of the later bounds.
   low int := 1;
   high int := cardinality(claims_part);
   later int[] := '{}';
+  held int[];
   changed int;
+  this_timeline text := ${TIMELINE};
+  settings text := ${DURABLY};
 begin
-  perform cinema.require_durability();
   -- It changes no row where another owner has the shard. Until the end nobody else can change the row.
-  for changed in update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
+  with claimed as (update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
     from ${allRows("claims")}
     where s.shard = any (array[r.shard]) and s.epoch = r.epoch and s.claim = r.claim and s.position = r.position
-      and coalesce(r.timeline = (select ${TIMELINE}), true) returning r.part
-  loop
-    is_held[changed] := true;
-  end loop;
-  if false = any (is_held) then
-    return query select part, '${FENCED}', '' from unnest(claims_part) as r(part) where not is_held[part];
+      and coalesce(r.timeline = this_timeline, true) returning r.part)
+  select coalesce(array_agg(part), '{}') into held from claimed;
+  if cardinality(held) < high then
+    for left_out in select unnest(claims_part) except select unnest(held) loop
+      is_held[left_out] := false; code := '${FENCED}';
+      return next;
+    end loop;
   end if;
   while high is not null loop
     begin

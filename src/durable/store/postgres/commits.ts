@@ -7,8 +7,7 @@ import type { Clock } from "../../../clock.ts";
 import { COMMIT_LENGTH_MAX } from "../../limits.ts";
 import type { Commit } from "../store.ts";
 import { Batcher, type Call, inHalves } from "./batcher.ts";
-import type { Parameter } from "./client.ts";
-import { parametersOf, type ShardCommit } from "./commit_arguments.ts";
+import { argumentsOf, type CommitArguments, type ShardCommit } from "./commit_arguments.ts";
 import { FENCED, HANDLED } from "./commit_function.ts";
 import { type Database, LANES } from "./database.ts";
 import type { Answer } from "./pool.ts";
@@ -27,13 +26,15 @@ const SHARDS_MAX = 1_000;
 export class Commits {
   readonly #database: Database;
   readonly #requests: Requests;
-  readonly #text: string;
+  readonly #schema: string;
+  /** The statement for each combination of lists that has occurred. */
+  readonly #texts: Map<string, string> = new Map();
   readonly #batcher: Batcher<ShardCommit, Commit>;
 
   constructor(database: Database, requests: Requests, clock: Clock, schema: string) {
     this.#database = database;
     this.#requests = requests;
-    this.#text = inSchema(sql.COMMIT, schema);
+    this.#schema = schema;
     this.#batcher = new Batcher({
       clock,
       width: LANES.commits,
@@ -69,14 +70,18 @@ export class Commits {
   }
 
   async #send(commits: readonly ShardCommit[], since: number): Promise<Answer> {
-    let parameters: readonly Parameter[];
+    let encoded: CommitArguments;
     try {
-      parameters = parametersOf(commits);
+      encoded = argumentsOf(commits);
     } catch (cause) {
       // The commit exceeds the maximum string length.
       return { fault: { outcome: "refused", code: undefined, cause } };
     }
-    return await this.#database.write(this.#text, parameters, { lane: "commits", since });
+    const { lists, parameters } = encoded;
+    const key = lists.join();
+    let text = this.#texts.get(key);
+    if (text === undefined) this.#texts.set(key, text = inSchema(sql.commitOf(lists), this.#schema));
+    return await this.#database.write(text, parameters, { lane: "commits", since });
   }
 
   #failure(fault: Fault): Commit {
@@ -86,10 +91,12 @@ export class Commits {
 
   /** Whether a claim holds. If not, another owner has the shard, or the store has forgotten what it had confirmed. */
   async #check({ shard, claim }: ShardCommit): Promise<Commit> {
-    const [row] = await this.#requests.read("check a claim", "shard", { shard, epoch: claim.epoch });
-    if (row === undefined) return { kind: "went-back" };
-    const [epoch, id, position, timeline, ended] = row.fields;
-    if (timeline !== (claim.timeline ?? timeline)) return { kind: "went-back" };
+    const { rows: [row], timeline } = await this.#requests.read("check a claim", "shard", {
+      shard,
+      epoch: claim.epoch,
+    });
+    if (row === undefined || timeline !== (claim.timeline ?? timeline)) return { kind: "went-back" };
+    const [epoch, id, position, ended] = row.fields;
     const isOurs = epoch === claim.epoch && id === claim.id;
     if (isOurs && position === claim.position) return { kind: "stored" };
     const reached = isOurs ? position : epoch > claim.epoch && ended?.[0] === claim.id ? ended[1] : -1;

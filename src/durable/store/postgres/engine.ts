@@ -16,7 +16,7 @@ import type { Database, Lane, Session } from "./database.ts";
 import { tidy } from "./housekeeping.ts";
 import type { Answer } from "./pool.ts";
 import type { ReadFields, ReadName, ReadRequests } from "./read_function.ts";
-import { type Found, Requests } from "./requests.ts";
+import { type Reply, Requests } from "./requests.ts";
 import { PostgresShard } from "./shard.ts";
 import type { ShardChanges } from "./shard_function.ts";
 import * as sql from "./statements.ts";
@@ -84,8 +84,8 @@ export class PostgresEngine implements SharedStore {
   async owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
     // Without kinds it still asks the server, which shows whether answers arrive.
     const reads = (kinds.length === 0 ? [""] : kinds).map((kind) => this.read("read the shards", "owned", { kind }));
-    return (await Promise.all(reads)).flat().map(({ fields: [epoch, owner, version], text }) => {
-      return { kind: kindOf(text), index: Number(keyOf(text)), epoch, owner: owner ?? undefined, version };
+    return (await Promise.all(reads)).flatMap(({ rows }) => rows).map(({ fields: [shard, epoch, owner, version] }) => {
+      return { kind: kindOf(shard), index: Number(keyOf(shard)), epoch, owner: owner ?? undefined, version };
     });
   }
 
@@ -99,12 +99,12 @@ export class PostgresEngine implements SharedStore {
   }
 
   async releases(kind: string): Promise<readonly ReleaseRow[]> {
-    const rows = await this.ask("read the releases", sql.RELEASES, kind);
-    return rows.map(([id, version, text]) => ({ id: `${id}`, version: Number(version), text: `${text}` }));
+    const { rows } = await this.read("read the releases", "releases", { kind });
+    return rows.map(({ fields: [id, version], text }) => ({ id, version, text }));
   }
 
   async addRelease(kind: string, { id, version, text }: ReleaseRow): Promise<void> {
-    await this.ask("add a release", sql.ADD_RELEASE, kind, id, version, text);
+    await this.change("add a release", "addRelease", kind, { name: id, version, text });
   }
 
   async compactedActors(kind: string): Promise<number> {
@@ -120,7 +120,7 @@ export class PostgresEngine implements SharedStore {
     // For the same reason, no key lies between `after` and this one.
     const next = after === undefined ? from : streamOf(kind, `${after.split("\0")[0]}\x01`);
     const request = { first: from, next, beyond: afterPrefix(from), count: limit };
-    const rows = await this.read("read the keys", "streams", request);
+    const { rows } = await this.read("read the keys", "streams", request);
     return rows.map(({ fields: [stream] }) => keyOf(stream));
   }
 
@@ -135,7 +135,7 @@ export class PostgresEngine implements SharedStore {
     action: string,
     name: Name,
     request: ReadRequests[Name],
-  ): Promise<readonly Found<ReadFields[Name]>[]> {
+  ): Promise<Reply<ReadFields[Name]>> {
     return this.#track(() => this.#requests.read(action, name, request));
   }
 

@@ -37,6 +37,11 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
   await session.run("begin isolation level repeatable read read only");
   const shards = (await session.run("select shard from cinema.shard order by shard")).map(([shard]) => `${shard}`);
   yield writer.start();
+  yield* linesOf<[string, string, number]>(
+    session,
+    whole("release", "kind, id, version", "kind, version, n, id"),
+    ([kind, id, version], text) => writer.release(kind, { id, version, text }),
+  );
   for (const part of ["state", "snapshot"] as const) {
     yield* linesOf<[string, number, number, string]>(
       session,

@@ -7,7 +7,6 @@ import { COMMIT_FUNCTION } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
 import { READ_FUNCTION } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
-import { DURABLE_FUNCTION } from "./sql.ts";
 
 /** Waiting for a lock holds up every statement behind it, so the migration soon gives up and can be tried again. */
 const LOCK = `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
@@ -25,9 +24,8 @@ begin
   for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
     from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
   loop
-    execute 'grant select, insert, update, delete on cinema.run to ' || writer;
-    execute 'grant execute on function cinema.require_durability, cinema.commit_2, cinema.read_2, '
-      || 'cinema.change_shards_2 to ' || writer;
+    execute 'grant select, insert, update, delete on cinema.release, cinema.run to ' || writer;
+    execute 'grant execute on function cinema.commit_2, cinema.read_2, cinema.change_shards_2 to ' || writer;
   end loop;
 end $grants$;`;
 
@@ -63,8 +61,6 @@ alter table cinema.shard add column indexed bigint not null default 0;
 -- Imports. A cursor below 0 was imported, and may be in a kind that its projection does not follow.
 create index cursor_imported on cinema.cursor(projection) where id < 0;
 alter table cinema.incoming add column tries int not null default 0;
-
-${DURABLE_FUNCTION}
 
 ${COMMIT_FUNCTION}
 

@@ -4,6 +4,7 @@
  */
 
 import { EVENT_ID_STEP, LEASE_MS } from "../../limits.ts";
+import { DURABLY } from "./sql.ts";
 
 /** Error code of `take_in`: a line is invalid. */
 export const INVALID = "ZI001";
@@ -21,8 +22,8 @@ create or replace function cinema.take_in(this_import text) returns void languag
 #variable_conflict use_column
 declare
   wrong record;
+  settings text := ${DURABLY};
 begin
-  perform cinema.require_durability();
   -- Who gives the import up waits here, and finds no line where this has succeeded.
   perform from cinema.incoming where import = this_import order by line limit 1 for update;
   select name into wrong from cinema.node where heard_at > now() - interval '${LEASE_MS} ms' limit 1;

@@ -4,7 +4,7 @@
  */
 
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
-import { FIXED_PLANS, TIMELINE } from "./sql.ts";
+import { FIXED_PLANS } from "./sql.ts";
 
 /** The fields of each sort of request. */
 export interface ReadRequests {
@@ -16,6 +16,7 @@ export interface ReadRequests {
   countRuns: { shard: string; kind: string };
   /** The shards of a kind that were ever taken. */
   owned: { kind: string };
+  releases: { kind: string };
   /** All that is known of an actor, with the first page of its events. */
   actor: { stream: string };
   events: { stream: string; seq: number };
@@ -38,12 +39,13 @@ export type TimerFields = [name: string, dueAt: number, version: number, tries: 
 
 /** The small columns of the rows that each read finds. */
 export interface ReadFields {
-  shard: [epoch: number, id: string, position: number, timeline: string, ended: [id: string, at: number] | null];
+  shard: [epoch: number, id: string, position: number, ended: [id: string, at: number] | null];
   cursor: [id: number];
   nextTimer: [dueAt: number];
   answered: [content: string, at: number, until: number];
   countRuns: [position: number, isIndexed: boolean, unfinished: number, held: number];
-  owned: [epoch: number, owner: string | null, version: number];
+  owned: [shard: string, epoch: number, owner: string | null, version: number];
+  releases: [id: string, version: number];
   actor:
     | ["state" | "snapshot", seq: number, version: number, missing: string]
     | ["timer", ...TimerFields]
@@ -77,7 +79,7 @@ const EVENT = "seq, id, version, name, at";
 const READS: Readonly<Record<ReadName, Read>> = {
   shard: {
     request: "shard text, epoch bigint",
-    query: `select json_build_array(s.epoch, s.claim, s.position, ${TIMELINE},
+    query: `select json_build_array(s.epoch, s.claim, s.position,
         (select json_build_array(claim, ended_at) from cinema.epoch where shard = r.shard and epoch = r.epoch)), ''
       from cinema.shard as s where s.shard = r.shard`,
   },
@@ -107,8 +109,13 @@ const READS: Readonly<Record<ReadName, Read>> = {
   },
   owned: {
     request: "kind text",
-    query: `select json_build_array(epoch, owner, version), shard from cinema.shard
+    query: `select json_build_array(shard, epoch, owner, version), '' from cinema.shard
       where shard > r.kind || '/' and shard < r.kind || '0' and epoch > 0`,
+  },
+  releases: {
+    request: "kind text",
+    query: "select json_build_array(id, version), text from cinema.release where kind = r.kind order by version, n, id",
+    paged: "false",
   },
   actor: {
     request: "stream text",
@@ -177,49 +184,58 @@ const READS: Readonly<Record<ReadName, Read>> = {
 /** The sorts of reads, in the order in which the function answers them. */
 export const READ_NAMES: readonly string[] = Object.keys(READS);
 
-/** Characters after which a statement begins no further request. */
-const REPLY_LENGTH = 4 * PAGE_LENGTH;
+/** Bytes after which a statement begins no further request. */
+const REPLY_BYTES = 4 * PAGE_LENGTH;
 
-/** What a row counts as, besides its text. */
-const ROW_LENGTH = 200;
+/** The most bytes that a page can take. The server knows them without reading a text, unlike its characters. */
+const PAGE_BYTES = 3 * PAGE_LENGTH;
 
-/** Answers the requests of one sort. The cursor reads only as far as the loop goes. */
-function loopOf([name, { request, query, paged }]: readonly [string, Read]): string {
+/** Stands between the texts of an answer. JSON cannot contain it. */
+export const SEPARATOR = "\x1e";
+
+/** The size of the texts before a row that count towards its page. */
+function before(size: string, paged: string): string {
+  return `coalesce(sum(${size}(content)) filter (where ${paged})
+            over (rows between unbounded preceding and 1 preceding), 0)`;
+}
+
+/** Answers the requests of one sort. A `for` loop would fetch dozens of answers ahead, however large. */
+function loopOf([name, { request, query, paged = "true" }]: readonly [string, Read]): string {
   return `  if requests ? '${name}' then
-    for next_request, fields, content, is_paged in select r.request, q.fields, q.content, ${paged ?? "true"}
+    open answers no scroll for select r.request, answer.fields, answer.content
       from jsonb_to_recordset(requests -> '${name}') as r(request int, ${request}),
-      lateral (select * from (${query}) as q offset 0) as q(fields, content)
+      lateral (select json_agg(fields)::text as fields, string_agg(content, chr(${SEPARATOR.charCodeAt(0)})) as content
+        from (select *, ${before("length", paged)} as characters_before
+          from (select *, ${before("octet_length", paged)} as bytes_before from (${query}) as q(fields, content)) as q
+          where bytes_before < ${PAGE_BYTES}) as q
+        where characters_before < ${PAGE_LENGTH} having count(*) > 0) as answer;
     loop
-      if next_request is distinct from request then
-        request := next_request;
-        if reply_length >= ${REPLY_LENGTH} then
-          fields := null; content := null;
-          return next;
-          return;
-        end if;
-        page_length := 0;
+      fetch answers into request, fields, content;
+      exit when not found;
+      if bytes >= ${REPLY_BYTES} then
+        fields := null; content := null;
+        return next;
+        close answers;
+        return;
       end if;
-      continue when page_length >= ${PAGE_LENGTH};
-      if is_paged then page_length := page_length + length(content); end if;
-      reply_length := reply_length + octet_length(content) + ${ROW_LENGTH};
+      bytes := bytes + octet_length(fields) + octet_length(content);
       return next;
     end loop;
+    close answers;
   end if;`;
 }
 
 /** The function that reads. Its reply is bounded, however many requests there are and however large their rows. */
 export const READ_FUNCTION =
-  `-- Answers requests, by sort and then in their order, as of one moment. A last row without fields names the first
--- request for which the reply had no room.
-create function cinema.read_2(requests jsonb) returns table(request int, fields json, content text)
+  `-- Answers requests, by sort and then in their order, as of one moment: one row for each that finds anything.
+-- A last row without fields names the first request for which the reply had no room.
+create function cinema.read_2(requests jsonb) returns table(request int, fields text, content text)
 language plpgsql stable ${FIXED_PLANS}
 as $read$
 #variable_conflict use_column
 declare
-  next_request int;
-  is_paged boolean;
-  page_length bigint;
-  reply_length bigint := 0;
+  answers refcursor;
+  bytes bigint := 0;
 begin
   -- A replica may lag, and what is read from it would be written back as the latest state.
   if pg_is_in_recovery() then

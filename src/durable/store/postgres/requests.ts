@@ -7,7 +7,7 @@
 import type { Clock } from "../../../clock.ts";
 import { Batcher, type Call, inHalves } from "./batcher.ts";
 import { type Database, type Lane, LANES } from "./database.ts";
-import { READ_NAMES, type ReadFields, type ReadName, type ReadRequests } from "./read_function.ts";
+import { READ_NAMES, type ReadFields, type ReadName, type ReadRequests, SEPARATOR } from "./read_function.ts";
 import type { ShardChanges } from "./shard_function.ts";
 import * as sql from "./statements.ts";
 import { isOfData } from "./store_error.ts";
@@ -19,6 +19,13 @@ export interface Found<Fields> {
   readonly text: string;
 }
 
+/** The answer to a read. */
+export interface Reply<Fields> {
+  readonly rows: readonly Found<Fields>[];
+  /** The timeline of the server that gave it. */
+  readonly timeline: string;
+}
+
 /** A read or a change. */
 interface Request {
   readonly name: string;
@@ -27,7 +34,7 @@ interface Request {
   readonly fields: object;
 }
 
-type Pending = Call<Request, readonly Found<unknown>[]>;
+type Pending = Call<Request, Reply<unknown>>;
 
 /** One of the two SQL functions. */
 interface Target {
@@ -47,12 +54,12 @@ const READ_ORDER: ReadonlyMap<string, number> = new Map(READ_NAMES.map((name, at
 /** Batches reads and changes of shards. A request that fails rejects with a `StoreError`. */
 export class Requests {
   readonly #database: Database;
-  readonly #reads: Batcher<Request, readonly Found<unknown>[]>;
-  readonly #changes: Batcher<Request, readonly Found<unknown>[]>;
+  readonly #reads: Batcher<Request, Reply<unknown>>;
+  readonly #changes: Batcher<Request, Reply<unknown>>;
 
   constructor(database: Database, clock: Clock, schema: string) {
     this.#database = database;
-    const batcherFor = (target: Target): Batcher<Request, readonly Found<unknown>[]> =>
+    const batcherFor = (target: Target): Batcher<Request, Reply<unknown>> =>
       new Batcher({
         clock,
         width: LANES[target.lane],
@@ -73,18 +80,18 @@ export class Requests {
     });
   }
 
-  /** The rows of a read. */
+  /** Reads. */
   read<Name extends ReadName>(
     action: string,
     name: Name,
     fields: ReadRequests[Name],
-  ): Promise<readonly Found<ReadFields[Name]>[]> {
-    return this.#reads.add({ name, action, fields }) as Promise<readonly Found<ReadFields[Name]>[]>;
+  ): Promise<Reply<ReadFields[Name]>> {
+    return this.#reads.add({ name, action, fields }) as Promise<Reply<ReadFields[Name]>>;
   }
 
   /** Makes a change, and returns its answer if it has one. Changes of one shard keep their order. */
   async change(action: string, name: keyof ShardChanges, fields: OfShard): Promise<unknown> {
-    return (await this.#changes.add({ name, action, fields }))[0]?.fields;
+    return (await this.#changes.add({ name, action, fields })).rows[0]?.fields;
   }
 
   /** Returns the calls for which the reply had no room. */
@@ -99,11 +106,13 @@ export class Requests {
       return [];
     }
     const answers = calls.map((): Found<unknown>[] => []);
+    let timeline = "";
     for (const [request, fields, text] of rows) {
-      if (fields === null) answers.length = Number(request);
-      else answers[Number(request)]!.push({ fields: JSON.parse(fields as string), text: text as string });
+      if (request === null) timeline = text as string;
+      else if (fields === null) answers.length = Number(request);
+      else answers[Number(request)] = rowsOf(fields as string, text as string | undefined);
     }
-    for (const [at, answer] of answers.entries()) calls[at]!.resolve(answer);
+    for (const [at, answer] of answers.entries()) calls[at]!.resolve({ rows: answer, timeline });
     return calls.slice(answers.length);
   }
 }
@@ -116,6 +125,11 @@ export interface OfShard {
 /** The order in which every statement locks the rows of shards, so that no two deadlock. */
 export function byShard({ shard: a }: OfShard, { shard: b }: OfShard): number {
   return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function rowsOf(fields: string, content = ""): Found<unknown>[] {
+  const texts = content.split(SEPARATOR);
+  return (JSON.parse(fields) as unknown[]).map((fields, at) => ({ fields, text: texts[at]! }));
 }
 
 function readsOf(calls: readonly Pending[]): Record<string, object[]> {

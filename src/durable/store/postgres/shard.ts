@@ -3,6 +3,7 @@
  * @module
  */
 
+import { StoreError } from "../../errors.ts";
 import { PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent } from "../batch.ts";
 import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
@@ -27,12 +28,16 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import type { PostgresEngine } from "./engine.ts";
-import type { EventFields, TimerFields } from "./read_function.ts";
+import type { EventFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./read_function.ts";
+import type { Found } from "./requests.ts";
 
 type Settled = Awaited<ReturnType<SharedShard["settle"]>>;
 
 /** The first fields of an answer to a take or a settlement. */
 type ClaimFields = [epoch: number, id: string, position: number];
+
+/** The reads whose rows are delivered to others. */
+const SCANS: readonly ReadName[] = ["tells", "history"];
 
 /** Before every time. */
 const EARLIEST = Number.MIN_SAFE_INTEGER;
@@ -43,6 +48,10 @@ export class PostgresShard implements SharedShard {
   readonly name: string;
   readonly id: string;
   readonly #engine: PostgresEngine;
+  /** The timeline on which the shard was last taken through this handle. */
+  #timeline: string | undefined;
+  /** Whether a server of another timeline has answered a read since then. */
+  #hasReadElsewhere = false;
   /** The claim that follows each unsettled one. A later try reuses it, because an earlier one may have arrived. */
   readonly #successors: WeakMap<Claim, string> = new WeakMap();
 
@@ -58,8 +67,10 @@ export class PostgresShard implements SharedShard {
     const terms = { node, next, over, version, "is_newest": isNewest };
     const answer = await this.#engine.change("take a shard", "take", this.id, terms);
     const [epoch, id, position, timeline, owner, newest] = answer as [...ClaimFields, string, string | null, number];
-    if (id === next) return { claim: { epoch, id, position, timeline }, version: newest };
-    return { owner: owner ?? undefined, epoch, version: newest };
+    if (id !== next) return { owner: owner ?? undefined, epoch, version: newest };
+    this.#timeline = timeline;
+    this.#hasReadElsewhere = false;
+    return { claim: { epoch, id, position, timeline }, version: newest };
   }
 
   async release({ epoch, id }: Claim): Promise<void> {
@@ -67,6 +78,7 @@ export class PostgresShard implements SharedShard {
   }
 
   commit(claim: Claim, batch: Batch): Promise<Commit> {
+    if (this.#hasReadElsewhere) return Promise.resolve({ kind: "went-back" });
     return this.#engine.commit({ shard: this.id, claim, batch });
   }
 
@@ -89,7 +101,7 @@ export class PostgresShard implements SharedShard {
     const states: { state?: StateRow; snapshot?: StateRow } = {};
     const timers: TimerRow[] = [];
     const events: PlacedEvent[] = [];
-    for (const { fields, text } of await this.#engine.read("read an actor", "actor", { stream })) {
+    for (const { fields, text } of await this.#read("read an actor", "actor", { stream })) {
       if (fields[0] === "event") events.push(eventFrom(fields.slice(1) as EventFields, text));
       else if (fields[0] === "timer") timers.push(timerFrom(fields.slice(1) as TimerFields, text));
       else states[fields[0]] = { seq: fields[1], version: fields[2], text, missing: fields[3] };
@@ -98,12 +110,12 @@ export class PostgresShard implements SharedShard {
   }
 
   async eventsAfter(stream: string, seq: number): Promise<readonly PlacedEvent[]> {
-    const rows = await this.#engine.read("read events", "events", { stream, seq });
+    const rows = await this.#read("read events", "events", { stream, seq });
     return rows.map(({ fields, text }) => eventFrom(fields, text));
   }
 
   async answered(stream: string, id: string): Promise<AnsweredRow | undefined> {
-    const [row] = await this.#engine.read("read an answer", "answered", { stream, id });
+    const [row] = await this.#read("read an answer", "answered", { stream, id });
     if (row === undefined) return undefined;
     const [content, at, until] = row.fields;
     return { id, content, answer: row.text, at, until };
@@ -112,18 +124,18 @@ export class PostgresShard implements SharedShard {
   async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
     const { dueAt = EARLIEST, stream = "", name = "" } = after ?? {};
     const request = { shard: this.id, now: Math.floor(now), "due_at": dueAt, stream, name };
-    const rows = await this.#engine.read("read timers", "dueTimers", request);
+    const rows = await this.#read("read timers", "dueTimers", request);
     return rows.map(({ fields: [stream, ...timer], text }) => ({ stream, ...timerFrom(timer, text) }));
   }
 
   async nextTimerAt(now: number): Promise<number | undefined> {
     const request = { shard: this.id, now: Math.floor(now) };
-    return (await this.#engine.read("read timers", "nextTimer", request))[0]?.fields[0];
+    return (await this.#read("read timers", "nextTimer", request))[0]?.fields[0];
   }
 
   async tells(after: TellId | undefined): Promise<readonly TellRow[]> {
     const { position = 0, n = 0 } = after ?? {};
-    const rows = await this.#engine.read("read messages", "tells", { shard: this.id, position, n });
+    const rows = await this.#read("read messages", "tells", { shard: this.id, position, n });
     return rows.map(({ fields: [position, n, target, at, version, tries], text }) => {
       return { shard: this.id, position, n, target, text, at, ...termsFrom(version, tries) };
     });
@@ -131,7 +143,7 @@ export class PostgresShard implements SharedShard {
 
   async countRuns(kind: string): Promise<RunCounts> {
     const request = { shard: this.id, kind };
-    const [row] = await this.#engine.read("count workflows", "countRuns", request);
+    const [row] = await this.#read("count workflows", "countRuns", request);
     const [position, isIndexed, unfinished, held] = row?.fields ?? [0, true, 0, 0];
     return { position, isIndexed, unfinished, held };
   }
@@ -139,14 +151,14 @@ export class PostgresShard implements SharedShard {
   async runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]> {
     const { startedAt = EARLIEST, stream = "" } = after ?? {};
     const request = { shard: this.id, kind, status, "started_at": startedAt, stream };
-    const rows = await this.#engine.read("list workflows", "runs", request);
+    const rows = await this.#read("list workflows", "runs", request);
     return rows.map(({ fields: [stream, startedAt], text }) => ({ stream, startedAt, text }));
   }
 
   async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
     const [first, beyond] = journalRange(kind, after);
     const request = { first, next: first, beyond, count: PAGE_ROWS };
-    const rows = await this.#engine.read("list workflows", "streams", request);
+    const rows = await this.#read("list workflows", "streams", request);
     return rows.map(({ fields: [stream, hasEnded] }) => ({ key: keyOf(stream), hasEnded: hasEnded === true }));
   }
 
@@ -156,7 +168,7 @@ export class PostgresShard implements SharedShard {
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {
     const request = { shard: this.id, id: afterId };
-    const rows = await this.#engine.read("read events", "history", request);
+    const rows = await this.#read("read events", "history", request);
     const page = rows.map(({ fields: [stream, ...event], text }) => ({ ...eventFrom(event, text), stream }));
     return {
       events: page.filter(({ stream }) => kindOf(stream) === kind),
@@ -167,7 +179,7 @@ export class PostgresShard implements SharedShard {
 
   async cursor(projection: string): Promise<number> {
     const request = { shard: this.id, projection };
-    return (await this.#engine.read("read a projection", "cursor", request))[0]?.fields[0] ?? 0;
+    return (await this.#read("read a projection", "cursor", request))[0]?.fields[0] ?? 0;
   }
 
   async moveCursor(projection: string, id: number, claim?: Claim): Promise<void> {
@@ -181,6 +193,23 @@ export class PostgresShard implements SharedShard {
 
   tidy(now: number): Promise<void> {
     return this.#engine.tidy(this.id, now);
+  }
+
+  /**
+   * After a failover the pool may lead to the former primary as well as the new one, and what is read from one must
+   * not be written to the other. So an answer from another timeline ends the claim. An actor still gets it, because its
+   * turns then go to the shard's next owner. A scan does not, because its rows would have effects without a commit.
+   */
+  async #read<Name extends ReadName>(
+    action: string,
+    name: Name,
+    request: ReadRequests[Name],
+  ): Promise<readonly Found<ReadFields[Name]>[]> {
+    const { rows, timeline } = await this.#engine.read(action, name, request);
+    if (timeline === (this.#timeline ?? timeline)) return rows;
+    this.#hasReadElsewhere = true;
+    if (!SCANS.includes(name)) return rows;
+    throw new StoreError("unreachable", `Cannot ${action} in ${this.name}: the server has restarted or was replaced`);
   }
 }
 

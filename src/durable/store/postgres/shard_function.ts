@@ -3,7 +3,7 @@
  * @module
  */
 
-import { FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
+import { DURABLY, FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
 
 /** A claim, as a change names it. */
 interface Held {
@@ -33,6 +33,8 @@ export interface ShardChanges {
     readonly timeline: string | undefined;
   };
   readonly markIndexed: Held;
+  /** Adds a release after the others of a kind, whose name stands in for the shard. */
+  readonly addRelease: { readonly name: string; readonly version: number; readonly text: string };
   /** Makes an actor's snapshot its base state, so that the events before it are obsolete. */
   readonly compact: { readonly stream: string };
 }
@@ -41,7 +43,8 @@ export interface ShardChanges {
  * The function that changes shards. A take or a settlement always locks the row. That waits for a commit in progress,
  * and makes the transaction wait for the standby even if it only finds what an earlier, unconfirmed try has done.
  */
-export const SHARD_FUNCTION = `-- Changes shards, in the order of the requests.
+export const SHARD_FUNCTION =
+  `-- Changes shards, in the order of the requests. An answer is a list of rows, as for a read.
 create function cinema.change_shards_2(requests jsonb) returns table(request int, fields json)
 language plpgsql ${FIXED_PLANS}
 as $change$
@@ -50,11 +53,11 @@ declare
   r record;
   s cinema.shard;
   living text;
+  settings text := ${DURABLY};
 begin
-  perform cinema.require_durability();
   for r in select * from jsonb_to_recordset(requests) as given(request int, change text, shard text, epoch bigint,
     claim text, position bigint, timeline text, next text, node text, "over" bigint, version int, is_newest boolean,
-    projection text, id bigint, stream text)
+    projection text, id bigint, stream text, name text, text text)
   loop
     request := r.request;
     case r.change
@@ -69,7 +72,7 @@ begin
         update cinema.shard set epoch = epoch + 1, claim = r.next, owner = r.node, version = greatest(version, r.version)
           where shard = r.shard returning * into s;
       end if;
-      fields := json_build_array(s.epoch, s.claim, s.position, ${TIMELINE}, living, s.version);
+      fields := json_build_array(json_build_array(s.epoch, s.claim, s.position, ${TIMELINE}, living, s.version));
       return next;
     when 'release' then
       update cinema.shard set owner = null where shard = r.shard and epoch = r.epoch and claim = r.claim;
@@ -79,8 +82,8 @@ begin
         insert into cinema.epoch values (s.shard, s.epoch, s.claim, s.position);
         update cinema.shard set epoch = epoch + 1, claim = r.next where shard = r.shard returning * into s;
       end if;
-      fields := json_build_array(s.epoch, s.claim, s.position,
-        (select ended_at from cinema.epoch where shard = r.shard and epoch = r.epoch and claim = r.claim));
+      fields := json_build_array(json_build_array(s.epoch, s.claim, s.position,
+        (select ended_at from cinema.epoch where shard = r.shard and epoch = r.epoch and claim = r.claim)));
       return next;
     when 'moveCursor' then
       insert into cinema.cursor as c select r.shard, r.projection, r.id
@@ -95,6 +98,9 @@ begin
       end if;
     when 'markIndexed' then
       update cinema.shard set indexed = position where shard = r.shard and epoch = r.epoch and claim = r.claim;
+    when 'addRelease' then
+      insert into cinema.release select r.shard, r.name, count(*), r.version, r.text from cinema.release
+        where kind = r.shard on conflict do nothing;
     when 'compact' then
       perform from cinema.shard where shard = r.shard for update;
       with spent as (delete from cinema.snapshot where stream = r.stream returning *),

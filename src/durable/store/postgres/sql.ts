@@ -19,12 +19,9 @@ export const FIXED_PLANS =
   `set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off
 set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off set jit = off`;
 
-/** Called by every write whose success the store relies on. */
-export const DURABLE_FUNCTION =
-  `-- Undoes, for this transaction, settings that a program may have left on a shared connection.
-create function cinema.require_durability() returns void language plpgsql as $durability$
-begin
-  set local synchronous_commit to default;
-  -- Only a warning tells that the wait for a standby was cancelled.
-  set local client_min_messages to warning;
-end $durability$;`;
+/**
+ * An expression for every write whose success the store relies on. For that transaction it undoes two settings that the
+ * program may have left on a shared connection: only a warning tells that the wait for a standby was cancelled.
+ */
+export const DURABLY =
+  "set_config('synchronous_commit', null, true) || set_config('client_min_messages', 'warning', true)";

@@ -4,23 +4,28 @@
  */
 
 import { PAGE_ROWS } from "../../limits.ts";
-import { ARGUMENTS } from "./commit_function.ts";
-import { LEASE, TIMELINE } from "./sql.ts";
+import { columnsOf, type ListName } from "./commit_function.ts";
+import { DURABLY, LEASE, TIMELINE } from "./sql.ts";
 
 /** Collapses a statement to one line, for the server's log. */
 function statement(text: string): string {
   return text.replaceAll(/\s+/g, " ");
 }
 
-export const COMMIT: string = statement(
-  `select * from cinema.commit_2(${ARGUMENTS.flat().map((_, at) => `$${at + 1}`).join(", ")})`,
+/** Writes a commit that has rows in these lists. Their columns are its parameters. */
+export function commitOf(lists: readonly ListName[]): string {
+  const names = lists.flatMap((list) => Object.keys(columnsOf(list)).map((column) => `${list}_${column}`));
+  return `select * from cinema.commit_2(${names.map((name, at) => `${name} => $${at + 1}`).join(", ")})`;
+}
+/** A further row, without a request, has the timeline of the server that has answered. */
+export const READ: string = statement(
+  `select request, fields, content from cinema.read_2($1::text::jsonb) union all select null, null, ${TIMELINE}`,
 );
-export const READ = "select request, fields::text, content from cinema.read_2($1::text::jsonb)";
 export const CHANGE_SHARDS = "select request, fields::text from cinema.change_shards_2($1::text::jsonb)";
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const RENEW_LEASE: string = statement(
-  `with heard as (insert into cinema.node select $1, now() from cinema.require_durability()
+  `with heard as (insert into cinema.node select $1, now() where ${DURABLY} is not null
     on conflict (name) do update set heard_at = now())
   select (extract(epoch from now()) * 1000)::bigint, name, ${TIMELINE} from (select name from cinema.node
     where name <> $1 and heard_at > now() - ${LEASE} union all select $1) as living order by name`,
@@ -89,7 +94,7 @@ export const ADD_MARK: string = statement(
 );
 /** Looks for a mark. The lock is a write, so it waits for the standby, which then has the import as well. */
 export const MARK: string = statement(
-  "select line from cinema.incoming, cinema.store, cinema.require_durability() where import = $1 for share of store",
+  `select line from cinema.incoming, cinema.store where import = $1 and ${DURABLY} is not null for share of store`,
 );
 /** Moves the lines of import $1 into the tables. Does nothing and returns no row if mark $2 is gone. */
 export const TAKE_IN = "select cinema.take_in($1) from cinema.incoming where import = $2";
@@ -99,14 +104,3 @@ export const DROP_LINES: string = statement(
 );
 /** Forgets the lines of imports whose process was killed. */
 export const DROP_OLD_LINES = "delete from cinema.incoming where begun_at < now() - interval '1 day'";
-
-/** The releases of a kind, oldest first. */
-export const RELEASES: string = statement(
-  "select id, version, text from cinema.release where kind = $1 order by version, n, id",
-);
-
-/** Adds a release after the others of its kind. */
-export const ADD_RELEASE: string = statement(
-  `insert into cinema.release(kind, id, n, version, text) select $1::text, $2::text, count(*), $3::int, $4::text
-  from cinema.release where kind = $1::text on conflict do nothing`,
-);
