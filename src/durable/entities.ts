@@ -335,7 +335,10 @@ export class Entities implements AsyncDisposable {
     }
   }
 
-  /** The workflows of a kind that are held in this process, with the reasons. */
+  /**
+   * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. After `host`,
+   * it takes one read of the store until those that an earlier process has held are listed.
+   */
   *held(kind: Kind): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const { workflows } of this.#home.shards) yield* workflows.get(kind.name)?.heldOnes() ?? [];
   }

@@ -65,7 +65,10 @@ export interface DurableView {
   readonly shardCount: number;
   readonly kinds: readonly KindView[];
   readonly projections: readonly ProjectionView[];
-  /** Some of the workflows that are under way: first those that are held, then those whose step fails. */
+  /**
+   * How many workflows of this process's shards are under way, and some of them: first those that are held, then those
+   * whose step fails. Waiting ones that only the store knows are read in the background, for a later call.
+   */
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number };
 }
 
@@ -198,7 +201,11 @@ export class EntitiesView implements DurableView {
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number } {
     const kinds = this.#shards.flatMap(({ workflows }) => [...workflows.values()]);
     const found = kinds.flatMap((runs) => runs.underWay(count)).sort((a, b) => a.urgency - b.urgency).slice(0, count);
-    return { shown: found.map(({ view }) => view()), total: sumOf(kinds, ({ underWayCount }) => underWayCount) };
+    let room = count - found.length;
+    for (const workflows of kinds) room -= workflows.recall(room);
+    // A workflow runs a moment before its start is stored.
+    const total = Math.max(found.length, sumOf(kinds, ({ index }) => index.unfinished));
+    return { shown: found.map(({ view }) => view()), total };
   }
 
   get #shards(): readonly Shard[] {

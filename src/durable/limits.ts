@@ -205,6 +205,15 @@ export const INBOX_MAX = 1_000;
 /** Suspended workflows per kind that are remembered for the observer: about as many as a person reads. */
 export const WAITING_SHOWN_MAX = 100;
 
+/** Ms between two searches in the store for waiting workflows to show. Each loads their journals. */
+export const RECALL_GAP_MS = 10_000;
+
+/** Characters of the reason of an undone workflow that its row in the `run` table has. The journal has all of them. */
+export const RUN_ERROR_LENGTH_MAX = 1_000;
+
+/** Journals that are loaded at a time to fill the `run` table. They leave most of `RECOVERIES_MAX` to callers. */
+export const BACKFILLS_MAX = 100;
+
 /** Steps of a kind of workflow that run at a time: thousands that wake at once must not call a service all together. */
 export const STEPS_MAX = 100;
 

@@ -39,6 +39,8 @@ export type Hosting = HostedKind | WorkflowPlan;
 export interface Sharing {
   /** The id of the shard in the store. */
   readonly id: string;
+  /** Whether a key of its kind belongs to it. */
+  readonly owns: (key: string) => boolean;
   /** The routes to the actors of all shards. */
   readonly routes: Routes;
   /** Whether any node hosts a kind. */
@@ -169,6 +171,7 @@ export class Shard implements EntityHost {
     this.gate.imported(claim);
     this.#deliverPending();
     this.#wakeProjections();
+    for (const { index } of this.workflows.values()) index.refresh();
   }
 
   /** How many messages between actors and due timers are being delivered. */
@@ -181,6 +184,11 @@ export class Shard implements EntityHost {
     return !this.#isLeaving && this.gate.closed === undefined;
   }
 
+  /** Whether a key belongs to this shard. */
+  owns(key: string): boolean {
+    return this.#options.shared?.owns(key) ?? true;
+  }
+
   /** Hosts a kind, and delivers its pending messages and timers. */
   host(hosting: Hosting): void {
     const { system, emit } = this.#options;
@@ -189,6 +197,7 @@ export class Shard implements EntityHost {
       const workflows = new Workflows(hosting, this, runtimeOf(system).timers, emit);
       this.workflows.set(hosting.name, workflows);
       this.kinds.set(hosting.name, workflows.kind);
+      workflows.index.refresh();
     } else this.kinds.set(hosting.name, hosting);
     this.#unhosted.hosted(hosting.name);
     this.#deliverPending();
@@ -245,7 +254,8 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.stored}. */
-  stored({ stream, tells, timers }: Turn, position: number): void {
+  stored({ stream, tells, timers, run }: Turn, position: number): void {
+    if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
     if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ position, n, ...tell })));
     timers?.forEach((timer) => timer && this.#timers.add(stream, timer));
   }

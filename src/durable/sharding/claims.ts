@@ -133,6 +133,7 @@ export class Claims {
       now: () => heartbeat.now(),
       shared: {
         id: shard.id,
+        owns: (key) => shardOf(key, shards) === index,
         routes,
         isHosted: this.#options.isHosted,
         dueTimers,

@@ -25,6 +25,12 @@ export interface RunRow {
   readonly text: string;
 }
 
+/** A row that a turn writes. */
+export interface RunChange extends RunRow {
+  /** By how much the turn changes the number of unfinished workflows. */
+  readonly added: number;
+}
+
 /** A row of an unfinished workflow, as it is listed. */
 export interface ListedRun {
   readonly stream: string;

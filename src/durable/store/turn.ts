@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { RunRow } from "./runs.ts";
+import type { RunChange } from "./runs.ts";
 
 /**
  * A whole state as JSON. `version` counts the migrations that its code knew. `missing` is empty, or a JSON array with the
@@ -115,7 +115,7 @@ export class Turn {
   /** The tell that this turn handles. The commit deletes its row, so only one turn can handle it. */
   handled: TellId | undefined;
   /** The row of a workflow, if the turn changes it. */
-  run: RunRow | undefined;
+  run: RunChange | undefined;
   /** Whether the turn deletes the actor's earlier state and timers. */
   isDeleted = false;
   /** Whether `state` replaces all events so far. */

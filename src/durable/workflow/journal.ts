@@ -14,6 +14,8 @@ import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, ove
 import { isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
+import { runRowOf } from "./run_row.ts";
+import { kindOf } from "./status.ts";
 import type { Version } from "./versions.ts";
 
 /** The journal's interface to the process that runs the workflow. */
@@ -150,6 +152,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
     }
     this.persist({ type: "forgotten" });
     ctx.compact();
+  }
+
+  index(_: Request.Index, ctx: TurnContext): void {
+    const history = this.#history;
+    if (history.isStarted) ctx.open("write its row").run = runRowOf(history, kindOf(history, history.held));
   }
 
   // --------------------------------------------------------------------------------------------------- from its run
@@ -321,7 +328,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
-    const { isOver, round, result } = history;
+    const { isOver, round, result, version, held } = history;
+    const status = kindOf(history, held);
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
@@ -337,6 +345,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!isOver && history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
+    if (status !== kindOf(history, history.held) || version !== history.version || held !== history.held) {
+      ctx.open("write its row").run = runRowOf(history, status);
+    }
   }
 }
 

@@ -6,6 +6,7 @@
 import { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";
+import { Backfill } from "../host/backfill.ts";
 import { IDLE_TIMEOUT_MS, REPLAYS_MAX, STEPS_MAX } from "../limits.ts";
 import type { WorkflowOptions } from "./kind.ts";
 import { type AnyCode, Versions } from "./versions.ts";
@@ -28,6 +29,7 @@ export interface WorkflowPlan {
   /** Limits concurrent replays. */
   readonly replays: Semaphore;
   readonly idleTimeout: number;
+  readonly backfill: Backfill;
   readonly process: WorkflowProcess;
 }
 
@@ -47,6 +49,7 @@ export function planOf(
     permits: new Semaphore(maxSteps),
     replays: new Semaphore(REPLAYS_MAX),
     idleTimeout: checkIdleTimeout(name, idleTimeout),
+    backfill: new Backfill(name),
     process,
   };
 }

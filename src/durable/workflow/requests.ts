@@ -162,6 +162,10 @@ export interface Wake extends Message {
 export interface Resume extends Message {
   readonly type: "resume";
 }
+/** The workflow's row in the `run` table may be missing or outdated. */
+export interface Index extends Message {
+  readonly type: "index";
+}
 /** The retention period has ended: of the history, or of what came for a workflow that never started. */
 export interface Forget extends Message {
   readonly type: "forget";
@@ -171,7 +175,7 @@ export interface Forget extends Message {
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
   | (Read | Advance | Settle | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
-  | (FileReply | Wake | Resume | Forget);
+  | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */
 export function replyIdOf(ticket: number): string {

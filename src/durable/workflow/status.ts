@@ -30,7 +30,10 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
 }
 
 /** The `kind` of the status of a workflow. */
-export function kindOf({ isStarted, isOver, end, cancel }: Summary, held: Hold | undefined): WorkflowStatus["kind"] {
+export function kindOf(
+  { isStarted, isOver, end, cancel }: Pick<Summary, "isStarted" | "isOver" | "end" | "cancel">,
+  held: Hold | undefined,
+): WorkflowStatus["kind"] {
   const isUndone = end?.refusal !== undefined || cancel !== undefined;
   if (!isStarted) return "none";
   if (isOver) return isUndone ? "undone" : "done";

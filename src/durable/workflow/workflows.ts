@@ -4,15 +4,17 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { ignore } from "../../internal/ignore.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
+import { RunIndex } from "../host/run_index.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
-import { KEPT_ENTRIES_MIN, WAITING_SHOWN_MAX } from "../limits.ts";
+import { KEPT_ENTRIES_MIN, RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "./client.ts";
 import type { StepResult } from "./commands.ts";
-import type { History, Summary } from "./history.ts";
+import type { History, Hold, Summary } from "./history.ts";
 import { isTemporary } from "./inbox.ts";
 import { Journal, type JournalHost } from "./journal.ts";
 import type { WorkflowStatus } from "./kind.ts";
@@ -34,6 +36,8 @@ export class Workflows implements RunHost {
   readonly emit: (event: DurableEvent) => void;
   /** The kind of their journals. */
   readonly kind: HostedKind;
+  /** Their counts, from the store. */
+  readonly index: RunIndex;
   readonly #runs: Map<string, Run> = new Map();
   /**
    * The runs of long histories, which continue after a wait without a replay. An entry goes when its journal is
@@ -44,6 +48,7 @@ export class Workflows implements RunHost {
   readonly #suspended: Map<string, WorkflowView> = new Map();
   readonly #results: Waiters<Summary>;
   readonly #replies: Waiters<StepResult>;
+  #recalledAt = -Infinity;
   #isClosed = false;
 
   /** Runs are created later, when a workflow is started or resumed. */
@@ -53,6 +58,7 @@ export class Workflows implements RunHost {
     this.shard = shard;
     this.clock = clock;
     this.emit = emit;
+    this.index = new RunIndex(name, shard, plan.backfill);
     this.#results = new Waiters(clock);
     this.#replies = new Waiters(clock);
     const host: JournalHost = {
@@ -75,28 +81,41 @@ export class Workflows implements RunHost {
   runEnded(key: string, run: Run): void {
     if (this.#runs.get(key) === run) this.#runs.delete(key);
     const { isStarted, isOver } = run.summary;
-    if (isStarted && !isOver) this.#noteSuspended(key, run);
+    if (isStarted && !isOver) this.#noteSuspended(key, run.summary, run.held);
   }
 
   progressed(key: string, summary: Summary): void {
     if (hasResult(summary)) this.#results.wake(streamOf(this.plan.name, key), { found: summary });
   }
 
-  /** The keys of held workflows, with the reasons. */
+  /** The keys of held workflows, with the reasons. A run knows that it is held a commit before the store does. */
   *heldOnes(): IterableIterator<{ readonly key: string; readonly error: string }> {
-    for (const [key, { held }] of this.#runs) if (held !== undefined) yield { key, error: held.error };
+    const stored = this.index.held;
+    for (const [key, error] of stored) yield { key, error: this.#runs.get(key)?.held?.error ?? error };
+    for (const [key, { held }] of this.#runs) {
+      if (held !== undefined && !stored.has(key)) yield { key, error: held.error };
+    }
   }
 
   /** The number of held workflows. */
   get heldCount(): number {
-    let count = 0;
-    for (const { held } of this.#runs.values()) if (held !== undefined) count++;
+    const stored = this.index.held;
+    let count = stored.size;
+    for (const [key, { held }] of this.#runs) if (held !== undefined && !stored.has(key)) count++;
     return count;
   }
 
-  /** The number of unfinished workflows that this process knows of. */
-  get underWayCount(): number {
-    return this.#runs.size + this.#suspended.size;
+  /**
+   * Begins to read up to `count` waiting workflows that only the store knows, the oldest first, so that later samples
+   * have them. Returns how many it looks for.
+   */
+  recall(count: number): number {
+    const unknown = this.index.unfinished - this.#runs.size - this.#suspended.size;
+    const wanted = Math.min(count, unknown, WAITING_SHOWN_MAX - this.#suspended.size);
+    if (wanted <= 0 || this.clock.now() < this.#recalledAt + RECALL_GAP_MS) return 0;
+    this.#recalledAt = this.clock.now();
+    this.#recall(wanted).catch(ignore("The count stays right, and a later sample tries again"));
+    return wanted;
   }
 
   /** A sample of unfinished workflows. `urgency` is 0 for held, 1 for failing, 2 for running and 3 for waiting. */
@@ -109,7 +128,7 @@ export class Workflows implements RunHost {
     }
     return [
       ...working.flatMap((runs, urgency) =>
-        runs.map(([key, run]) => ({ urgency, view: () => this.#viewOf(key, run) }))
+        runs.map(([key, run]) => ({ urgency, view: () => this.#viewOf(key, run.summary, run.held) }))
       ),
       ...[...this.#suspended.values()].reverse().map((view) => ({ urgency: 3, view: () => view })),
     ];
@@ -125,6 +144,7 @@ export class Workflows implements RunHost {
     this.#isClosed = true;
     for (const run of this.#runs.values()) run.stop();
     this.#runs.clear();
+    this.index.close();
     this.#results.close();
     this.#replies.close();
   }
@@ -203,14 +223,28 @@ export class Workflows implements RunHost {
     this.#runs.set(key, new Run(this, key, known?.isLast ? known : undefined));
   }
 
+  async #recall(count: number): Promise<void> {
+    const isUnknown = (key: string): boolean => !this.#runs.has(key) && !this.#suspended.has(key);
+    const oldest = await this.shard.store.runs(this.plan.name, "running", undefined);
+    const keys = oldest.map(({ stream }) => keyOf(stream)).filter(isUnknown).slice(0, count);
+    await Promise.all(keys.map(async (key) => {
+      const summary = await this.#send<Summary>(key, LOOK);
+      if (!summary.isOver && isUnknown(key)) this.#noteSuspended(key, summary, summary.held);
+    }));
+  }
+
   /** Records what a suspended workflow waits for. */
-  #noteSuspended(key: string, run: Run): void {
-    this.#suspended.set(key, { ...this.#viewOf(key, run), status: "waiting", ...optional("step", run.summary.waits) });
+  #noteSuspended(key: string, summary: Summary, held: Hold | undefined): void {
+    this.#suspended.set(key, {
+      ...this.#viewOf(key, summary, held),
+      status: "waiting",
+      ...optional("step", summary.waits),
+    });
     if (this.#suspended.size > WAITING_SHOWN_MAX) this.#suspended.delete(this.#suspended.keys().next().value!);
   }
 
-  #viewOf(key: string, run: Run): WorkflowView {
-    const { kind, ...rest } = statusOf(run.summary, run.held);
+  #viewOf(key: string, summary: Summary, held: Hold | undefined): WorkflowView {
+    const { kind, ...rest } = statusOf(summary, held);
     return { ...rest, workflow: this.plan.name, key, status: kind === "held" || kind === "undoing" ? kind : "running" };
   }
 

@@ -3,7 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/durable/limits.ts";
 import type { PlacedEvent } from "../../../src/durable/store/batch.ts";
-import type { RunRow } from "../../../src/durable/store/runs.ts";
+import type { RunChange } from "../../../src/durable/store/runs.ts";
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../src/durable/store/store.ts";
 import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "./engines.ts";
@@ -403,7 +403,8 @@ rule("timers and tells keep their version, their limit of tries and their time",
   assertEquals({ target, text, version, tries, at }, tell);
 });
 
-const run = (status: RunRow["status"], startedAt?: number, text = ""): RunRow => ({
+const run = (status: RunChange["status"], startedAt?: number, text = ""): RunChange => ({
+  added: 0,
   status,
   version: "0",
   startedAt,
