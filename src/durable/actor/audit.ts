@@ -4,6 +4,7 @@
  * @module
  */
 
+import { AUDITED_LENGTH_MAX } from "../limits.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { differences, pathText } from "./paths.ts";
@@ -12,7 +13,10 @@ import { type EncodedState, textOfState } from "./state_codec.ts";
 /** A state as it once was, and the events since. Together they must lead to the state in memory. */
 export class EventAudit {
   readonly #from: EncodedState;
-  readonly #events: PersistedEvent[];
+  /** The state that earlier events have led to, once they were too large to keep. */
+  #replayed: object | undefined;
+  #events: PersistedEvent[];
+  #length = 0;
 
   constructor(from: EncodedState, events: readonly PersistedEvent[] = []) {
     this.#from = from;
@@ -20,18 +24,29 @@ export class EventAudit {
   }
 
   /** Adds the events of a turn. */
-  add(events: readonly PersistedEvent[]): void {
-    for (const event of events) this.#events.push(event);
+  add(events: readonly PersistedEvent[], initial: InitialState): void {
+    for (const event of events) {
+      this.#events.push(event);
+      this.#length += event.text.length;
+    }
+    if (this.#length < Math.max(AUDITED_LENGTH_MAX, this.#from.text.length)) return;
+    this.#replayed = this.#replay(this.#replayed ?? initial.decode(this.#from));
+    this.#events = [];
+    this.#length = 0;
+  }
+
+  #replay(state: object): object {
+    for (const { name, text } of this.#events) applyEvent(state, name, JSON.parse(text));
+    return state;
   }
 
   /** Throws unless the events lead to the state with this JSON. */
   check(text: string, initial: InitialState): void {
     let expected = this.#from.text;
-    if (this.#events.length > 0) {
-      const state = initial.decode(this.#from);
-      for (const { name, text } of this.#events) applyEvent(state, name, JSON.parse(text));
-      expected = textOfState(state);
-    }
+    if (this.#replayed !== undefined) {
+      expected = textOfState(this.#replay(this.#replayed));
+      this.#events = [];
+    } else if (this.#events.length > 0) expected = textOfState(this.#replay(initial.decode(this.#from)));
     if (expected === text) return;
     for (const path of differences(JSON.parse(expected), JSON.parse(text))) {
       throw new TypeError(

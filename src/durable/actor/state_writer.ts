@@ -155,7 +155,7 @@ export class StateWriter {
       this.isStored = true;
     }
     turn.events = this.#eventRows(events, context);
-    this.#audit?.add(events);
+    this.#audit?.add(events, initial);
     this.#eventsSince += events.length;
     for (const { text } of events) this.#lengthSince += text.length;
     // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.

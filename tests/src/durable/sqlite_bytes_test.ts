@@ -160,21 +160,32 @@ Deno.test("Large rows among small ones are loaded and exported whole, and in the
     assertEquals(lines.map(({ message, data }) => JSON.stringify(message ?? data)), [...texts, ...texts]);
   }));
 
-Deno.test("Rows that together exceed the heap are loaded and exported", () =>
+Deno.test("Events that together exceed the heap are written, loaded and exported", () =>
   inFolder(async (folder) => {
-    {
-      await using store = await open(`${folder}/store.db`);
-      const writer = await Writer.of(engineOf(store));
-      const text = JSON.stringify({ text: "x".repeat(1_000_000) });
-      for (let seq = 1; seq <= 60; seq++) await writer.write(turn("k/a", { events: [event(seq, text)] }));
-    }
     const program = `
-      import { SqliteStore } from "@cinema/cinema/durable";
-      await using store = await SqliteStore.open("${folder}/store.db");
-      const { events } = await store["~engine"].exclusive.load("k/a");
-      let bytes = 0;
+      import { ActorSystem } from "@cinema/cinema";
+      import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
+      class Count {
+        n = 0;
+        uploaded() { this.n++; }
+      }
+      class Log extends DurableActor<any, Count> {
+        upload() {
+          this.persist({ type: "uploaded", text: "x".repeat(1_000_000) });
+          return this.state.n;
+        }
+      }
+      const Logs = entity<any>("log");
+      await using system = new ActorSystem({ askTimeout: 60_000 });
+      await using store = await SqliteStore.open("${folder}/store.db", { durability: "crash" });
+      let [count, bytes] = [0, 0];
+      for (const uploads of [60, 1]) {
+        await using entities = await Entities.open(system, { store });
+        entities.host(Logs, () => new Log(new Count()));
+        for (let n = 0; n < uploads; n++) count = await entities.at(Logs, "a").send({ type: "upload" });
+      }
       for await (const chunk of store.export()) bytes += chunk.length;
-      console.log(events.length, Math.floor(bytes / 1e6));`;
-    const flags = [`--allow-read=${folder}`, `--allow-write=${folder}`, "--v8-flags=--max-old-space-size=40"];
-    assertEquals((await runText(program, flags)).stdout, "2 60\n");
+      console.log(count, Math.floor(bytes / 1e6));`;
+    const flags = [`--allow-read=${folder}`, `--allow-write=${folder}`, "--v8-flags=--max-old-space-size=48"];
+    assertEquals((await runText(program, flags)).stdout, "61 61\n");
   }));
