@@ -30,6 +30,13 @@ export interface Stored {
   readonly heartbeat: Heartbeat;
 }
 
+/** A shard, with the handle through which it was taken. */
+interface Claimed {
+  readonly index: number;
+  readonly shard: SharedShard;
+  readonly claim: Claim;
+}
+
 /** What {@linkcode Claims} need. */
 export interface ClaimsOptions {
   readonly context: HomeContext;
@@ -101,7 +108,7 @@ export class Claims {
     }
     if (claim === undefined) return { owner };
     emit({ kind: "shard-taken", entity: name, shard: index });
-    if (!(hosting instanceof KeyedKind)) return this.#openDurable(kind, hosting, index, claim);
+    if (!(hosting instanceof KeyedKind)) return this.#openDurable(kind, hosting, { index, shard, claim });
     return this.#openInMemory(hosting, index, { holds, release: () => heartbeat.release(shard, claim) });
   }
 
@@ -110,10 +117,9 @@ export class Claims {
     return new InMemoryShard(context, kind, (key) => shardOf(key, shards) === index, tenure);
   }
 
-  #openDurable(kind: ShardedKind, hosting: Hosting, index: number, claim: Claim): Shard {
+  #openDurable(kind: ShardedKind, hosting: Hosting, { index, shard, claim }: Claimed): Shard {
     const { context, peers, stored, shards, routes, projections, lost } = this.#options;
-    const { store, heartbeat } = stored!;
-    const shard = store.shard(hosting.name, index);
+    const { heartbeat } = stored!;
     const dueTimers = this.#dueTimers.get(hosting.name) ?? new Semaphore(TIMERS_MAX);
     this.#dueTimers.set(hosting.name, dueTimers);
     const renewAndCommit: Writer["commit"] = async (claim, batch) => {

@@ -39,6 +39,8 @@ export interface Job<in T> {
   readonly isKept?: (() => boolean) | undefined;
   /** Why the message cannot be delivered now, if known. */
   readonly obstacle: () => unknown;
+  /** What is wrong with the store now, if anything. */
+  readonly trouble?: () => Error | undefined;
   /** Starts one delivery attempt synchronously, and settles with its answer. */
   run(to: T, options: { readonly timeout: number; readonly signal: AbortSignal | undefined }): Promise<unknown>;
 }
@@ -137,6 +139,7 @@ export class Sending<in T> implements Outgoing<T> {
 
   /** If an earlier attempt may have been stored, reports that instead of the last attempt's "not-delivered". */
   #fail(error: unknown): void {
+    if (error instanceof AskTimeoutError) explain(error, this.#job.trouble?.());
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
     this.#reject(isUndelivered && !this.#job.isTell ? this.#ownerLost ?? error : error);
   }
@@ -151,4 +154,11 @@ export class Sending<in T> implements Outgoing<T> {
     this.#forget?.();
     this.#timer = this.#forget = undefined;
   }
+}
+
+/** Adds the store's trouble to a time-out, which by itself shows only a busy handler or a waiting message. */
+function explain(error: AskTimeoutError, trouble: Error | undefined): void {
+  if (trouble === undefined) return;
+  error.message += `. ${trouble.message}`;
+  error.cause = trouble;
 }

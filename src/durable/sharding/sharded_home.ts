@@ -194,6 +194,7 @@ export class ShardedHome implements EntitiesHome {
     const peers = this.#peers;
     kind = new ShardedKind({
       ...{ name, shards: this.#shards, clock, peers, emit, askTimeoutMs: runtimeOf(system).askTimeoutMs },
+      trouble: () => this.#stored?.store.trouble?.(),
       hosted: () => this.shards.forEach((shard) => shard.hostedElsewhere(name)),
       claim: (index, over) => {
         const hosting = this.#isLeaving || this.#isClosed ? undefined : this.#hosted.get(name);

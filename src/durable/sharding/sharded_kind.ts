@@ -53,6 +53,8 @@ export interface ShardedKindOptions {
   readonly askTimeoutMs: number;
   readonly peers: Peers;
   readonly emit: (event: DurableEvent) => void;
+  /** What is wrong with the store now, if anything. */
+  readonly trouble: () => Error | undefined;
   /** Called when the kind, which had no host, gets one. */
   readonly hosted: () => void;
   /** Takes a shard for this node, unless somebody else has it; undefined where this node takes none. */
@@ -261,7 +263,7 @@ export class ShardedKind implements Mailboxes {
       typeof to === "string" ? this.#ask(to, task, timed) : doHere(to, task.request, timed);
     const isKept = keptIn && (() => this.#places.length > 0 && !this.#blocked.has(this.#indexOf(stream)));
     const obstacle = () => this.#obstacleTo(stream);
-    const job = { target: `/${stream}`, messageType, isTell, isKept, run, obstacle };
+    const job = { target: `/${stream}`, messageType, isTell, isKept, run, obstacle, trouble: this.#options.trouble };
     const sending = new Sending<Place>(job, this.#options.clock, options);
     lane.send(sending);
     sending.wait();

@@ -23,6 +23,8 @@ export interface SharedStore extends ProjectionStore, ReleaseStore {
   renewLease(node: string): Promise<Lease>;
   /** Records that this node has left, so that others can take its shards at once. */
   endLease(node: string): Promise<void>;
+  /** Why calls are waiting or have just failed, if they are. It explains the time-outs of their callers. */
+  trouble?(): Error | undefined;
   /** The shards of some kinds that were ever taken, and who has them. */
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
   /** The next page of the keys of a kind over all of its shards, in their order. */
@@ -61,6 +63,7 @@ export interface OwnedShard {
  * - A batch may handle messages that actors of other shards have sent: `TellId.shard` says which. Their rows go in the
  *   same commit.
  * - A commit under a claim of an earlier timeline is `went-back`. `settle` keeps the timeline of the claim.
+ * - So is every commit after a read from another timeline, if the shard was taken, read and written through one handle.
  */
 export interface SharedShard extends ShardStore {
   /** Unique within the store. Used as `TellId.shard` for the messages that this shard's actors send. */

@@ -114,6 +114,11 @@ Deno.test("A server that is away for too long is told of, and its actors go on w
     await server.stop();
     await assertRejects(() => account.send(add(1)));
     await retried(() => assert(events.some(({ kind }) => kind === "store-silent")));
+    await assertRejects(
+      () => entities.at(Kept, "bob").send(add(1), { timeout: 50 }),
+      Error,
+      "PostgreSQL postgres.test_",
+    );
     await server.run();
     await retried(() => assert(events.some(({ kind }) => kind === "store-answers")));
     const total = await retried(() => account.send(add(1)));

@@ -75,6 +75,8 @@ export class Database {
   #isPrepared = true;
   /** How many read-only connections were closed since a time. */
   #misdirected = { count: 0, since: -Infinity };
+  /** The latest statement that failed for a cause other than its data. */
+  #failure: { readonly fault: Fault; readonly at: number } | undefined;
   #isClosing = false;
 
   /** Connects when it is first asked. */
@@ -88,6 +90,14 @@ export class Database {
         [lane, width],
       ) => [lane, [new Semaphore(width), ...lane === "heartbeat" ? [] : [share]]]),
     );
+  }
+
+  /** Why statements are waiting or have just failed, if they are. */
+  get trouble(): Error | undefined {
+    const { fault: latest, at = -Infinity } = this.#failure ?? {};
+    const isRecent = this.#options.clock.now() - at < this.#pool.silenceMs;
+    const fault = this.#monitor.outage?.fault ?? this.#monitor.congestion ?? (isRecent ? latest : undefined);
+    return fault && storeError(`Cannot use ${this.name}`, fault);
   }
 
   /** Runs a statement that must not be done twice. */
@@ -174,6 +184,7 @@ export class Database {
       const answer = this.#unreachable ?? await this.#inLane(lane, end, { text, parameters, isPrepared, timeoutMs });
       if (answer.rows !== undefined) return answer;
       const { outcome } = answer.fault;
+      if (outcome === "failed" || outcome === "misdirected") this.#failure = { fault: answer.fault, at: clock.now() };
       if (outcome === "unprepared" && isPrepared) this.#isPrepared = false;
       else if (outcome === "misdirected" && this.#mayFindPrimary()) continue;
       else if (!repeated.includes(outcome) || this.#isClosing || clock.now() >= end) return answer;

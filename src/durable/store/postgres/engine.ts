@@ -81,6 +81,10 @@ export class PostgresEngine implements SharedStore {
     await this.#ask("heartbeat", "end the lease", sql.END_LEASE, [node]);
   }
 
+  trouble(): Error | undefined {
+    return this.#database.trouble;
+  }
+
   async owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
     // Without kinds it still asks the server, which shows whether answers arrive.
     const reads = (kinds.length === 0 ? [""] : kinds).map((kind) => this.read("read the shards", "owned", { kind }));
