@@ -43,7 +43,8 @@ export class Balancer {
   #beats = 0;
   /** Whether owners may have changed since the shards were last compared with the store. */
   #needsReconcile = true;
-  /** The timeline of the store at that comparison. */
+  #isReconciling = false;
+  /** The timeline of the store in the last round. */
   #timeline = "";
   /** Shards that wait for their projections before they move. */
   readonly #moving: Set<LocalShard | undefined> = new Set();
@@ -93,7 +94,7 @@ export class Balancer {
     const { living } = stored.heartbeat;
     const isNew = [...hosted.keys()].some((kind) => peers.hosts(kind).keys().some((node) => !living.has(node)));
     // A new node counts as a host only once the store lists it, so ask the store now.
-    if (isNew) stored.heartbeat.beat().then(() => this.#balance());
+    if (isNew) stored.heartbeat.beat().then(() => this.updatePlaces());
   }
 
   /** Recomputes which node should own each shard. */
@@ -148,12 +149,12 @@ export class Balancer {
     // A process without a cluster has no other way to learn soon that it was replaced.
     const hasRival = peers.isAlone && heartbeat.living.size > 1;
     const isDue = ++this.#beats % BEATS_PER_SEARCH === 0 || hasRival || heartbeat.timeline !== this.#timeline;
-    if (!this.#needsReconcile && !isDue) return;
-    this.#needsReconcile = false;
     this.#timeline = heartbeat.timeline;
-    this.#reconcile().catch(() => {
-      this.#needsReconcile = true;
-    });
+    if (isDue) this.#needsReconcile = true;
+    if (!this.#needsReconcile || this.#isReconciling) return;
+    this.#needsReconcile = false;
+    this.#isReconciling = true;
+    this.#reconcile().catch(() => this.#needsReconcile = true).finally(() => this.#isReconciling = false);
   }
 
   /** Ordinary actors must have ended here before the lease runs out, when others may start them. */
