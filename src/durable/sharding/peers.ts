@@ -16,7 +16,10 @@ export interface EntityNode {
   readonly "~peers": unknown;
 }
 
-/** What one node asks another. */
+/**
+ * What one node asks another. `bounces` repeats the receiver's answer to `owns`. If the receiver has sent a message for
+ * the shard back since, it sends this one back too, so that the sender can resend both in order.
+ */
 export type PeerRequest =
   /** A message for an actor by key. `isTell` says that its sender only waits until the mailbox has it. */
   | {
@@ -25,9 +28,15 @@ export type PeerRequest =
     readonly message: AnyMessage;
     readonly origin?: Origin;
     readonly isTell?: boolean;
+    readonly bounces?: number | undefined;
   }
   /** See `Operation`. */
-  | { readonly type: "operate"; readonly stream: string; readonly operation: Operation }
+  | {
+    readonly type: "operate";
+    readonly stream: string;
+    readonly operation: Operation;
+    readonly bounces?: number | undefined;
+  }
   /** Whether the receiver has a shard, which it takes if it can. Hosts of version 0 do not understand this. */
   | { readonly type: "owns"; readonly kind: string; readonly index: number }
   /** The sender has released a shard of this version, which the receiver should take. */

@@ -139,7 +139,7 @@ export class ShardedHome implements EntitiesHome {
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     if (!(this.#hosted.get(kind) instanceof KeyedKind)) {
-      await this.#stored?.heartbeat.checkLease();
+      if (!this.#isLeaving) await this.#stored?.heartbeat.checkLease();
       return await this.#stored?.store.keys(kind, range) ?? [];
     }
     const shards = this.#open(kind).filter((shard) => shard instanceof InMemoryShard);

@@ -80,6 +80,10 @@ export class ShardedKind implements Mailboxes {
   readonly #unconfirmed: Map<number, unknown> = new Map();
   /** The messages of `trySend` that no mailbox has accepted yet, by shard. */
   readonly #tried: Map<number, Set<Promise<unknown>>> = new Map();
+  /** How many messages of other nodes this one has sent back, by shard. */
+  readonly #bounces: Map<number, number> = new Map();
+  /** The same count of the node that a lane leads to, when that node confirmed that it has the shard. */
+  readonly #bouncesThere: Map<Lane<Place>, number | undefined> = new Map();
   readonly #closed: AbortController = new AbortController();
   /** The nodes that can have shards, with the versions of their code. */
   #hosts: ReadonlyMap<string, number> = new Map();
@@ -201,25 +205,28 @@ export class ShardedKind implements Mailboxes {
   /** Another node believes that a shard is here, and asks for something. */
   async receive(request: ShardTask["request"], call: Call): Promise<PeerResponse> {
     const index = this.#indexOf(request.stream);
-    for (;;) {
-      const forwarding = this.own.forwarding(index);
-      if (forwarding !== undefined) await forwarding;
-      const shard = await this.#takeForPeer(index);
-      if (shard.isOpen === undefined) return movedTo(shard.owner);
-      if (this.own.forwarding(index) !== undefined) continue;
-      try {
-        const value = await doHere(shard, request, call);
-        if (!(value instanceof Undelivered)) return { kind: "reply", value };
-      } catch (error) {
-        return responseOf(error);
-      }
+    const forwarding = this.own.forwarding(index);
+    if (forwarding !== undefined) await forwarding;
+    const shard = await this.#takeForPeer(index);
+    const bounces = this.#bounces.get(index) ?? 0;
+    const { self } = this.#options.peers;
+    if (shard.isOpen === undefined) return this.#bounce(index, shard.owner);
+    // An earlier message of its sender may have bounced, and must not be overtaken.
+    if ((request.bounces ?? bounces) !== bounces) return movedTo(self);
+    if (this.own.forwarding(index) !== undefined) return this.#bounce(index, self);
+    try {
+      const value = await doHere(shard, request, call);
+      if (!(value instanceof Undelivered)) return { kind: "reply", value };
+    } catch (error) {
+      return responseOf(error);
     }
+    return this.#bounce(index, undefined);
   }
 
-  /** Answers another node that asks whether a shard is here. */
+  /** Answers another node that asks whether a shard is here, with the number of messages that have bounced so far. */
   async owns(index: number): Promise<PeerResponse> {
     const shard = await this.#takeForPeer(index);
-    return shard.isOpen === undefined ? movedTo(shard.owner) : { kind: "reply" };
+    return shard.isOpen === undefined ? movedTo(shard.owner) : { kind: "reply", value: this.#bounces.get(index) ?? 0 };
   }
 
   /** Gives the queued messages a moment to reach other nodes. */
@@ -235,6 +242,12 @@ export class ShardedKind implements Mailboxes {
     this.#closed.abort();
     for (const { timer } of this.#blocked.values()) timer.cancel();
     for (const lane of this.#allLanes()) lane.close();
+  }
+
+  /** Sends a message back to its sender, which should try `owner` next. */
+  #bounce(index: number, owner: string | undefined): PeerResponse {
+    this.#bounces.set(index, (this.#bounces.get(index) ?? 0) + 1);
+    return movedTo(owner);
   }
 
   /** Takes a shard that another node has asked for, or says where that node should try next. */
@@ -259,8 +272,10 @@ export class ShardedKind implements Mailboxes {
         `Cannot send "${messageType}" to /${stream}: ${lane.length} messages are already waiting for its shard`;
       return Promise.reject(new MailboxFullError(text, { target: `/${stream}`, messageType }));
     }
-    const run = (to: Place, timed: TimedOptions) =>
-      typeof to === "string" ? this.#ask(to, task, timed) : doHere(to, task.request, timed);
+    const run = (to: Place, timed: TimedOptions) => {
+      if (typeof to !== "string") return doHere(to, task.request, timed);
+      return this.#ask(to, { ...task, request: { ...task.request, bounces: this.#bouncesThere.get(lane) } }, timed);
+    };
     const isKept = keptIn && (() => this.#places.length > 0 && !this.#blocked.has(this.#indexOf(stream)));
     const obstacle = () => this.#obstacleTo(stream);
     const job = { target: `/${stream}`, messageType, isTell, isKept, run, obstacle, trouble: this.#options.trouble };
@@ -306,7 +321,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Whether a node has the shard of a stream. */
-  async #confirm(node: string, stream: string): Promise<boolean> {
+  async #confirm(lane: Lane<Place>, node: string, stream: string): Promise<boolean> {
     const index = this.#indexOf(stream);
     if (!this.#unconfirmed.has(index)) this.#unconfirmed.set(index, new Error(`The node ${node} does not answer`));
     const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
@@ -329,6 +344,7 @@ export class ShardedKind implements Mailboxes {
       return false;
     }
     this.#unconfirmed.delete(index);
+    this.#bouncesThere.set(lane, typeof response === "number" ? response : undefined);
     return true;
   }
 
@@ -402,10 +418,10 @@ export class ShardedKind implements Mailboxes {
     const index = this.#indexOf(stream);
     const known = lanes.get(index);
     if (known !== undefined) return known;
-    const lane = new Lane<Place>(this.#options.clock, {
+    const lane: Lane<Place> = new Lane(this.#options.clock, {
       find: () => lanes === this.#lanes && this.own.forwarding(index) !== undefined ? undefined : this.#find(index),
       isLocal: (place) => typeof place !== "string",
-      confirm: (node) => this.#confirm(node as string, stream),
+      confirm: (node) => this.#confirm(lane, node as string, stream),
     });
     lanes.set(index, lane);
     if (this.#closed.signal.aborted) lane.close();

@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
 import { DurableActor, type Entities, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "./nodes.ts";
 import { ReplicatedStore } from "./replicated_store.ts";
@@ -100,3 +101,28 @@ for (const event of ["failover", "failover and close", "failed commit and close"
     }
   });
 }
+
+Deno.test("a node that has bounced a message bounces those behind it too, even if it has the shard again", async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const random = new SeededRandom(seed);
+    const clock = new ManualClock(1_000);
+    const database = new ReplicatedStore(clock, 1);
+    let failures = 0;
+    const call = <T>(call: () => Promise<T>, method: string) =>
+      method === "take" && failures-- > 0 ? Promise.reject(new Error("The connection was reset")) : call();
+    await using nodes = new Nodes(interceptedStore(database.store, { call }), clock);
+    const sender = await nodes.start("sender", () => {});
+    await nodes.start("owner", host);
+    const log = sender.at(Logs, "a");
+    await nodes.run(log.send({ type: "read" }));
+    nodes.network.latencyMs = 30;
+    database.failOver();
+    failures = Infinity;
+    await clock.advance(1_500);
+    failures = 1;
+    const sent: Promise<unknown>[] = [];
+    for (let n = 0; n < 60; n++, await clock.advance(random.next() * 3)) sent.push(log.send({ type: "append", n }));
+    await nodes.run(Promise.all(sent));
+    assertEquals(await nodes.run(log.send({ type: "read" })), sent.map((_, n) => n), `seed ${seed}`);
+  }
+});
