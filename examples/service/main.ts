@@ -38,7 +38,7 @@ await using _server = Deno.serve({
 });
 using _page = page; // ends before the server, which would wait for open pages
 
-log({ kind: "stopping", signal: await nextSignal("SIGTERM", "SIGINT") });
+log({ kind: "stopping", signal: await Promise.race([nextSignal("SIGTERM", "SIGINT"), storeLost(entities)]) });
 
 function openPostgres(url: string): Promise<PostgresStore> {
   const sql = postgres(url, { backoff: 0.5 });
@@ -57,6 +57,15 @@ async function joinCluster(seeds: string[]): Promise<ClusterNode> {
   // A node that finds no other starts alone. That is safe, because the database decides who has a wallet.
   await node.join(seeds, { firstAfter: 5_000 });
   return node;
+}
+
+/** Resolves when nothing can be stored any more, as after another process has taken the store. The exit code is then 1. */
+async function storeLost(entities: Entities): Promise<undefined> {
+  for await (const { kind } of entities.events) {
+    if (kind !== "closed") continue;
+    Deno.exitCode = 1;
+    return;
+  }
 }
 
 /** Resolves with the first of these signals. A second one ends the process at once. */

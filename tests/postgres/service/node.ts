@@ -49,6 +49,12 @@ export class ServiceNode implements AsyncDisposable {
     if (signal === "SIGTERM" && code !== 0) throw new Error(`${this.id} has ended with the code ${code} after SIGTERM`);
   }
 
+  /** Resolves with its exit code when it ends by itself. */
+  async ended(): Promise<number> {
+    const [{ code }] = await Promise.all([this.#child!.status, this.#reading]);
+    return code;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#child !== undefined) await this.stop("SIGKILL");
   }
