@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { check } from "./support/consistency/checker.ts";
+import { check, checkProjected, checkTellOrder } from "./support/consistency/checker.ts";
 import type { Operation, Result } from "./support/consistency/workload.ts";
 
 const counter = { kind: "counter", key: "a" } as const;
@@ -41,4 +41,28 @@ Deno.test("the checker finds money that has left one account and not reached the
     { ...account, key: "b", contents: { value: 100, log: [] } },
   ]);
   assertEquals(problems, ["transfer 1 was only debited", "the accounts have 195, and had 200"]);
+});
+
+Deno.test("the checker finds a tell that has overtaken another", () => {
+  const account = { kind: "account", key: "a" } as const;
+  const history = [1, 2].map((id) => ({
+    ...add("unknown"),
+    ...account,
+    message: { type: "transfer", id, amount: 5, to: "a" } as const,
+  }));
+  const problems = (log: number[]) => [...checkTellOrder(history, [{ ...account, contents: { value: 100, log } }])];
+  assertEquals([problems([1, 2, -1, -2]), problems([1, 2, -2, -1])], [[], [
+    "transfer 2 was credited before the earlier 1",
+  ]]);
+});
+
+Deno.test("the checker finds events that a projection has missed, invented, swapped or cannot tell apart", () => {
+  const finals = [{ ...counter, contents: { value: 102, log: [1, 2] } }];
+  const problems = (ids: number[], uid?: string) =>
+    [...checkProjected([ids.map((id) => ({ key: "a", id, uid: uid ?? `${id}` }))], finals, new Set())].join();
+  assertEquals(problems([1, 2]), "");
+  assertStringIncludes(problems([1]), "never projected");
+  assertStringIncludes(problems([1, 2, 3]), "is not stored");
+  assertStringIncludes(problems([2, 1]), "out of order");
+  assertStringIncludes(problems([1, 2], "same"), "several events have the uid");
 });

@@ -4,11 +4,12 @@ import { assert, assertEquals } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
 import { DurableActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { LAST_BATCH_MS } from "../../../../src/durable/limits.ts";
+import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 import { Delay } from "../../../../src/internal/delay.ts";
 import { Nodes } from "./nodes.ts";
 
 type Add = Message<number> & { type: "add" };
-const Counters = entity<Add>("counter");
+const Counters = entity<Add>("wallet");
 class Sum {
   total = 0;
   added(_: object): void {
@@ -24,29 +25,31 @@ class Counter extends DurableActor<Add, Sum> {
 const hosting = (version: number) => (entities: Entities) =>
   entities.host(Counters, () => new Counter(new Sum()), { migrations: new Array(version).fill({}) });
 const KEYS = Array.from({ length: 40 }, (_, n) => `key-${n}`);
+const KEY_OF_EACH_SHARD = [...new Map(Array.from({ length: 999 }, (_, n) => [shardOf(`${n}`, 64), `${n}`])).values()];
 const addAll = (entities: Entities, keys = KEYS) =>
   Promise.all(keys.map((key) => entities.at(Counters, key).send({ type: "add" })));
 const count = (nodes: Nodes, id: string, kind: string) =>
   nodes.events.get(id)!.filter((one) => one.kind === kind).length;
 
-for (const [size, how] of [[3, "closed"], [6, "closed"], [4, "killed"]] as const) {
-  Deno.test(`no actor is held while ${size} nodes are ${how} and replaced by newer code, one by one`, async () => {
-    await using nodes = new Nodes(new MemoryStore({ shards: 16, forgets: false }));
+for (const how of ["closed", "killed"]) {
+  Deno.test(`no actor is held while four nodes are ${how} and replaced by newer code, one by one`, async () => {
+    await using nodes = new Nodes(new MemoryStore({ forgets: false }));
     const client = await nodes.start("client", () => {});
     const old: Entities[] = [];
-    for (let n = 0; n < size; n++) old.push(await nodes.start(`old-${n}`, hosting(0)));
+    for (let n = 0; n < 4; n++) old.push(await nodes.start(`shop-${n}`, hosting(0)));
     await nodes.clock.advance(1_500);
     let rounds = 0;
-    const round = async () => assertEquals(new Set(await nodes.run(addAll(client))), new Set([++rounds]));
-    for (const [n, entities] of old.entries()) {
+    const round = async () =>
+      assertEquals(new Set(await nodes.run(addAll(client, KEY_OF_EACH_SHARD))), new Set([++rounds]));
+    for (const [n, entities] of [...old.entries()].reverse()) {
       await round();
       if (how === "closed") await nodes.run(entities.close());
-      else nodes.stop(`old-${n}`), nodes.network.kill(`old-${n}`);
+      else nodes.stop(`shop-${n}`), nodes.network.kill(`shop-${n}`);
       await nodes.clock.advance(7_000);
       await round();
-      await nodes.start(`new-${n}`, hosting(1));
+      await nodes.start(`shop-${n}`, hosting(1));
       await nodes.clock.advance(12_000);
-      assert(count(nodes, `new-${n}`, "shard-taken") > 0, "a new node gets its share");
+      assert(count(nodes, `shop-${n}`, "shard-taken") > 0, "a new node gets its share");
     }
     await round();
   });

@@ -32,6 +32,7 @@ export class Network {
   readonly #arrivals: Map<string, number> = new Map();
   /** Pairs of nodes between which nothing passes. */
   readonly #cuts: Set<string> = new Set();
+  readonly #unversioned: Set<string> = new Set();
 
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
@@ -48,6 +49,11 @@ export class Network {
         return this.#peersOf(machine, listener);
       },
     };
+  }
+
+  /** Makes a node behave like one from before versions: it offers none, and never answers `owns`. */
+  predateVersions(id: string): void {
+    this.#unversioned.add(id);
   }
 
   /** Ends a node in the middle of everything. Others know that for certain, or only that it is silent. */
@@ -94,7 +100,7 @@ export class Network {
         return "sent";
       },
       offer: (kind, version) => {
-        machine.offers.set(nameOf(kind), version);
+        machine.offers.set(nameOf(kind), this.#unversioned.has(machine.id) ? 0 : version);
         this.#changed();
       },
       withdraw: (kind) => {
@@ -147,6 +153,7 @@ export class Network {
     const answering = async () => {
       const sent: PeerRequest = JSON.parse(JSON.stringify(request));
       await travel(`${from.id} ${to}`);
+      if (sent.type === "owns" && this.#unversioned.has(to)) await over.promise;
       const call = { timeout, signal: signal ?? new AbortController().signal, accepted: () => {}, isAsk };
       const answer = JSON.stringify(await listener.receive(sent, call));
       await travel(`${to} ${from.id}`);

@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Message } from "../../../../mod.ts";
 import { DurableActor, type Entities, entity, MemoryStore, NotStoredError } from "../../../../src/durable/mod.ts";
+import { Delay } from "../../../../src/internal/delay.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "./nodes.ts";
@@ -126,3 +127,27 @@ Deno.test("a node that has bounced a message bounces those behind it too, even i
     assertEquals(await nodes.run(log.send({ type: "read" })), sent.map((_, n) => n), `seed ${seed}`);
   }
 });
+
+for (const slow of ["load", "commit"]) {
+  Deno.test(`a message whose ${slow} is under way when its shard is lost is not overtaken`, async () => {
+    const clock = new ManualClock(1_000);
+    const database = new ReplicatedStore(clock, 1);
+    let delays = 0;
+    const call = async <T>(call: () => Promise<T>, method: string) => {
+      if (method === slow && delays-- > 0) await new Delay(clock, 2_000).over;
+      return await call();
+    };
+    await using nodes = new Nodes(
+      interceptedStore(database.store, { call, commit: (it) => call(it, "commit") }),
+      clock,
+    );
+    const log = (await nodes.start("only", host)).at(Logs, "a");
+    delays = 1;
+    for (const n of [1, 2, 3]) {
+      log.trySend({ type: "append", n });
+      await clock.advance(n === 1 ? 50 : 1_200);
+      database.failOver();
+    }
+    assertEquals(await nodes.run(log.send({ type: "read" })), [1, 2, 3]);
+  });
+}

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { placesOf } from "../../../../src/durable/sharding/placement.ts";
+import { placesByVersion, placesOf } from "../../../../src/durable/sharding/placement.ts";
 import { shardOf } from "../../../../src/durable/store/shard_of.ts";
 
 const nodes = (count: number) => Array.from({ length: count }, (_, at) => `node-${at}`);
@@ -47,4 +47,23 @@ Deno.test("a node that comes moves little more than its own share", () => {
     }
   }
   assert(moved < 1.25 * share, `${moved} moved, where ${share} would do`);
+});
+
+Deno.test("no shard is placed on older code than it has had, in a rolling deployment of any size", () => {
+  for (const size of [2, 3, 5, 8, 13, 30]) {
+    const hosts = new Map(Array.from({ length: size }, (_, n) => [`shop-${n}`, 1]));
+    let versions = new Array(64).fill(1);
+    const settle = () => {
+      const next = placesByVersion("cart", versions, hosts).map((place) => hosts.get(place)!);
+      assertEquals(next.filter((version, index) => version < versions[index]), [], `${size} nodes`);
+      versions = next;
+    };
+    for (const node of [...hosts.keys()]) {
+      hosts.delete(node);
+      settle();
+      hosts.set(node, 2);
+      settle();
+    }
+    assertEquals(placesByVersion("cart", versions, hosts), placesOf("cart", 64, [...hosts.keys()]));
+  }
 });

@@ -76,15 +76,25 @@ Deno.test("closed entities refuse messages at once, also to keys and kinds that 
   }
 });
 
-Deno.test("trySend() drops what no node hosts, and is limited before an owner has confirmed its shard", async () => {
+Deno.test("trySend() drops and reports what no node hosts, and is limited before an owner has confirmed its shard", async () => {
   await using nodes = new Nodes(null);
   const notes: number[] = [];
   const log = (await nodes.start("sender", () => {})).at(Logs, "ada");
   log.trySend(note(-1));
   await nodes.clock.advance(TRIED_KEPT_MS);
+  assertEquals(nodes.events.get("sender")!.map(({ kind }) => kind), ["delivery-failed"]);
   await nodes.start("a", hosting(notes));
   await nodes.clock.advance(10);
   assertEquals(upTo(TRIED_MAX + 1).map((n) => log.trySend(note(n))).indexOf("full"), TRIED_MAX);
   await nodes.clock.advance(10);
   assertEquals(notes, upTo(TRIED_MAX));
+});
+
+Deno.test("a host that offers no version, and so does not know the request, is not asked whether it owns", async () => {
+  await using nodes = new Nodes(null);
+  nodes.network.predateVersions("old");
+  const notes: number[] = [];
+  await nodes.start("old", hosting(notes));
+  await nodes.run((await nodes.start("sender", () => {})).at(Logs, "ada").send(note(1)));
+  assertEquals(notes, [1]);
 });
