@@ -125,7 +125,7 @@ export class ActorHeldError extends MessageError {
 /**
  * Why a store cannot be used:
  *
- * - `"locked"`: another process has it open;
+ * - `"locked"`: another process has it open, or uses its actors;
  * - `"version"`: it was written by a version of Cinema that this one cannot read;
  * - `"foreign"`: it belongs to another program;
  * - `"damaged"`: the file is cut off or damaged;

@@ -24,8 +24,8 @@
  *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
- * - `"shard-lost"`: another node took the shard, or the store was unreachable; see `error`. Messages whose turns were
- *   not stored go to the new owner;
+ * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
+ *   whose turns were not stored go to the next owner;
  * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each
  *   cluster needs its own schema;
  * - `"store-silent"`: a shared store does not respond; see `error`. Pending work keeps waiting;

@@ -62,7 +62,7 @@ export interface Projection extends AsyncDisposable {
   readonly name: string;
   /** The current progress. */
   readonly status: ProjectionStatus;
-  /** Resolves when all events so far have been processed. */
+  /** Resolves when all events so far have been processed: in a cluster, by the nodes that have their shards. */
   caughtUp(): Promise<void>;
   /** Skips the event on which the projection is stuck. Returns `false` unless `id` is `status.failing.id`. */
   skip(id: number): boolean;
