@@ -59,7 +59,7 @@ async function joinCluster(seeds: string[]): Promise<ClusterNode> {
   return node;
 }
 
-/** Resolves when nothing can be stored any more, as after another process has taken the store. The exit code is then 1. */
+/** Resolves, and sets the exit code, when nothing can be stored any more: another process has taken the store, say. */
 async function storeLost(entities: Entities): Promise<undefined> {
   for await (const { kind } of entities.events) {
     if (kind !== "closed") continue;

@@ -51,8 +51,8 @@ export interface EntitiesOptions {
   readonly node?: EntityNode | undefined;
   /**
    * Whether to take the store from entities that use it without a node, which then close. Set it to `false` in a script
-   * that must not stop a running service: `open` then throws a `StoreError` with the reason `"locked"`. It has no effect
-   * with a `node`.
+   * that must not stop a running service: `open` then throws a `StoreError` with the reason `"locked"`. It has no
+   * effect with a `node`.
    *
    * @default {true}
    */

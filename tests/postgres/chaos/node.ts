@@ -35,7 +35,7 @@ export interface Setup {
   readonly skewMs: number;
 }
 
-/** A line of its output: an answer, a batch of its projection, or the kind of an event. The first event is `"ready"`. */
+/** A line of its output: an answer, a projected batch, or the kind of an event. The first event is `"ready"`. */
 export type Output = { readonly number: number; readonly result: Result<unknown> } | {
   readonly projected: readonly Projected[];
 } | { readonly event: string };

@@ -53,7 +53,7 @@ export class Trial implements AsyncDisposable {
     await Promise.all(this.hosts.map((host) => host.start(seeds)));
   }
 
-  /** Sends requests while `during` is pending. It waits for no answer, so a node that hangs does not lessen the load. */
+  /** Sends requests while `during` is pending. It waits for no answer, so a hung node does not lessen the load. */
   async load(seed: number, during: Promise<unknown>): Promise<Operation[]> {
     const random = new SeededRandom(seed);
     const anyHost = () => pick(random, this.hosts.filter(({ isServing }) => isServing)) ?? this.hosts[0]!;

@@ -1,6 +1,6 @@
 /**
- * A cluster of the last commit of format 1, on PostgreSQL and under load, is replaced node by node by this checkout. The
- * first new node migrates the tables while the old ones go on. Every request must be answered, and the history is
+ * A cluster of the last commit of format 1, on PostgreSQL and under load, is replaced node by node by this checkout.
+ * The first new node migrates the tables while the old ones go on. Every request must be answered, and the history is
  * checked as in `soak.ts`. It is a part of `deno task test:rolling`.
  *
  * @module
