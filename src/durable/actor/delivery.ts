@@ -39,8 +39,32 @@ export interface TellOrigin {
 /** The reply to a tell that has come before its turn. */
 export const SEND_AGAIN = "~send again";
 
-/** The messages of `doSend` and `trySend`, whose failures reach no caller. */
-export const unawaited: WeakSet<AnyMessage | Delivery> = new WeakSet();
+/** A constructor that returns its argument, so that a subclass adds its private fields to that. */
+class Existing {
+  constructor(object: object) {
+    return object;
+  }
+}
+
+/** A copy of a message does not get a private field, and a `WeakSet` would take a tenth of the time of a `doSend`. */
+class Unawaited extends Existing {
+  readonly #isUnawaited = true;
+
+  static has(received: object): boolean {
+    return #isUnawaited in received;
+  }
+}
+
+/** Marks the engine's own copy of a message of `doSend` or `trySend`, whose failures reach no caller. */
+export function markUnawaited(received: AnyMessage | Delivery): AnyMessage {
+  if (!Unawaited.has(received)) new Unawaited(received);
+  return received;
+}
+
+/** Whether a message has that mark. */
+export function isUnawaited(received: AnyMessage | Delivery): boolean {
+  return Unawaited.has(received);
+}
 
 /** A message that must be handled only once, with its origin. */
 export class Delivery {

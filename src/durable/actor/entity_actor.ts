@@ -21,7 +21,7 @@ import type { ShardStore } from "../store/store.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
-import { Delivery, type Origin, SEND_AGAIN, type TellOrigin, unawaited } from "./delivery.ts";
+import { Delivery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { LoadedActor } from "./loaded_actor.ts";
 import { HeldBy, recover } from "./recovery.ts";
@@ -559,7 +559,7 @@ class EntityActor extends Actor<AnyMessage> {
 
   /** Gives an error to the sender of a message, or reports it if the sender waits for no reply. */
   #reject(late: LateReply<unknown>, received: AnyMessage | Delivery | undefined, error: unknown): void {
-    if (received !== undefined && unawaited.has(received)) this.#host.dropped(this.#stream, "doSend", received, error);
+    if (received !== undefined && isUnawaited(received)) this.#host.dropped(this.#stream, "doSend", received, error);
     late.reject(error);
   }
 }

@@ -51,7 +51,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     return this.#turn;
   }
 
-  /** See {@linkcode TurnContext.leaveTimer}. */
+  /** Whether the handler has called {@linkcode TurnContext.leaveTimer}. */
   get isTimerLeft(): boolean {
     return this.#isTimerLeft;
   }
@@ -130,7 +130,9 @@ export class TurnContext implements DurableContext<AnyMessage> {
   /** Returns the turn to add a write to. Throws once the handler has returned. */
   open(action: string): Turn {
     if (!this.#isOver) return this.#turn ??= new Turn(this.#stream);
-    throw new TypeError(`Cannot ${action}: the turn is over, and what comes later would not be stored with it`);
+    throw new TypeError(
+      `Cannot ${action}: the handler has already returned. Use its context only while it runs, not in a callback`,
+    );
   }
 
   /** The handler has returned. */

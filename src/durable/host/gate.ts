@@ -66,9 +66,9 @@ export class ShardLostError extends Error {
 /** The part of a store that a gate uses. */
 export type Writer = Pick<ShardStore, "commit" | "settle">;
 
-const LOST = "The store cannot be asked";
+const LOST = "The store cannot be reached";
 
-/** See the module. */
+/** Holds replies until their changes are stored. Turns that arrive during a commit form the next one. */
 export class Gate {
   readonly #store: Writer;
   readonly #clock: Clock;
@@ -238,8 +238,8 @@ export class Gate {
       return this.#refuseStreams(streams, 0, commit.error);
     }
     if (commit.kind === "fenced") {
-      const other = this.#isShared ? "node has taken the shard" : "process has taken the store";
-      return this.#lose(`Another ${other} over`);
+      const other = this.#isShared ? "node has taken over the shard" : "process has taken over the store";
+      return this.#lose(`Another ${other}`);
     }
     if (commit.kind === "went-back") {
       return this.#lose("The store has lost changes that it had confirmed", undefined, true);

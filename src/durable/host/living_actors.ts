@@ -14,7 +14,7 @@ import type { AnyMessage } from "../../message.ts";
 import { ActorFailedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { Terminated } from "../../watch.ts";
-import { Delivery, unawaited } from "../actor/delivery.ts";
+import { Delivery, markUnawaited } from "../actor/delivery.ts";
 import { RETRY } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
@@ -155,13 +155,11 @@ export class LivingActors implements Mailboxes {
 /** Durable actors by key. They answer after their turn, and must know whether anybody would hear of a failure. */
 export class DurableActors extends LivingActors {
   override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    unawaited.add(message);
-    return super.doSend(stream, message, options);
+    return super.doSend(stream, markUnawaited(message), options);
   }
 
   override trySend(stream: string, message: AnyMessage): TrySendResult {
-    unawaited.add(message);
-    return super.trySend(stream, message);
+    return super.trySend(stream, markUnawaited(message));
   }
 }
 

@@ -10,7 +10,8 @@ import { SEND_AGAIN, type TellOrigin } from "../actor/delivery.ts";
 import { DELIVERIES_MAX } from "../limits.ts";
 import type { ShardStore } from "../store/store.ts";
 import { idOf, kindOf, type TellId, type TellRow } from "../store/turn.ts";
-import { isGivenUp, isHandlerFailure, type Pending, Retries, type RetriesOptions } from "./retries.ts";
+import { Line, type PendingTell } from "./line.ts";
+import { isGivenUp, isHandlerFailure, Retries, type RetriesOptions } from "./retries.ts";
 import { Scan } from "./scan.ts";
 
 /** What an {@linkcode Outbox} needs. */
@@ -25,34 +26,6 @@ export interface OutboxOptions extends RetriesOptions {
   readonly deliver: (tell: TellRow, origin: TellOrigin) => Promise<unknown>;
   /** The outboxes that may have tells. This one adds and removes itself. */
   readonly busy: Set<Outbox> | undefined;
-}
-
-interface PendingTell extends Pending<TellRow> {
-  /** Whether an earlier try may have been stored. */
-  isInDoubt: boolean;
-}
-
-/** The tells to one actor that are not handled yet. */
-class Line {
-  readonly target: string;
-  /** In their order. The first `sent` are on their way. */
-  readonly tells: Set<PendingTell> = new Set();
-  /** Points at the first tell that was not sent. */
-  next: Iterator<PendingTell, undefined> = this.tells.values();
-  sent = 0;
-  lastSent = "";
-  /** Whether nothing more is sent until all that were sent have been answered. */
-  isHalted = false;
-  /** The first failure since it was halted. */
-  failure: { readonly tell: PendingTell; readonly error: unknown } | undefined;
-  /** While it backs off: ends the pause. */
-  hurry: (() => void) | undefined;
-  /** Settles when the next tell leaves it, or it has to back off. */
-  moved: PromiseWithResolvers<void> | undefined;
-
-  constructor(target: string) {
-    this.target = target;
-  }
 }
 
 /**
@@ -174,10 +147,7 @@ export class Outbox {
 
   #lineBefore(target: string, time: number): Line | undefined {
     const line = this.#lines.get(target);
-    for (const { row: { at = 0 }, handlerFailures } of line?.tells ?? []) {
-      if (handlerFailures === 0) return at < time ? line : undefined;
-    }
-    return undefined;
+    return line?.hasEarlier(time) ? line : undefined;
   }
 
   #noteBusy(): void {
@@ -192,7 +162,17 @@ export class Outbox {
     if (this.#known.has(id) || this.#handled?.has(id)) return;
     if (!this.#options.isHosted(row)) return void this.#skipped.add(kindOf(stream));
     if (this.#skipped.size > 0 && (this.#skipped.has(stream) || this.#skipped.has(kindOf(stream)))) return;
-    const tell = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isInDoubt: false };
+    const tell: PendingTell = {
+      id,
+      stream,
+      row,
+      failures: 0,
+      handlerFailures: 0,
+      isSetAside: false,
+      isInDoubt: false,
+      before: undefined,
+      behind: undefined,
+    };
     const isStuck = this.#lines.get(stream)?.hurry !== undefined;
     if (isStuck && !this.#retries.setAside(tell)) return this.#skip(stream);
     this.#known.add(id);
@@ -208,16 +188,17 @@ export class Outbox {
   #enqueue(tell: PendingTell): void {
     let line = this.#lines.get(tell.stream);
     if (line === undefined) this.#lines.set(tell.stream, line = new Line(tell.stream));
-    line.tells.add(tell);
+    line.add(tell);
     this.#sendMore(line);
   }
 
   #sendMore(line: Line): void {
-    while (!line.isHalted && line.sent < Math.min(line.tells.size, DELIVERIES_MAX)) this.#sendNext(line);
+    while (!line.isHalted && line.unsent !== undefined && line.sent < DELIVERIES_MAX) this.#sendNext(line);
   }
 
   #sendNext(line: Line): void {
-    const tell = line.next.next().value!;
+    const tell = line.unsent!;
+    line.unsent = tell.behind;
     const { row } = tell;
     const origin: TellOrigin = {
       kind: "tell",
@@ -251,7 +232,7 @@ export class Outbox {
       line.failure ??= { tell, error };
       return;
     }
-    this.#leave(line, tell);
+    line.remove(tell);
     if (!tell.isInDoubt) return this.#handlerFailed(tell, error);
     // A handler that fails writes nothing, so the store has not said whether this was a duplicate.
     const { position, n } = tell.row;
@@ -275,15 +256,9 @@ export class Outbox {
   }
 
   #finish(line: Line, tell: PendingTell): void {
-    this.#leave(line, tell);
+    line.remove(tell);
     this.#handled?.add(tell.id);
     this.#forget(tell);
-  }
-
-  #leave(line: Line, tell: PendingTell): void {
-    line.tells.delete(tell);
-    line.moved?.resolve();
-    line.moved = undefined;
   }
 
   #forget(tell: PendingTell): void {
@@ -296,12 +271,12 @@ export class Outbox {
     line.sent--;
     if (this.#isClosed) return;
     if (line.isHalted && line.sent === 0) {
-      line.next = line.tells.values();
+      line.unsent = line.first;
       if (line.failure !== undefined) this.#backOff(line, line.failure);
       else line.isHalted = false;
     }
     this.#sendMore(line);
-    if (line.tells.size === 0 && line.sent === 0) {
+    if (line.first === undefined && line.sent === 0) {
       this.#lines.delete(line.target);
       this.#noteBusy();
     }
@@ -315,18 +290,21 @@ export class Outbox {
     line.moved?.reject(error);
     line.moved = undefined;
     let isFull = false;
-    for (const tell of line.tells) {
-      if (!(isFull ||= !this.#retries.setAside(tell))) continue;
-      line.tells.delete(tell);
-      this.#forget(tell);
+    for (let tell = line.first; tell !== undefined;) {
+      const { behind } = tell;
+      isFull ||= !this.#retries.setAside(tell);
+      if (isFull) {
+        line.remove(tell);
+        this.#forget(tell);
+      }
+      tell = behind;
     }
     if (isFull) this.#skip(line.target);
-    if (line.tells.size === 0) return;
-    const endPause = this.#retries.pause(failed, () => {
+    if (line.first === undefined) return;
+    line.hurry = this.#retries.pause(failed, () => {
       line.hurry = undefined;
       this.#sendNext(line);
     });
-    line.hurry = endPause;
   }
 
   #idOf({ position, n }: TellRow): TellId {

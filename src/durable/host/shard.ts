@@ -18,7 +18,7 @@ import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
 import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HANDOVER_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
-import { AT_START, keyOf, kindOf, type TellRow, type Turn } from "../store/turn.ts";
+import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
 import type { Operation } from "../workflow/client.ts";
 import type { WorkflowPlan } from "../workflow/plan.ts";
 import { Workflows } from "../workflow/workflows.ts";
@@ -256,7 +256,7 @@ export class Shard implements EntityHost {
   /** See {@linkcode EntityHost.stored}. */
   stored({ stream, tells, timers, run }: Turn, position: number): void {
     if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
-    if (tells !== undefined) this.#tells.add(tells.map((tell, n) => ({ position, n, ...tell })));
+    if (tells !== undefined) this.#tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
     timers?.forEach((timer) => timer && this.#timers.add(stream, timer));
   }
 

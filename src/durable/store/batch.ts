@@ -5,7 +5,17 @@
 
 import { EVENT_ID_STEP } from "../limits.ts";
 import type { RunRow } from "./runs.ts";
-import type { AnsweredId, AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow, Turn } from "./turn.ts";
+import {
+  type AnsweredId,
+  type AnsweredRow,
+  type EventRow,
+  placeTell,
+  type StateRow,
+  type TellId,
+  type TellRow,
+  type TimerRow,
+  type Turn,
+} from "./turn.ts";
 
 /** An event with its place among all events of its shard. */
 export interface PlacedEvent extends EventRow {
@@ -55,7 +65,7 @@ export class Batch {
     this.length += turn.length;
     const { stream, state, snapshot, events, answered, spent, timers, tells, handled } = turn;
     if (tells !== undefined) {
-      for (const [n, tell] of tells.entries()) this.tells.push({ position, n, ...tell });
+      for (const [n, tell] of tells.entries()) this.tells.push(placeTell(tell, position, n));
     }
     if (handled !== undefined) this.handled.push(handled);
     const writes = this.#writesOf(stream);

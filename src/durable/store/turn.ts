@@ -94,6 +94,16 @@ export interface TellRow extends TellId, MessageTerms {
   readonly text: string;
 }
 
+/** The row of a tell, once its turn has a position. The fields are listed, because spreading them is much slower. */
+export function placeTell(
+  tell: Omit<TellRow, keyof TellId>,
+  position: number,
+  n: number,
+): Required<Omit<TellRow, "shard">> {
+  const { target, text, version = 0, tries = 0, at = 0 } = tell;
+  return { position, n, target, text, version, tries, at };
+}
+
 /** The event that projections are told of when an actor was deleted. No method of a state can have this name. */
 export const DELETED = "~deleted";
 

@@ -113,7 +113,7 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
     assertEquals((await causeOf("promise")).startsWith("TypeError: do() returned a promise"), true);
     assertEquals(await odd.send({ type: "do", what: "texts" }), "half \ud800, \0 and \u2028");
     assertEquals(await odd.send({ type: "do", what: "later" }), "function");
-    assertEquals((await causeOf("too late")).includes("the turn is over"), true);
+    assertEquals((await causeOf("too late")).includes("the handler has already returned"), true);
     assertEquals(await odd.send({ type: "do", what: "" }), "half \ud800, \0 and \u2028");
   }
   await system.shutdown();

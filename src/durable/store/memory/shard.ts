@@ -51,7 +51,7 @@ interface Kept {
   readonly timers: Map<string, TimerRow>;
 }
 
-/** See the module. */
+/** The rows of one shard, with the same fencing and atomic commits as a database. It never removes an event. */
 export class MemoryShard implements ExclusiveStore {
   readonly name = "memory";
   readonly #commons: MemoryCommons;

@@ -1,0 +1,69 @@
+/**
+ * The tells of one shard to one actor that are not handled yet.
+ * @module
+ */
+
+import type { TellRow } from "../store/turn.ts";
+import type { Pending } from "./retries.ts";
+
+/** A tell that this process is delivering. */
+export interface PendingTell extends Pending<TellRow> {
+  /** Whether an earlier try may have been stored. */
+  isInDoubt: boolean;
+  /** Its neighbours in its line. */
+  before: PendingTell | undefined;
+  behind: PendingTell | undefined;
+}
+
+/** Tells in their order. It is a linked list, because most lines have a single tell, and last for one commit. */
+export class Line {
+  readonly target: string;
+  first: PendingTell | undefined;
+  /** The first tell that was not sent. */
+  unsent: PendingTell | undefined;
+  /** How many are on their way, and the id of the last one. */
+  sent = 0;
+  lastSent = "";
+  /** Whether nothing more is sent until all that were sent have been answered. */
+  isHalted = false;
+  /** The first failure since it was halted. */
+  failure: { readonly tell: PendingTell; readonly error: unknown } | undefined;
+  /** While it backs off: ends the pause. */
+  hurry: (() => void) | undefined;
+  /** Settles when the next tell leaves it, or it has to back off. */
+  moved: PromiseWithResolvers<void> | undefined;
+  #last: PendingTell | undefined;
+
+  constructor(target: string) {
+    this.target = target;
+  }
+
+  /** Appends a tell. */
+  add(tell: PendingTell): void {
+    tell.before = this.#last;
+    if (this.#last === undefined) this.first = tell;
+    else this.#last.behind = tell;
+    this.#last = tell;
+    this.unsent ??= tell;
+  }
+
+  /** Removes a tell from any place. */
+  remove(tell: PendingTell): void {
+    const { before, behind } = tell;
+    if (before === undefined) this.first = behind;
+    else before.behind = behind;
+    if (behind === undefined) this.#last = before;
+    else behind.before = before;
+    if (this.unsent === tell) this.unsent = behind;
+    tell.before = tell.behind = undefined;
+    this.moved?.resolve();
+    this.moved = undefined;
+  }
+
+  /** Whether it has a tell that was sent before `time`, and whose handler has not failed. */
+  hasEarlier(time: number): boolean {
+    let tell = this.first;
+    while (tell !== undefined && tell.handlerFailures > 0) tell = tell.behind;
+    return tell !== undefined && (tell.row.at ?? 0) < time;
+  }
+}
