@@ -47,6 +47,8 @@ export class PostgresEngine implements SharedStore {
   #closed: StoreError | undefined;
   readonly #requests: Requests;
   readonly #commits: Commits;
+  /** Projections that start together share one answer. */
+  readonly #listings: Batcher<void, readonly Row[]>;
   readonly #tidying: Batcher<{ readonly shard: string; readonly now: number }, void>;
 
   /** The tables must already exist. */
@@ -57,6 +59,15 @@ export class PostgresEngine implements SharedStore {
     this.#schema = schema;
     this.#requests = new Requests(database, clock, schema);
     this.#commits = new Commits(database, this.#requests, clock, schema);
+    this.#listings = new Batcher({
+      clock,
+      width: 1,
+      shareOf: () => 0,
+      act: async (calls) => {
+        const rows = await this.ask("read the projections", sql.PROJECTIONS);
+        for (const { resolve } of calls) resolve(rows);
+      },
+    });
     this.#tidying = new Batcher({
       clock,
       width: 1,
@@ -94,7 +105,7 @@ export class PostgresEngine implements SharedStore {
   }
 
   async projections(): Promise<readonly StoredProjection[]> {
-    const rows = await this.ask("read the projections", sql.PROJECTIONS);
+    const rows = await this.#track(() => this.#listings.add());
     return rows.map(([name, isHoldingBack]) => ({ name: `${name}`, isHoldingBack: Number(isHoldingBack) === 1 }));
   }
 
@@ -112,9 +123,14 @@ export class PostgresEngine implements SharedStore {
   }
 
   async compactedActors(kind: string): Promise<number> {
-    const from = streamOf(kind, "");
-    const [row] = await this.ask("count compacted actors", sql.COMPACTED_ACTORS, from, afterPrefix(from));
-    return Number(row![0]);
+    const beyond = afterPrefix(streamOf(kind, ""));
+    let total = 0;
+    for (let from = streamOf(kind, "");;) {
+      const [last, count] = (await this.ask("count compacted actors", sql.COMPACTED_ACTORS, from, beyond))[0]!;
+      if (last === null) return total;
+      total += Number(count);
+      from = `${last}\x01`;
+    }
   }
 
   async keys(kind: string, { prefix, after, limit }: KeyRange): Promise<readonly string[]> {

@@ -34,13 +34,19 @@ export const END_LEASE = "delete from cinema.node where name = $1";
 
 // --------------------------------------------------------------------------------------------- projections
 export const FORGET_CURSOR = "delete from cinema.cursor where projection = $1";
+/** The projections, and whether each holds events back. A cursor at the end of its shard needs no search for them. */
 export const PROJECTIONS: string = statement(
-  `select projection, max((exists (select from cinema.obsolete as o join cinema.event as e using (stream, seq)
-    where o.shard = c.shard and e.id > c.id))::int) from cinema.cursor as c group by projection order by projection`,
+  `select projection, max(case when c.id < (select max(id) from cinema.event where shard = c.shard)
+    then (exists (select from cinema.obsolete as o join cinema.event as e using (stream, seq)
+      where o.shard = c.shard and e.id > c.id))::int else 0 end)
+  from cinema.cursor as c group by projection order by projection`,
 );
+/** Of the next actors from $1 on and before $2: the last one, and how many lack their first event. */
 export const COMPACTED_ACTORS: string = statement(
-  `select count(*) from cinema.state as s where stream >= $1 and stream < $2 and seq > 0 and text <> ''
-  and not exists (select from cinema.event as e where e.stream = s.stream and e.seq = 1)`,
+  `select max(stream), count(*) filter (where seq > 0 and is_alive
+    and (select seq from cinema.event as e where e.stream = s.stream and e.seq = 1) is null)
+  from (select stream, seq, text <> '' as is_alive from cinema.state where stream >= $1 and stream < $2
+    order by stream limit ${10 * PAGE_ROWS}) as s`,
 );
 
 // -------------------------------------------------------------------------------------------- housekeeping
