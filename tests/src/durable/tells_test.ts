@@ -29,6 +29,17 @@ Deno.test("the tells of one sender keep their order, whichever commits fail", as
   }
 });
 
+Deno.test("a tell that is still in the mailbox does not overtake one whose commit fails", async () => {
+  const store = new FaultyStore(new MemoryStore());
+  let failures = 1;
+  store.fault = ({ handled }) => handled.length > 0 && failures-- > 0 ? "full" : undefined;
+  await using process = await Process.start(store);
+  // After the bug, the actor takes no message until the commit before it has ended.
+  await process.act("sender", (ctx) => ["1", "bug", "2"].forEach((text) => ctx.tell(Scripts, "a", note(text))));
+  await process.clock.advance(2_000);
+  assertEquals(await process.notes("a"), ["1", "2"]);
+});
+
 Deno.test("tells keep their order across nodes, through failed commits and a move", async () => {
   const store = new MemoryStore({ shards: 4 });
   await using nodes = new Nodes(store);
