@@ -139,7 +139,7 @@ Deno.test("whatever a handler throws, its asker hears of it, and the strategy de
   assert(addr.isAlive);
 });
 
-Deno.test("an unobserved failure is one line of console.error also when what was thrown has no text", async () => {
+Deno.test("an unobserved failure is logged also when what was thrown has no text", async () => {
   const clock = new ManualClock();
   const lines: unknown[] = [];
   const { error: write } = console;

@@ -23,8 +23,8 @@ export interface HostOptions {
    */
   readonly idleTimeout?: number;
   /**
-   * The migrations of the state, its events and pending messages, oldest first. Only append to this list: the store may still have data
-   * that needs the earlier entries.
+   * The migrations of the state, its events and pending messages, oldest first. Only append to this list: the store may
+   * still have data that needs the earlier entries.
    *
    * @default {[]}
    */

@@ -13,8 +13,8 @@ import { decodeFields, encodeState } from "./state_codec.ts";
 export type StoredFields = Record<string, any>;
 
 /**
- * Converts stored states, events and pending messages to a new shape. A migration applies once to data stored before it was added, and
- * never to later data.
+ * Converts stored states, events and pending messages to a new shape. A migration applies once to data stored before it
+ * was added, and never to later data.
  *
  * @example A renamed field and a renamed event
  * ```ts
