@@ -75,6 +75,8 @@ export class Replay implements CommandSink {
   readonly #waits: Map<string, Pending> = new Map();
   /** Commands whose outcome the code will not get, by name. */
   #dropped: Map<string, Pending> | undefined;
+  /** The step that each refusal came from, and the ticket of each received message. */
+  #refused: WeakMap<object, string> | undefined;
   #tickets: WeakMap<object, number | undefined> | undefined;
   /** How often the code has called `sleep` or `receive`. */
   #waitCount = 0;
@@ -293,7 +295,9 @@ export class Replay implements CommandSink {
     }
     if (!this.#steps.delete(name)) this.#waits.delete(name);
     if (refusal !== undefined) {
-      return this.#activate(() => pending.reject(this.#activations.give(rejectionFrom(refusal))));
+      const error = rejectionFrom(refusal);
+      (this.#refused ??= new WeakMap()).set(error, name);
+      return this.#activate(() => pending.reject(this.#activations.give(error)));
     }
     const result = decodeValue(value);
     if (pending.kind === "receive" && result !== undefined) {
@@ -353,7 +357,10 @@ export class Replay implements CommandSink {
     const isUndone = verdict.refusal !== undefined;
     for (const error of errors) {
       if (isFailure(error)) return this.#fail("a part of its code that nothing awaits has failed", error);
-      if (!isUndone) return this.#fail("its code does not await a step that was refused", error);
+      if (isUndone) continue;
+      const step = this.#refused?.get(error as object);
+      const what = step === undefined ? "a part of it that has thrown" : `the step "${step}", which was refused`;
+      return this.#fail(`its code does not await ${what}`, error);
     }
     const name = isUndone || this.#sleepers().length === 0
       ? undefined

@@ -300,7 +300,7 @@ export class Run implements StepRunnerOwner {
   /** @throws {HeldError} If no code fits the history. */
   async #replayFrom({ version, input }: Beginning, entries: readonly Entry[]): Promise<Replay> {
     const { plan: { codes: versions }, clock } = this.#host;
-    const misplaced = (error: HeldError) => Try.current === undefined ? this.#hold(error) : Try.current.spoil(error);
+    const misplaced = (error: HeldError) => this.#misplaced(error);
     const replay = (code: AnyCode, entries: readonly Entry[]) =>
       Replay.run({ code, key: this.#key, input, clock, misplaced }, entries);
     // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
@@ -318,6 +318,12 @@ export class Run implements StepRunnerOwner {
       if (step !== undefined || cancel === undefined) throw error;
       return await replay(() => Promise.reject(error), []);
     }
+  }
+
+  /** Holds the step that has called the context, or else the code, unless a cancel is to get rid of that. */
+  #misplaced(error: HeldError): void {
+    if (Try.current !== undefined) Try.current.spoil(error);
+    else if (!this.#hasCodeEnded && this.#summary.cancel === undefined) this.#hold(error);
   }
 
   /** Indexes stored entries. `undelivered` is the subset that the code has not seen. */

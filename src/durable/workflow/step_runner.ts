@@ -369,8 +369,7 @@ export class StepRunner implements TaskHost {
 
   #needsUndo({ undo, command: { name } }: Step): boolean {
     const outcome = this.#settled?.get(name);
-    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name) &&
-      !this.#tasks.get(name)?.isUndo;
+    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name);
   }
 
   async #undo(step: Step): Promise<void> {

@@ -1,6 +1,6 @@
 // A kind of workflow that runs any code in virtual time.
 
-import { ActorSystem, type Message } from "../../../../mod.ts";
+import { ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
 import {
   DurableActor,
   Entities,
@@ -24,10 +24,18 @@ interface Add extends Message<number> {
   readonly type: "add";
   readonly n: number;
 }
-export const Jobs: Workflow<unknown, unknown, Note> = workflow<unknown, unknown, Note>("job" as never);
-export type Code = WorkflowCode<unknown, unknown, Note>;
-export const Counters: Entity<Add> = entity<Add>("counter");
-class Counter extends DurableActor<Add, { total: number }> {
+interface Read extends Message<number> {
+  readonly type: "read";
+}
+type Mail = Note | Add;
+export const Jobs: Workflow<unknown, unknown, Mail> = workflow<unknown, unknown, Mail>("job" as never);
+export type Code = WorkflowCode<unknown, unknown, Mail>;
+export type Job = WorkflowRef<unknown, unknown, Mail>;
+export const Counters: Entity<Add | Read> = entity<Add | Read>("counter");
+class Counter extends DurableActor<Add | Read, { total: number }> {
+  read(): number {
+    return this.state.total;
+  }
   add({ n }: Add): number {
     return this.state.total += n;
   }
@@ -36,21 +44,63 @@ class Counter extends DurableActor<Add, { total: number }> {
 interface World {
   readonly store?: Store;
   readonly clock?: ManualClock;
-  readonly options?: WorkflowOptions<unknown, unknown, Note>;
+  readonly options?: WorkflowOptions<unknown, unknown, Mail>;
+  /** Receives what goes to `onUnobservedFailure`. */
+  readonly failures?: UnobservedFailure[];
 }
 
 /** One life of a process that runs this code; `act` gets the workflow "a". */
 export async function live<T>(
   code: Code,
   act: (job: ReturnType<typeof at>, clock: ManualClock, entities: Entities) => Promise<T>,
-  { store = new MemoryStore(), clock = new ManualClock(), options = {} }: World = {},
+  { store = new MemoryStore(), clock = new ManualClock(), options = {}, failures = [] }: World = {},
 ): Promise<T> {
-  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using system = new ActorSystem({ clock, onUnobservedFailure: (failure) => void failures.push(failure) });
   await using entities = await Entities.open(system, { store });
   entities.host(Counters, () => new Counter({ total: 0 }));
   entities.host(Jobs, code, options);
   return await act(at(entities), clock, entities);
 }
-export const at = (entities: Entities, key = "a"): WorkflowRef<unknown, unknown, Note> => entities.at(Jobs, key);
+
+/** Like `live`, but the process never closes: the next one takes the store from it, as after a crash. */
+export async function liveAndDie(
+  code: Code,
+  act: (job: Job, clock: ManualClock, entities: Entities) => Promise<unknown>,
+  { store, clock, options = {} }: World & { clock: ManualClock },
+): Promise<void> {
+  // A clock of its own, so that none of its timers fires later.
+  const own = new ManualClock(clock.now());
+  const entities = await Entities.open(new ActorSystem({ clock: own, onUnobservedFailure: () => {} }), { store });
+  entities.host(Counters, () => new Counter({ total: 0 }));
+  entities.host(Jobs, code, options);
+  await act(at(entities), own, entities);
+  await clock.advance(own.now() - clock.now());
+}
+
+/**
+ * How a workflow of this code stands after an hour, on a store that replays it after each turn and on one that does
+ * not.
+ */
+export async function outcomeOf(code: Code, before: () => void = () => {}): Promise<string> {
+  const outcomes = new Set<string>();
+  for (const forgets of [true, false]) {
+    before();
+    await live(code, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(3_600_000);
+      const { kind, error } = await job.status();
+      outcomes.add(`${kind}: ${kind === "done" ? JSON.stringify(await job.result()) : error}`);
+    }, { store: new MemoryStore({ forgets }) });
+  }
+  return [...outcomes].join(" or ");
+}
+
+export const newWorld = (): { store: MemoryStore; clock: ManualClock } => ({
+  store: new MemoryStore(),
+  clock: new ManualClock(),
+});
+export const delay = (clock: ManualClock, ms: number): Promise<void> =>
+  new Promise((resolve) => void clock.schedule(ms, resolve));
+export const at = (entities: Entities, key = "a"): Job => entities.at(Jobs, key);
 export const test = (name: string, fn: () => Promise<void>): void => Deno.test({ name, permissions: "none", fn });
 export const hang = (): Promise<never> => new Promise<never>(() => {});

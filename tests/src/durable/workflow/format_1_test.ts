@@ -1,0 +1,78 @@
+// Histories that commit cafcb1a stored continue, and that release is kept from those that it would misread.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore, SqliteStore } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { needs } from "../../../support/permissions.ts";
+import { engineOf, inFolder } from "../engines.ts";
+import { orderCode, Orders, WAYS } from "./fixtures/orders.ts";
+import { type Code, live } from "./jobs.ts";
+
+needs("read", "write");
+
+Deno.test("workflows of format 1 continue in every status, and repeat no step that had ended", () =>
+  inFolder(async (folder) => {
+    // The sleep is over.
+    await using system = new ActorSystem({ clock: new ManualClock(2 * 86_400_000) });
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await store.import((await Deno.open(new URL("fixtures/format_1.jsonl", import.meta.url))).readable);
+    await using entities = await Entities.open(system, { store });
+    const effects: string[] = [];
+    entities.host(Orders, orderCode(effects, false));
+    // As in that release, the loser of the race takes the first message.
+    for (const key of ["waiting", "long", "again", "raced", "raced"]) {
+      await entities.at(Orders, key).send({ type: "go" });
+    }
+    const ends: Record<string, string[]> = {};
+    for (const way of WAYS) {
+      const order = entities.at(Orders, way);
+      const result = await order.result().catch(({ message }) => message);
+      while ((await order.status()).kind === "running") await system.clock.yield();
+      ends[way] = [
+        result,
+        ...effects.filter((one) => one.startsWith(`${way}: `)).map((one) => one.slice(way.length + 2)),
+      ];
+    }
+    const shipped = [
+      "in a step",
+      "failing",
+      "asleep",
+      "waiting",
+      "raced",
+      "long",
+      "again",
+      "returned",
+      "held",
+      "held step",
+    ];
+    assertEquals(ends, {
+      ...Object.fromEntries(shipped.map((way) => [way, ["shipped", "ship"]])),
+      done: ["shipped"],
+      undone: ["No"],
+      undoing: ["No", "refund"],
+      "held undo": ["No", "refund"],
+      cancelled: ["Called off", "refund"],
+      "giving up": ['"call" got no answer after 1 tries', "hang up", "refund"],
+    });
+  }));
+
+Deno.test("only a history that uses something new has a new event, and then a snapshot that format 1 skips", async () => {
+  const known = ["started", "advanced", "arrived", "taken"];
+  for (const type of ["note", ["note", "add"]] as const) {
+    const store = new MemoryStore({ forgets: false });
+    const code: Code = async (_, { step, receive }) => {
+      await receive(type);
+      for (let n = 0; n < 120; n++) await step("a", () => {});
+    };
+    await live(code, async (job) => {
+      await job.start(1);
+      await job.send({ type: "note", text: "" });
+      await job.result();
+    }, { store });
+    const unknown = (await engineOf(store).eventsAfter("job/a", 0)).filter(({ name }) => !known.includes(name));
+    const { snapshot } = await engineOf(store).load("job/a");
+    assertEquals([unknown.length, snapshot!.version], type === "note" ? [0, 0] : [1, 1]);
+    await live(code, async (job) => assertEquals((await job.status()).done, 120), { store });
+  }
+});
