@@ -7,7 +7,7 @@ import { among, type NodeProcess } from "../support/node_process.ts";
 import { needs } from "../support/permissions.ts";
 import { startProxied } from "./proxied.ts";
 
-needs("net");
+needs("net", "run");
 
 const FAST = { gossip: { interval: 50, suspectTimeout: 600 } };
 
