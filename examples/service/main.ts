@@ -24,6 +24,7 @@ await using node = SEEDS ? await joinCluster(SEEDS.split(",")) : undefined;
 await using entities = await Entities.open(system, { store, node });
 logEvents(entities.events);
 hostWallets(entities);
+await using _steps = { [Symbol.asyncDispose]: () => entities.close({ timeout: 10_000 }) }; // running steps may end
 
 const wallets = api(entities);
 const page = observer(system, { cluster: node, token: OBSERVER_TOKEN });

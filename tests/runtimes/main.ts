@@ -141,6 +141,12 @@ for (const runtime of isShort ? [NODE] : ALL) {
     assertStringIncludes(await talk("cluster_pingpong", await project(), await project()), "pong: 1, pong: 2, pong: 3");
   });
 
+  Deno.test(`${label}: an error in a helper of a workflow ends no process`, async () => {
+    const here = await project();
+    await here.write({ "helpers.ts": await read("tests/runtimes/helpers_program.ts") });
+    assertEquals(await here.run("helpers.ts"), "undone undone held undone done held");
+  });
+
   Deno.test(`${label}: an ask that a handler awaits late or never ends no process; other rejections do`, async () => {
     const here = await project();
     await here.write({ "rejections.ts": await read("tests/runtimes/rejections_program.ts") });

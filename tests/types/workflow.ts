@@ -89,6 +89,25 @@ types("a workflow receives what can be sent to it", (entities: Entities) => {
   entities.at(Orders, "1").send({ type: "click", at: "noon" });
 });
 
+types("a list of types, a match and a reply are those of the messages", (entities: Entities) => {
+  const Carts = workflow<void, void, Add | Click>("cart");
+  entities.host(Carts, async (_, { receive, reply }) => {
+    const either = await receive(["add", "click"]);
+    same<typeof either, Add | Click>(true);
+    const add = await receive("add", { match: { n: 1 } });
+    reply(add, 3);
+    // @ts-expect-error: another reply
+    reply(add, "3");
+    // @ts-expect-error: without its reply
+    reply(add);
+    // @ts-expect-error: a field of another message
+    await receive("add", { match: { at: "noon" } });
+  });
+  entities.at(Carts, "ada", { idempotencyKey: "1" }).ask({ type: "add", n: 1 }) satisfies Promise<number>;
+  // @ts-expect-error: a message without its fields
+  entities.at(Carts, "ada").ask({ type: "add" });
+});
+
 types("the input and the result are those of the kind", (entities: Entities) => {
   // @ts-expect-error: another result
   entities.host(SignUps, (address) => Promise.resolve(address.length));
