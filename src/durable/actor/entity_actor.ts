@@ -225,8 +225,9 @@ class EntityActor extends Actor<AnyMessage> {
     // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
     if (timer?.dueAt !== origin.timer.dueAt) return this.#settle(undefined, NOTHING, delivery);
     if (origin.isGivenUp) return this.#discard(delivery);
-    this.#timers!.pass(timer);
-    return this.#handle(JSON.parse(timer.text), origin, delivery);
+    const answer = this.#handle(JSON.parse(timer.text), origin, delivery);
+    this.#timers?.pass(timer);
+    return answer;
   }
 
   #deliverTell(delivery: Delivery, origin: TellOrigin): unknown {
@@ -275,8 +276,8 @@ class EntityActor extends Actor<AnyMessage> {
         // No tell will come before the end, so only a message that the store keeps can wait for it.
         return isClosing && row === undefined ? undefined : timer;
       }
-      timers.pass(timer);
       this.#runTimer(timer);
+      timers.pass(timer);
     }
     return undefined;
   }

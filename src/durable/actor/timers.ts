@@ -63,9 +63,9 @@ export class Timers {
     });
   }
 
-  /** Keeps a timer from running before every further message. Its own delivery still runs it. */
-  pass({ name, dueAt }: TimerRow): void {
-    (this.#passed ??= new Map()).set(name, dueAt);
+  /** Keeps a timer that remains after its handler from running before every message. Its own delivery still runs it. */
+  pass(timer: TimerRow): void {
+    if (this.#byName.get(timer.name) === timer) (this.#passed ??= new Map()).set(timer.name, timer.dueAt);
   }
 
   /** The timer that is due first, unless it was passed, or set after `mark`. */

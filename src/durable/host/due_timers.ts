@@ -122,7 +122,7 @@ export class DueTimers {
         const pending = { id, stream, row, failures: 0, handlerFailures: 0, isSetAside: false, isRenewed: false };
         this.#pending.set(id, pending);
         trying++;
-        (limit?.run(() => this.#try(pending)) ?? this.#try(pending)).finally(tried);
+        (limit?.run(() => this.#try(pending)) ?? this.#try(pending)).then(tried);
       },
       failed: (error) => this.#scanFailed(error),
     });
