@@ -13,7 +13,7 @@ import { HeldError, MismatchError } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { never, Replay } from "./replay.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
-import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
+import { type Ended, NOT_BEGUN, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
 import type { AnyCode } from "./versions.ts";
 
@@ -356,6 +356,7 @@ export class Run implements StepRunnerOwner {
     const hasStimuli = this.#undelivered.length + this.#expired.length > 0 || this.#steps.hasEnded;
     replay.takeFresh(entries);
     if (hasStimuli) await this.#deliver(replay, entries, ended);
+    if (replay.cancelledSteps !== undefined) dropCancelled(replay, entries);
     const concluding = replay.conclude(this.#summary.end === undefined);
     const verdict = concluding instanceof Promise ? await concluding : concluding;
     const failure = replay.failure ?? this.#codeError ?? tooLarge(entries);
@@ -442,6 +443,20 @@ export class Run implements StepRunnerOwner {
     for (const { name } of outcomes) this.#steps.stored(name);
     this.#hasUnread = true;
     return true;
+  }
+}
+
+/**
+ * Adds an outcome for each new step that is cancelled already. Once it is stored without one, a later process cannot
+ * tell that it was never tried, and runs it.
+ */
+function dropCancelled(replay: Replay, entries: Entry[]): void {
+  for (const entry of [...entries]) {
+    const step = "asked" in entry ? replay.steps.get(entry.asked.name) : undefined;
+    if (step === undefined || step.order >= replay.cancelledSteps!) continue;
+    const dropped = { settled: { name: step.command.name, ...NOT_BEGUN } };
+    entries.push(dropped);
+    replay.deliver(dropped);
   }
 }
 

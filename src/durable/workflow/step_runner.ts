@@ -51,7 +51,7 @@ export interface Ended {
 }
 
 /** The outcome of a step that the workflow no longer needs, and that never ran. */
-const NOT_BEGUN: StepResult = { refusal: { text: "The step was cancelled before it began" } };
+export const NOT_BEGUN: StepResult = { refusal: { text: "The step was cancelled before it began" } };
 
 /**
  * Works on the steps of one workflow. At most `maxSteps` of them compete for the permits of their kind, so that a wide

@@ -169,3 +169,18 @@ Deno.test({
     assertEquals(times, 2);
   },
 });
+
+Deno.test("a step that is cancelled in the turn that asks for it never begins, wherever the process is killed", async () => {
+  const Mailings: Workflow<void, void> = workflow<void>("mailing");
+  let mails = 0;
+  await killEverywhere({
+    run: async (entities) => {
+      entities.host(Mailings, async (_, { step }) => {
+        await Promise.all([step("mail", () => void mails++), Promise.reject(new Rejection("No address"))]);
+      });
+      await entities.at(Mailings, "a").start();
+      await entities.at(Mailings, "a").result().catch((error) => assertEquals(error.message, "No address"));
+    },
+    after: () => assertEquals(mails, 0),
+  });
+});
