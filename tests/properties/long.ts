@@ -30,6 +30,7 @@ const WEIGHTS: Readonly<Record<string, number>> = {
   mailbox: 8,
   convergence: 8,
   directory: 8,
+  workflows: 8,
   sessions: 3,
   membership: 3,
 };

@@ -1,0 +1,92 @@
+/**
+ * A workflow does what its code does as a plain async function, whatever kills, downtime and cancels it meets.
+ * @module
+ */
+
+import { assert, assertEquals } from "@std/assert";
+import { Rejection } from "../../mod.ts";
+import { asyncProperty, type Property } from "./property.ts";
+import { EngineRun, hasEffect } from "./workflows/engine.ts";
+import { type Effect, PlainRun } from "./workflows/plain.ts";
+import { SCENARIOS, textOf } from "./workflows/program.ts";
+
+/** What holds for any code: "done" means done, and "undone" means undone. */
+function checkPromise({ status: { kind }, result, served, balances, faults }: EngineRun): void {
+  assertEquals(faults, []);
+  if (kind === "undone") assert(result !== undefined && "error" in result && result.error instanceof Rejection);
+  if (kind === "done") assert(result !== undefined && "value" in result);
+  assert(kind !== "none" && kind !== "undoing", `It is still ${kind}`);
+  if (kind !== "done" && kind !== "undone") return;
+  const steps = [...served.values()].filter(({ call }) => hasEffect(call));
+  for (const { id, undone, call: { step: { hasUndo, outcome, books } } } of steps) {
+    const isUndone = hasUndo && (kind === "undone" || outcome === "lost");
+    assertEquals(undone !== undefined, isUndone, `Whether ${id} is undone in a workflow that is ${kind}`);
+    assertEquals(balances[id] ?? 0, Number(books !== "no" && !isUndone), `The balance of ${id}`);
+  }
+  const undone = steps.filter(({ undone, call }) => undone !== undefined && call.step.outcome !== "lost");
+  for (const first of undone) {
+    // Undoing does not wait for a step that is still running.
+    const later = undone.filter(({ at, answerAt }) => first.answerAt < at && answerAt < first.undoneAt!);
+    const wrong = later.find((second) => first.undone! < second.undone!);
+    assertEquals(wrong?.id, undefined, `It began after ${first.id}, and was undone after it`);
+  }
+}
+
+/** Compares outcome and effects with those of the plain function. */
+function compare(engine: EngineRun, plain: PlainRun): void {
+  const { status: { kind, error }, result, served } = engine;
+  const { end, endedAt, unhandledAt, hasUnhandledBug, hasStuckBranch, cancelledAt } = plain;
+  const effects = (all: Iterable<Effect>, before: number): string[] =>
+    [...all].filter(({ at }) => at < before).map(({ id, input, at }) => `${id}(${input}) at ${at}`).sort();
+  const assertEffects = (before: number = Infinity): void =>
+    assertEquals(effects(served.values(), before), effects(plain.effects, before));
+  const assertKind = (...kinds: string[]): void =>
+    assert(kinds.includes(kind), `It is ${kind} (${error}), and should be ${kinds.join(" or ")}`);
+  switch (end?.is) {
+    case undefined:
+      assertKind("running", ...unhandledAt < Infinity ? ["held"] : []);
+      return assertEffects(kind === "held" ? unhandledAt : Infinity);
+    case "failed":
+      if (cancelledAt !== undefined) assertKind("held", "undone");
+      else {
+        assertKind("held");
+        assertEquals(
+          effects(served.values(), Infinity),
+          effects(served.values(), endedAt + 1),
+          "It went on while held",
+        );
+      }
+      return assertEffects(endedAt);
+    case "cancelled":
+    case "refused": {
+      assertKind("undone", ...hasUnhandledBug ? ["held"] : []);
+      if (kind === "held") return assertEffects(Math.min(endedAt, unhandledAt));
+      const { error } = result as { readonly error: Error };
+      if (end.is === "cancelled") assertEquals(error.message, "Not wanted");
+      else if (!(end.error instanceof AggregateError)) assertEquals(textOf(error), textOf(end.error));
+      return assertEffects();
+    }
+    case "returned":
+      if (unhandledAt < Infinity) assertKind("held");
+      else assertKind("done", ...hasStuckBranch ? ["held"] : []);
+      if (kind === "held") return assertEffects(Math.min(endedAt, unhandledAt));
+      assertEquals(result, { value: JSON.stringify(end.value) });
+      return assertEffects();
+  }
+}
+
+export const WORKFLOWS: readonly Property[] = [
+  asyncProperty(
+    "a workflow has the effects and the outcome of its plain function",
+    400,
+    SCENARIOS,
+    async (scenario) => {
+      const plain = await PlainRun.of(scenario);
+      const engine = await EngineRun.of(scenario, plain.cancelledAt);
+      checkPromise(engine);
+      // A retry that sends other content holds the workflow, wherever it is.
+      const isRestamped = engine.served.values().some(({ call, tries }) => call.step.books === "stamped" && tries > 1);
+      if (!plain.isAmbiguous && !isRestamped) compare(engine, plain);
+    },
+  ),
+];

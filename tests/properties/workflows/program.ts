@@ -1,0 +1,275 @@
+/**
+ * Random programs in ordinary async TypeScript, and what happens around them. The same interpreter runs a program as a
+ * plain function and as a workflow.
+ * @module
+ */
+
+import * as fc from "fast-check";
+import { Rejection } from "../../../mod.ts";
+
+const MINUTE = 60_000;
+
+/** When the workflow starts. A store has no timers at the time 0. */
+export const START = 1;
+
+/** A call of a service. */
+export interface Step {
+  readonly is: "step";
+  /** How long the answer takes; with 0 the step is synchronous. */
+  readonly minutes: number;
+  /** `flaky` fails twice after its effect. `lost` has its effect, but fails, and has one try. */
+  readonly outcome: "ok" | "flaky" | "lost" | Refusal;
+  readonly hasUndo: boolean;
+  /** Whether it also writes to a durable actor. A `stamped` message differs in each try. */
+  readonly books: "no" | "yes" | "stamped";
+}
+
+export type Refusal = "refused" | "refused with cause" | "refused by subclass";
+export type Topic = "a" | "b";
+
+/** A statement or an expression. */
+export type Program =
+  | Step
+  | { readonly is: "sleep" | "sleepUntil"; readonly minutes: number }
+  | { readonly is: "receive"; readonly topics: readonly Topic[]; readonly minutes: number | null }
+  | { readonly is: "throw"; readonly error: Refusal | "bug" }
+  | { readonly is: "sequence" | "all" | "race" | "any" | "allSettled"; readonly parts: readonly Program[] }
+  /** A helper is an async function, `then` derives a promise, and `forget` lacks its `await`. */
+  | { readonly is: "helper" | "then" | "loop" | "forget"; readonly body: Program }
+  /** `later` starts `body`, and awaits it after `other`. */
+  | { readonly is: "catch" | "finally" | "later"; readonly body: Program; readonly other: Program };
+
+/** What is done to the workflow from outside, some minutes after the previous incident. */
+export type Incident =
+  | { readonly is: "send"; readonly after: number; readonly topic: Topic }
+  | { readonly is: "cancel"; readonly after: number }
+  /** The process is killed, and starts again after some minutes. Its first requests are these messages. */
+  | { readonly is: "downtime"; readonly after: number; readonly minutes: number; readonly topics: readonly Topic[] };
+
+export interface Scenario {
+  readonly program: Program;
+  readonly incidents: readonly Incident[];
+  /** The kill points, before and after commits, at which the process dies and starts again at once. */
+  readonly kills: readonly number[];
+  readonly maxSteps: number;
+  /** See `MemoryStoreOptions.forgets`. */
+  readonly forgets: boolean;
+}
+
+/** One execution of a step. `id` differs for each pass of a loop, and `name` does not. */
+export interface Call {
+  readonly step: Step;
+  readonly name: string;
+  readonly id: string;
+  /** Depends on everything that the code has seen on its way to the step. */
+  readonly input: string;
+}
+
+/** What a program runs on. */
+export interface Runtime {
+  step(call: Call): Promise<unknown>;
+  sleep(ms: number): Promise<unknown>;
+  sleepUntil(at: number): Promise<unknown>;
+  receive(topics: readonly Topic[], timeout: number | undefined): Promise<unknown>;
+  /** Tells the plain runtime of a promise that nothing awaits, until the result is called. */
+  unawaited?(promise: Promise<unknown>): () => void;
+  /** Tells the plain runtime of the promises of a `race` or an `any`. */
+  competing?(promises: readonly Promise<unknown>[], how: "race" | "any"): void;
+}
+
+/** Where the interpreter is. */
+interface Scope {
+  readonly name: string;
+  readonly id: string;
+  readonly input: string;
+}
+
+/** Runs a program. Steps and waits give their own promises to `Promise.race` and the like, as in ordinary code. */
+export function run(program: Program, on: Runtime, scope: Scope = { name: "", id: "", input: "" }): Promise<unknown> {
+  const part = (inner: Program, n: number, seen?: unknown, pass = ""): Promise<unknown> => {
+    const input = `${hash(scope.input + JSON.stringify(seen))}`;
+    return run(inner, on, { name: `${scope.name}/${n}`, id: `${scope.id}/${n}${pass}`, input });
+  };
+  const msOf = (minutes: number): number => durationOf(scope.id, minutes);
+  switch (program.is) {
+    case "step":
+      return on.step({ step: program, ...scope });
+    case "sleep":
+      return on.sleep(msOf(program.minutes));
+    case "sleepUntil":
+      return on.sleepUntil(msOf(program.minutes));
+    case "receive":
+      return on.receive(program.topics, program.minutes === null ? undefined : msOf(program.minutes));
+    case "throw":
+      return Promise.reject(program.error === "bug" ? new TypeError("A bug") : refusalOf(program.error, scope.id));
+    case "all":
+      return Promise.all(program.parts.map((inner, n) => part(inner, n)));
+    case "allSettled":
+      return Promise.allSettled(program.parts.map((inner, n) => part(inner, n)))
+        .then((results) => results.map((one) => one.status === "fulfilled" ? one.value : textOf(one.reason)));
+    case "race":
+    case "any": {
+      const promises = program.parts.map((inner, n) => part(inner, n));
+      on.competing?.(promises, program.is);
+      return program.is === "race" ? Promise.race(promises) : Promise.any(promises);
+    }
+    case "then":
+      return part(program.body, 0).then((value) => [value]);
+    default:
+      return runStatement(program, on, part);
+  }
+}
+
+async function runStatement(
+  program: Program,
+  on: Runtime,
+  part: (inner: Program, n: number, seen?: unknown, pass?: string) => Promise<unknown>,
+): Promise<unknown> {
+  const values: unknown[] = [];
+  switch (program.is) {
+    case "sequence":
+      for (const [n, inner] of program.parts.entries()) values.push(await part(inner, n, values));
+      return values;
+    case "loop":
+      for (const pass of "abc") values.push(await part(program.body, 0, values, pass));
+      return values;
+    case "helper":
+      return await part(program.body, 0);
+    case "forget": {
+      const forgotten = part(program.body, 0);
+      on.unawaited?.(forgotten);
+      return "forgotten";
+    }
+    case "later": {
+      const started = part(program.body, 0);
+      const awaited = on.unawaited?.(started);
+      values.push(await part(program.other, 1));
+      awaited?.();
+      return [...values, await started];
+    }
+    case "catch":
+      try {
+        return await part(program.body, 0);
+      } catch (error) {
+        return [textOf(error), await part(program.other, 1, textOf(error))];
+      }
+    case "finally":
+      try {
+        return await part(program.body, 0);
+      } finally {
+        await part(program.other, 1);
+      }
+    default:
+      throw new TypeError(`"${program.is}" is an expression`);
+  }
+}
+
+class OutOfStock extends Rejection<string> {
+  override name = "OutOfStock";
+}
+
+/** The error with which a step or the code refuses. */
+export function refusalOf(refusal: Refusal, id: string): Error {
+  if (refusal === "refused by subclass") return new OutOfStock(`No stock for ${id}`, id);
+  const rejection = new Rejection(`No money for ${id}`, id);
+  if (refusal === "refused with cause") rejection.cause = new Error("402");
+  return rejection;
+}
+
+/** What the code can rely on in an error. */
+export function textOf(error: unknown): string {
+  if (error instanceof AggregateError) return `[${error.errors.map(textOf)}]`;
+  const { name, message, detail } = error as Rejection<unknown>;
+  return name === "Rejection" || name === "OutOfStock" ? `${name}: ${message} (${detail})` : name;
+}
+
+/** Some minutes and a few seconds that depend on `id`, so that two things rarely happen at one instant. */
+export function durationOf(id: string, minutes: number): number {
+  return minutes === 0 ? 0 : minutes * MINUTE + hash(id) % 50_000;
+}
+
+/** When a service answers a call that was open during a downtime: after the restart, and after the flaky tries. */
+export function postponed(id: string, answerAt: number, restartAt: number): number {
+  return Math.max(answerAt, restartAt + durationOf(id, 1));
+}
+
+/** The incidents with their times. A downtime lasts until `until`. */
+export function timed(incidents: readonly Incident[]): (Incident & { readonly at: number; readonly until: number })[] {
+  let until = 0;
+  return incidents.map((incident) => {
+    const at = until + incident.after * MINUTE + 7_001;
+    until = at + (incident.is === "downtime" ? incident.minutes * MINUTE : 0);
+    return { ...incident, at, until };
+  });
+}
+
+/** FNV-1a. */
+function hash(text: string): number {
+  let value = 0x811c9dc5;
+  for (const character of text) value = Math.imul(value ^ character.charCodeAt(0), 0x01000193);
+  return value >>> 0;
+}
+
+/** One of some values, each as often as it is listed. Cases shrink towards the first. */
+const oneOf = <const T>(...values: T[]): fc.Arbitrary<T> => fc.constantFrom(...values);
+const often = <T>(weight: number, arbitrary: fc.Arbitrary<T>): fc.WeightedArbitrary<T> => ({ weight, arbitrary });
+const record = <T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
+  fc.record(fields, { noNullPrototype: true }) as fc.Arbitrary<T>;
+
+const REFUSALS = ["refused", "refused with cause", "refused by subclass"] as const;
+const minutes = oneOf(1, 2, 3, 5, 8, 13, 21, 0);
+const topic = oneOf("a", "b");
+
+const leaf: fc.Arbitrary<Program> = fc.oneof(
+  often(
+    12,
+    record({
+      is: oneOf("step"),
+      minutes,
+      outcome: oneOf("ok", "ok", "ok", "ok", "ok", "ok", "ok", "ok", "flaky", "flaky", "lost", ...REFUSALS),
+      hasUndo: oneOf(false, true, true),
+      books: oneOf("no", "no", "no", "no", "no", "yes", "yes", "yes", "stamped"),
+    }),
+  ),
+  often(4, record({ is: oneOf("sleep", "sleep", "sleepUntil"), minutes })),
+  often(
+    3,
+    record({
+      is: oneOf("receive"),
+      topics: oneOf<Topic[]>(["a"], ["b"], ["a", "b"]),
+      minutes: oneOf(2, 5, 13, 21, null),
+    }),
+  ),
+  often(1, record({ is: oneOf("throw"), error: oneOf(...REFUSALS, "bug") })),
+);
+
+function programOf(depth: number): fc.Arbitrary<Program> {
+  if (depth === 0) return leaf;
+  const inner = programOf(depth - 1);
+  const parts = fc.array(inner, { minLength: 1, maxLength: 3 });
+  return fc.oneof(
+    { withCrossShrink: true },
+    often(depth < 3 ? 5 : 1, leaf),
+    often(4, record({ is: oneOf("sequence", "sequence", "all", "race", "race", "any", "allSettled"), parts })),
+    often(2, record({ is: oneOf("helper", "then", "loop", "forget"), body: inner })),
+    often(3, record({ is: oneOf("catch", "catch", "finally", "finally", "later"), body: inner, other: inner })),
+  );
+}
+
+const after = oneOf(0, 0, 1, 2, 3, 5, 8);
+const incident: fc.Arbitrary<Incident> = fc.oneof(
+  often(3, record({ is: oneOf("send"), after, topic })),
+  often(1, record({ is: oneOf("cancel"), after })),
+  often(
+    2,
+    record({ is: oneOf("downtime"), after, minutes: oneOf(0, 4, 30), topics: fc.array(topic, { maxLength: 2 }) }),
+  ),
+);
+
+export const SCENARIOS: fc.Arbitrary<Scenario> = record({
+  program: record({ is: oneOf("sequence"), parts: fc.array(programOf(3), { minLength: 1, maxLength: 5 }) }),
+  incidents: fc.array(incident, { maxLength: 4 }),
+  kills: fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 2 }),
+  maxSteps: oneOf(100, 100, 100, 100, 1),
+  forgets: fc.boolean(),
+});
