@@ -80,7 +80,8 @@ export class PrometheusText {
       views.reduce((sum, view) => sum + view[figure], 0);
     const kinds = views.flatMap((view) => view.kinds);
     const loaded = by("kind", kinds.map(({ name, loaded }) => [name, loaded]));
-    const held = by("kind", kinds.flatMap(({ name, held }) => held === undefined ? [] : [[name, held] as const]));
+    const workflows = (figure: "held" | "unfinished") =>
+      by("kind", kinds.flatMap(({ name, [figure]: count }) => count === undefined ? [] : [[name, count] as const]));
     const lags = views.flatMap((view) => view.projections).map(({ name, behindMs }) =>
       [name, behindMs / 1_000] as const
     );
@@ -90,7 +91,8 @@ export class PrometheusText {
     yield metric("durable_turns_total", "Turns that were stored.", sum("turns"));
     yield metric("durable_waiting_turns", "Turns that wait to be stored.", sum("waiting"));
     yield metric("durable_troubles_total", "Events of entities that report a fault.", by("event", storeTroubles));
-    yield metric("held_workflows", "Workflows that wait for new code or a person.", held);
+    yield metric("held_workflows", "Workflows that wait for new code or a person.", workflows("held"));
+    yield metric("unfinished_workflows", "Workflows that have started and not ended.", workflows("unfinished"));
     yield metric("projection_lag_seconds", "The age of the oldest event that waits.", by("projection", lags, Math.max));
   }
 }

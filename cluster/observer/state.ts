@@ -278,11 +278,11 @@ export interface DurableState {
   /** How many projections are left out. */
   readonly projectionsOmitted: number;
   /**
-   * The workflows that this process is running, and the latest 100 waiting ones of each kind. Held workflows come
+   * The workflows that this process is running, and up to 100 waiting ones of each kind and shard. Held workflows come
    * first; 200 at most.
    */
   readonly workflows: readonly WorkflowState[];
-  /** How many of them are left out. */
+  /** How many other workflows of this process's shards have started and not ended, according to the store. */
   readonly workflowsOmitted: number;
   /** The latest first; 100 at most. */
   readonly troubles: readonly DurableTroubleState[];

@@ -148,7 +148,7 @@ export class Meters implements Disposable {
   /** Registers the metrics of this process's stores, summed by kind. */
   #observeStores(meter: Meter): void {
     const count = this.#upDownCounters(meter);
-    const byKind = (attribute: string, figure: "loaded" | "held") => (result: ObservableResult) => {
+    const byKind = (attribute: string, figure: "loaded" | "held" | "unfinished") => (result: ObservableResult) => {
       const sums = new Map<string, number>();
       for (const { kinds } of this.#stores) {
         for (const { name, [figure]: n } of kinds) if (n !== undefined) sums.set(name, (sums.get(name) ?? 0) + n);
@@ -162,6 +162,8 @@ export class Meters implements Disposable {
     const loaded = byKind("cinema.durable.kind", "loaded");
     count("cinema.durable.actor.count", "{actor}", "Durable actors that are in memory", loaded);
     count("cinema.workflow.held", "{workflow}", "Workflows that cannot go on", byKind("cinema.workflow.name", "held"));
+    const unfinished = byKind("cinema.workflow.name", "unfinished");
+    count("cinema.workflow.unfinished", "{workflow}", "Workflows that have started and not ended", unfinished);
   }
 
   /** Returns a factory for up-down counters. Unlike gauges, their series may be summed by a backend. */

@@ -21,6 +21,8 @@ export interface KindView {
   readonly loaded: number;
   /** The number of held workflows; undefined for actors. */
   readonly held: number | undefined;
+  /** The number of workflows that have started and not ended, including the held ones; undefined for actors. */
+  readonly unfinished?: number;
 }
 
 /** A projection. */
@@ -185,6 +187,7 @@ export class EntitiesView implements DurableView {
         ...{ name, className: Journal.name },
         loaded: sumOf(runs, ({ kind }) => kind.loaded),
         held: sumOf(runs, ({ heldCount }) => heldCount),
+        unfinished: sumOf(runs, ({ index }) => index.unfinished),
       };
     });
   }

@@ -101,8 +101,10 @@ export interface MemberView {
 export interface DurableCounts {
   /** Turns that wait to be stored. */
   readonly waiting: number;
-  /** The kinds that this process hosts, each with its number of actors in memory and of held workflows. */
-  readonly kinds: Iterable<{ readonly name: string; readonly loaded: number; readonly held: number | undefined }>;
+  /** The kinds that this process hosts, each with its number of actors in memory and its counts of workflows. */
+  readonly kinds: Iterable<
+    { readonly name: string; readonly loaded: number; readonly held: number | undefined; readonly unfinished?: number }
+  >;
 }
 
 /** One attempt to run or undo a workflow step. */

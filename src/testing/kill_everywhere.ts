@@ -162,7 +162,12 @@ async function play(story: Story, killAt: readonly number[], forgets: boolean): 
     });
     if (process.isDead) continue;
     if (outcome.failure !== undefined) throw new Error(`The story's run() failed ${where()}`, outcome.failure);
-    if (!outcome.isDone) throw new Error(`The story does not end ${where()}${openIn(system)}`);
+    if (!outcome.isDone) {
+      // The first look begins to read the waiting workflows that only the store knows.
+      openOnes(system);
+      await clock.settle();
+      throw new Error(`The story does not end ${where()}${openIn(system)}`);
+    }
     await Promise.all([entities.close().then(() => system.shutdown()), clock.runUntilIdle()]);
     try {
       await story.after();

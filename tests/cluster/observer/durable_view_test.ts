@@ -161,3 +161,24 @@ Deno.test("observer keeps what went wrong with a store, also while nobody looks"
     page[Symbol.dispose]();
   });
 });
+
+Deno.test("observer counts waiting workflows after a restart, and shows the oldest of them", async () => {
+  const [store, clock] = [new MemoryStore({ forgets: false }), new ManualClock()];
+  for (const isFirst of [true, false]) {
+    await using system = new ActorSystem({ clock });
+    using page = observer(system, { clock });
+    await using entities = await Entities.open(system, { store });
+    entities.host(Orders, (_, { sleep }) => sleep(86_400_000));
+    for (let n = 0; isFirst && n < 120; n++) {
+      await Promise.all([entities.at(Orders, `${n}`).start(""), clock.advance(1)]);
+    }
+    for (const shown of [isFirst ? 100 : 0, 100]) {
+      await clock.advance(1_000);
+      const { workflows, workflowsOmitted } = await durableOf(page);
+      assertEquals([workflows.length, workflowsOmitted], [shown, 120 - shown]);
+    }
+    assertEquals((await durableOf(page)).workflows.some(({ id }) => id === "/order/0"), !isFirst);
+    const metrics = await (await page(new Request("http://localhost/metrics"), HERE)).text();
+    assertEquals(metrics.includes('cinema_unfinished_workflows{kind="order"} 120\n'), true);
+  }
+});

@@ -171,6 +171,7 @@ Deno.test("what a step asks for is below its span, and a workflow that is held i
   await entities.at(Jobs, "b").start("");
   while ((await entities.at(Jobs, "b").status()).kind !== "held");
   assertEquals(otel.metric("cinema.workflow.held"), { order: [0], job: [1] });
+  assertEquals(otel.metric("cinema.workflow.unfinished"), { order: [0], job: [1] });
 });
 
 Deno.test("a workflow that a durable actor starts in its turn is linked with the trace of that turn", async () => {

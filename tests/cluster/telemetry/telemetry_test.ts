@@ -230,6 +230,7 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.pending_turns": "{turn}",
     "cinema.durable.actor.count": "{actor}",
     "cinema.workflow.held": "{workflow}",
+    "cinema.workflow.unfinished": "{workflow}",
     "cinema.actor.count": "{actor}",
     "cinema.mailbox.depth": "{message}",
     "cinema.cluster.members": "{node}",
@@ -310,7 +311,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 7);
+  assertEquals(otel.callbacks, 8);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

@@ -1,0 +1,46 @@
+// The rows of workflows are brought up to date after a node of format 1 has had their shards.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem } from "@cinema/cinema";
+import { Entities, type Store } from "@cinema/cinema/durable";
+import { durableStoresOf } from "../../src/durable/inspection.ts";
+import { trip, Trips } from "../src/durable/fixtures/actors.ts";
+import { inStore } from "./clients.ts";
+
+/** Hosts the trips until the process counts as many under way as expected. */
+async function live(store: Store, underWay: number, act: (entities: Entities) => Promise<unknown>): Promise<void> {
+  await using system = new ActorSystem();
+  await using entities = await Entities.open(system, { store });
+  entities.host(Trips, trip([]));
+  await act(entities);
+  await until(() => durableStoresOf(system).views[0]!.workflows(0).total === underWay);
+}
+
+async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  for (let tries = 0; !await holds(); tries++) {
+    if (tries === 2_000) throw new Error("The condition does not hold after 20 s");
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+}
+
+Deno.test("Rows of workflows that a node of format 1 has left missing or outdated are written by the next owner", () =>
+  inStore(async ({ store, run, schema }) => {
+    const rowsOf = async (sql: string) => JSON.parse(JSON.stringify(await run(sql.replaceAll("$.", `"${schema}".`))));
+    const runs = () => rowsOf("select * from $.run order by stream");
+    await live(store, 6, async (entities) => {
+      for (const city of "abcdefgh") await entities.at(Trips, city).start(city);
+      for (const city of "ab") await entities.at(Trips, city).send({ type: "decide", isWanted: city === "a" });
+      for (const city of "ab") await entities.at(Trips, city).result().catch((error) => error);
+    });
+    const before = await runs();
+    assertEquals(before.length, 8);
+    await rowsOf("update $.run set status = 'running', ended_at = null, error = '' where stream = 'trip/b'");
+    await rowsOf("delete from $.run where stream in ('trip/a', 'trip/c', 'trip/d')");
+    await rowsOf("update $.shard set indexed = 0");
+    await live(
+      store,
+      6,
+      () => until(async () => (await rowsOf("select from $.shard where indexed <> position")).length === 0),
+    );
+    assertEquals(await runs(), before);
+  }, { shards: 4 }));
