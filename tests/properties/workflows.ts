@@ -26,7 +26,7 @@ function checkPromise({ status: { kind }, result, served, balances, faults }: En
   const undone = steps.filter(({ undone, call }) => undone !== undefined && call.step.outcome !== "lost");
   for (const first of undone) {
     // Undoing does not wait for a step that is still running.
-    const later = undone.filter(({ at, answerAt }) => first.answerAt < at && answerAt < first.undoneAt!);
+    const later = undone.filter(({ at, answeredAt }) => first.answeredAt! < at && answeredAt! < first.undoneAt!);
     const wrong = later.find((second) => first.undone! < second.undone!);
     assertEquals(wrong?.id, undefined, `It began after ${first.id}, and was undone after it`);
   }

@@ -53,6 +53,8 @@ export interface Served extends Effect {
   readonly key: string;
   tries: number;
   answerAt: number;
+  /** When a try last got its answer. That is after `answerAt` if it had to wait for a permit. */
+  answeredAt?: number;
   /** Its place among the undone steps. */
   undone?: number;
   undoneAt?: number;
@@ -184,6 +186,7 @@ export class EngineRun {
     if (served.undone !== undefined) this.faults.push(`${id} ran after its undo`);
     const tries = ++served.tries;
     const answer = (): string => {
+      served.answeredAt = process.now();
       if (outcome === "ok" || outcome === "flaky") return `result of ${id}`;
       throw outcome === "lost" ? new Error("No answer") : refusalOf(outcome, id);
     };
