@@ -8,8 +8,8 @@
 
 type Handler = ((value: never) => unknown) | null | undefined;
 
-/** Anonymous handlers that a promise has called. */
-const called: WeakSet<object> = new WeakSet();
+/** The handlers of the promises that can lose, and whether any promise has called them. */
+const called: WeakMap<object, boolean> = new WeakMap();
 
 /** Whether `then` is looking up the class of the promise that it returns. */
 let isDeriving = false;
@@ -32,27 +32,34 @@ export class CommandPromise<T> extends Promise<T> {
   #uses = 0;
   #handlers: (readonly [fulfilled: Handler, rejected: Handler])[] | undefined;
 
-  /** A pending promise with its resolving functions. */
-  static pending(): PromiseWithResolvers<unknown> & { readonly promise: CommandPromise<unknown> } {
-    return this.withResolvers() as ReturnType<typeof CommandPromise.pending>;
+  /** A pending promise with its resolving functions. Only one that `canLose` keeps track of its handlers. */
+  static pending(canLose: boolean): PromiseWithResolvers<unknown> & { readonly promise: CommandPromise<unknown> } {
+    const pending = this.withResolvers() as ReturnType<typeof CommandPromise.pending>;
+    if (canLose) pending.promise.#handlers = [];
+    return pending;
   }
 
   /** Whether the code has used it in any way. */
   get isUsed(): boolean {
-    return this.#uses > 0 || this.#handlers !== undefined;
+    return this.#uses > 0 || this.#handlers!.length > 0;
   }
 
   /** Whether it was used only in races that are decided. Another use makes it count again. */
   get hasLost(): boolean {
-    const handlers = this.#handlers;
-    return handlers !== undefined && this.#uses <= handlers.length && handlers.every((pair) => pair.some(isSpent));
+    const handlers = this.#handlers!;
+    return handlers.length > 0 && this.#uses <= handlers.length && handlers.every((pair) => pair.some(isSpent));
   }
 
   override then<A = T, B = never>(
     fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    (this.#handlers ??= []).push([fulfilled, rejected]);
+    if (this.#handlers !== undefined) {
+      this.#handlers.push([fulfilled, rejected]);
+      for (const one of [fulfilled, rejected]) {
+        if (typeof one === "function" && !called.has(one)) called.set(one, false);
+      }
+    }
     isDeriving = true;
     try {
       return super.then(noting(fulfilled), noting(rejected));
@@ -63,15 +70,15 @@ export class CommandPromise<T> extends Promise<T> {
 }
 
 function noting<V, R>(handler: ((value: V) => R) | null | undefined): typeof handler {
-  if (typeof handler !== "function" || handler.name !== "") return handler;
+  if (typeof handler !== "function") return handler;
   return (value) => {
-    called.add(handler);
+    if (called.has(handler)) called.set(handler, true);
     return handler(value);
   };
 }
 
 /** Whether calling the handler has no effect any more. Only the platform's own are known to work once. */
 function isSpent(handler: Handler): boolean {
-  return typeof handler === "function" && called.has(handler) &&
+  return typeof handler === "function" && called.get(handler) === true && handler.name === "" &&
     Function.prototype.toString.call(handler).includes("[native code]");
 }

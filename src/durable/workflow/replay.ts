@@ -177,9 +177,9 @@ export class Replay implements CommandSink {
     if (!this.#activations.isActive) return Promise.reject(this.#misplace(`"${label.replace(/^~/, "")}"`));
     if (this.#failure !== undefined) return never();
     const name = this.#unique(label);
-    const { promise, resolve, reject } = CommandPromise.pending();
-    const pending = { promise, resolve, reject, kind };
     const { delaysEnd } = COMMANDS[kind];
+    const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
+    const pending = { promise, resolve, reject, kind };
     if (!delaysEnd && this.#verdict !== undefined) (this.#dropped ??= new Map()).set(name, pending);
     else {
       const command = this.#match(kind, name, make);

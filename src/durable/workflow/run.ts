@@ -369,6 +369,7 @@ export class Run implements StepRunnerOwner {
       return true;
     }
     if (!hasStimuli && entries.length === 0 && verdict === undefined) return false;
+    if (verdict === undefined && replay.cancelledSteps === undefined) this.#steps.admitAhead(ended.length);
     const progress = await this.record<Progress>({
       type: "advance",
       round: this.#round,

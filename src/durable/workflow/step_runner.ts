@@ -170,6 +170,8 @@ export class StepRunner implements TaskHost {
   /** Aborts running steps, and starts no more. */
   stop(): void {
     this.#isStopped = true;
+    // An error is costly, and most runs stop with nothing left to abort.
+    if (this.#tasks.size === 0) return;
     const reason = new Error("This process no longer works on the workflow");
     for (const task of this.#tasks.values()) {
       if (task === undefined) continue;
@@ -245,6 +247,11 @@ export class StepRunner implements TaskHost {
     this.#unblocked = undefined;
   }
 
+  /** Admits the steps that will take the place of `count` ended ones, so that one commit stores both. */
+  admitAhead(count: number): void {
+    if (this.#admitted !== undefined && this.#line.length > 0) this.#admit(this.#admitted + count);
+  }
+
   /** Starts undoing the last completed step that is not undone yet. Returns whether an undo is running. */
   undoNext(): boolean {
     if (this.#isUndoing) return true;
@@ -259,6 +266,8 @@ export class StepRunner implements TaskHost {
   // ------------------------------------------------------------------------------------------------ for its tasks
 
   blocked(): Promise<unknown> | undefined {
+    // The run may have been stopped during a replay. A try that began now would never be aborted.
+    if (this.#isStopped) return never();
     return this.#isBlocked ? (this.#unblocked ??= Promise.withResolvers()).promise : this.#admitting;
   }
 
@@ -305,7 +314,7 @@ export class StepRunner implements TaskHost {
 
   /** Stores how many steps may have begun. */
   #admit(count: number | undefined): void {
-    if (count === this.#admitted) return;
+    if (count === this.#admitted || (count ?? Infinity) < (this.#admitted ?? 0)) return;
     this.#admitted = count;
     const record = () => this.#owner.record({ type: "admit", count });
     const admitting = this.#admitting = (this.#admitting?.then(record) ?? record()).then(() => {
@@ -341,7 +350,7 @@ export class StepRunner implements TaskHost {
     this.#tasks.set(name, undefined);
     const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
     if (!isGivenUp) {
-      const task = await this.#start({
+      const task = this.#start({
         step: name,
         isUndo: false,
         idempotencyKey: id,
@@ -389,7 +398,7 @@ export class StepRunner implements TaskHost {
     const { command: { name, id }, undo, timeout } = step;
     // It is not one of the steps that a cancel drops.
     this.#active.delete(name);
-    const task = await this.#start({
+    const task = this.#start({
       step: name,
       isUndo: true,
       idempotencyKey: undoIdOf(id),
@@ -407,9 +416,7 @@ export class StepRunner implements TaskHost {
     return this.#stored!.tries?.[taskKey(name, isUndo)];
   }
 
-  #start(options: TaskOptions): Task | Promise<never> {
-    // The run may have been stopped during a replay. A task that started now would never be stopped.
-    if (this.#isStopped) return never();
+  #start(options: TaskOptions): Task {
     const task = new Task(this, options);
     this.#tasks.set(options.step, task);
     return task;
