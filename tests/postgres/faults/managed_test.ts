@@ -147,7 +147,9 @@ Deno.test("What is read from a former primary that still runs is not written to 
     await writer.write(change(1));
     leadTo(former);
     assertEquals((await writer.engine.load("k/a")).state, undefined);
-    await assertRejects(() => writer.engine.history("k", 0), StoreError, "restarted or was replaced");
+    for (const scan of [() => writer.engine.history("k", 0), () => writer.engine.nextTimerAt(0)]) {
+      await assertRejects(scan, StoreError, "restarted or was replaced");
+    }
     leadTo(promoted);
     assertEquals(await writer.write(change(1)), "went-back");
     assertEquals(await (await Writer.of(writer.engine)).write(change(2)), "stored");

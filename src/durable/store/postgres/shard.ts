@@ -36,8 +36,8 @@ type Settled = Awaited<ReturnType<SharedShard["settle"]>>;
 /** The first fields of an answer to a take or a settlement. */
 type ClaimFields = [epoch: number, id: string, position: number];
 
-/** The reads whose rows are delivered to others. */
-const SCANS: readonly ReadName[] = ["tells", "history"];
+/** The reads that have no effect until a commit of the shard confirms it. */
+const OF_ACTORS: readonly ReadName[] = ["actor", "events", "answered"];
 
 /** Before every time. */
 const EARLIEST = Number.MIN_SAFE_INTEGER;
@@ -198,7 +198,7 @@ export class PostgresShard implements SharedShard {
   /**
    * After a failover the pool may lead to the former primary as well as the new one, and what is read from one must
    * not be written to the other. So an answer from another timeline ends the claim. An actor still gets it, because its
-   * turns then go to the shard's next owner. A scan does not, because its rows would have effects without a commit.
+   * turns then go to the shard's next owner. A scan does not, because it would deliver or miss rows without a commit.
    */
   async #read<Name extends ReadName>(
     action: string,
@@ -208,7 +208,7 @@ export class PostgresShard implements SharedShard {
     const { rows, timeline } = await this.#engine.read(action, name, request);
     if (timeline === (this.#timeline ?? timeline)) return rows;
     this.#hasReadElsewhere = true;
-    if (!SCANS.includes(name)) return rows;
+    if (OF_ACTORS.includes(name)) return rows;
     throw new StoreError("unreachable", `Cannot ${action} in ${this.name}: the server has restarted or was replaced`);
   }
 }
