@@ -15,6 +15,8 @@ export function engineIn(store: SharedStore): ExclusiveStore {
     projections: store.projections.bind(store),
     forgetCursor: store.forgetCursor.bind(store),
     compactedActors: store.compactedActors.bind(store),
+    releases: store.releases.bind(store),
+    addRelease: store.addRelease.bind(store),
     keys: store.keys.bind(store),
   });
 }

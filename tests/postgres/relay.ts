@@ -5,6 +5,7 @@
  */
 
 import { systemClock } from "@cinema/cinema";
+import { ignore } from "../../src/internal/ignore.ts";
 
 /** Options of a {@linkcode Relay}. */
 export interface RelayOptions {
@@ -74,9 +75,11 @@ export class Relay implements AsyncDisposable {
     this.#links.add(link);
     if (link.isSilent) return;
     const { hostname, port } = new URL(this.target);
-    const server = await Deno.connect({ hostname, port: Number(port || 5432) }).catch(() => undefined);
-    if (server !== undefined) link.sockets.push(server);
-    if (server !== undefined && this.#links.has(link)) {
+    const server = await Deno.connect({ hostname, port: Number(port || 5432) }).catch(
+      ignore("The client sees its connection end"),
+    );
+    if (server) link.sockets.push(server);
+    if (server && this.#links.has(link)) {
       await Promise.all([pass(link, client, server, () => this.latencyMs), pass(link, server, client, () => 0)]);
     }
     if (link.isSilent) return;

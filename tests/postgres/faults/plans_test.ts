@@ -38,7 +38,7 @@ async function mostPages({ engine, run }: Trial): Promise<number> {
   const turns: Partial<Turn>[] = [
     { tells: [{ target: "k/a", text: "1" }], timers: new Map([["t", timer]]), events: [event(position + 1)] },
     { state: state("1"), snapshot: state("1"), answered: { id: "x", content: "", answer: "1", at: 0, until: 1 } },
-    { run: { status: "done", version: "0", startedAt: undefined, endedAt: undefined, text: "" } },
+    { run: { status: "done", version: "0", startedAt: undefined, endedAt: undefined, text: "", added: 0 } },
     {
       handled: { position: position + 1, n: 0 },
       timers: new Map([["t", undefined]]),
