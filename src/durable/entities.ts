@@ -336,8 +336,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. After `host`,
-   * it takes one read of the store until those that an earlier process has held are listed.
+   * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. After
+   * `host`, it takes one read of the store until those that an earlier process has held are listed.
    */
   *held(kind: Kind): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const { workflows } of this.#home.shards) yield* workflows.get(kind.name)?.heldOnes() ?? [];

@@ -54,8 +54,8 @@ export const ROWS_PER_MACROTASK = 50;
 export const EVENTS_PER_SNAPSHOT_MIN = 100;
 
 /**
- * Characters up to which a state with events counts as small. It then costs so little to encode that it is audited after
- * every load, and gets a snapshot whenever an event adds a field.
+ * Characters up to which a state with events counts as small. It then costs so little to encode that it is audited
+ * after every load, and gets a snapshot whenever an event adds a field.
  */
 export const SMALL_STATE_LENGTH = 4_096;
 

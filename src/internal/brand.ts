@@ -28,8 +28,8 @@ export function brand(type: { readonly prototype: object }, name: string): void 
 }
 
 /**
- * Makes an instance of a branded class stand in for one of a subclass that this code cannot import, because only its name
- * was stored or sent. `classes` are the names of that class and of its parents.
+ * Makes an instance of a branded class stand in for one of a subclass that this code cannot import, because only its
+ * name was stored or sent. `classes` are the names of that class and of its parents.
  */
 export function standInFor(value: object, classes: readonly string[]): void {
   if (classes.length === 0) return;

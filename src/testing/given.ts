@@ -7,6 +7,7 @@ import { EventAudit } from "../durable/actor/audit.ts";
 import {
   type AnyDurable,
   applyEvent,
+  callHook,
   type DurableActor,
   type DurableHandlers,
   type EventOf,
@@ -14,7 +15,6 @@ import {
   isHandled,
   type PersistedEvent,
   restoreState,
-  startActor,
   stateOf,
 } from "../durable/actor/durable_actor.ts";
 import { InitialState } from "../durable/actor/initial_state.ts";
@@ -135,7 +135,7 @@ export function given<M extends AnyMessage, S extends object>(
   for (const { type, ...fields } of events as readonly { readonly type: string }[]) {
     applyEvent(stateOf(durable), type, decode(encode(fields, `the event "${type}"`)));
   }
-  startActor(durable);
+  callHook(durable, "started");
   return {
     when: (message, options) => handle({ actor: durable, initial }, message, options ?? {}) as never,
   };
@@ -172,7 +172,7 @@ function handle(
   } catch (error) {
     if (before !== undefined && !isUnchanged(state, before)) {
       restoreState(actor, initial.decode(before));
-      startActor(actor);
+      callHook(actor, "started");
     }
     throw error;
   } finally {

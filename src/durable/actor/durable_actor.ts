@@ -283,11 +283,6 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
   const refuse = (why: string): never => {
     throw new TypeError(`Cannot host "${kind}": ${why}`);
   };
-  if (methodOf(actor, "stopped") !== undefined) {
-    refuse(
-      "a durable actor has no stopped() hook, because it can be unloaded at any time; move that code to a handler",
-    );
-  }
   if (methodOf(actor, "terminated") !== undefined) refuse("a durable actor watches nobody; remove terminated()");
   if ((methodOf(actor, "started")?.length ?? 0) > 0) {
     refuse("started() of a durable actor gets no context, because it runs on every load; set timers in a handler");
@@ -297,9 +292,17 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
   }
 }
 
-/** Calls the actor's `started()`, if it has one. */
-export function startActor(actor: AnyDurable): void {
-  checkSynchronous(methodOf(actor, "started")?.call(actor), "started");
+/** The methods that a durable actor may have besides its handlers. */
+export type Hook = "started" | "stopped";
+
+/** Whether an actor has a hook. */
+export function hasHook(actor: AnyDurable, hook: Hook): boolean {
+  return methodOf(actor, hook) !== undefined;
+}
+
+/** Calls a hook of an actor, if it has it. */
+export function callHook(actor: AnyDurable, hook: Hook): void {
+  checkSynchronous(methodOf(actor, hook)?.call(actor), hook);
 }
 
 /**

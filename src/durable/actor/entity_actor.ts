@@ -22,8 +22,9 @@ import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION 
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
 import { Delivery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
+import type { Hook } from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
-import { LoadedActor } from "./loaded_actor.ts";
+import { type ActorOwner, LoadedActor } from "./loaded_actor.ts";
 import { HeldBy, recover } from "./recovery.ts";
 import { Timers } from "./timers.ts";
 import { TurnContext, type TurnHost } from "./turn_context.ts";
@@ -43,8 +44,8 @@ export interface EntityHost extends TurnHost {
   readonly earlierTells: EarlierTells | undefined;
   /** Redelivers a message whose turn was not stored, when its actor is stopping or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
-  /** Tells an actor, if it is running. */
-  notify(stream: string, message: AnyMessage): void;
+  /** Tells an actor, and returns whether it is running. */
+  notify(stream: string, message: AnyMessage): boolean;
   /** A turn was stored: its messages and timers can go out. */
   stored(turn: Turn, position: number): void;
   /** A message that nobody waits for was rejected or lost. */
@@ -75,7 +76,7 @@ class Reminder {
   }
 }
 
-class EntityActor extends Actor<AnyMessage> {
+class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   readonly #host: EntityHost;
   readonly #kind: HostedKind;
   readonly #stream: string;
@@ -101,12 +102,23 @@ class EntityActor extends Actor<AnyMessage> {
   #redoing: RolledBack | undefined;
   /** Messages that wait for an overdue timer, which waits for an earlier tell. */
   #deferred: RolledBack[] | undefined;
+  /** The failure of a hook while the actor stops. */
+  #lastFailure: { readonly error: unknown } | undefined;
 
   constructor(host: EntityHost, kind: HostedKind, stream: string) {
     super();
     this.#host = host;
     this.#kind = kind;
     this.#stream = stream;
+  }
+
+  get forgets(): boolean {
+    return this.#host.store.forgets;
+  }
+
+  /** Has supervision report the failure: with the next message, or as that of `stopped`. */
+  hookFailed(hook: Hook, error: unknown): void {
+    if (!this.#host.notify(this.#stream, new Reminder(hook, { error }))) this.#lastFailure = { error };
   }
 
   /** Waits for pending late replies, which would fail if the actor stopped first. */
@@ -120,6 +132,8 @@ class EntityActor extends Actor<AnyMessage> {
       await gate.idle();
     }
     if (this.#forwarded !== undefined) await Promise.allSettled(this.#forwarded);
+    this.#actor?.end();
+    if (this.#lastFailure !== undefined) throw this.#lastFailure.error;
   }
 
   /** Handles every message, in order of arrival. */
@@ -174,11 +188,9 @@ class EntityActor extends Actor<AnyMessage> {
     this.#isStale = true;
     this.#imports = gate.imports;
     const loaded = await store.load(this.#stream);
-    this.#actor = new LoadedActor(
-      this.#kind,
-      await recover(this.#kind, this.#stream, loaded, this.#host),
-      store.forgets,
-    );
+    const recovered = await recover(this.#kind, this.#stream, loaded, this.#host);
+    this.#actor?.end();
+    this.#actor = new LoadedActor(this.#kind, recovered, this);
     const migrated = this.#migrateTimers(loaded.timers);
     if (loaded.timers.length === 0) this.#timers = undefined;
     else (this.#timers ??= new Timers()).reset(loaded.timers);

@@ -40,8 +40,8 @@ interface KindOptions extends HostOptions {
 }
 
 /**
- * The version of the snapshots of such a state. A node of format 1 skips them, replays the events instead, and holds the
- * actor at the first one that it does not know.
+ * The version of the snapshots of such a state. A node of format 1 skips them, replays the events instead, and holds
+ * the actor at the first one that it does not know.
  */
 export const EXTENDED_VERSION = 1;
 

@@ -94,7 +94,9 @@ export class InitialState {
     }
   }
 
-  /** The fields that `state` lacks although their parent is there: of the initial state, and of those deleted before. */
+  /**
+   * The fields that `state` lacks although their parent is there: of the initial state, and of those deleted before.
+   */
   deletedFrom(state: object, before: readonly Path[]): readonly Path[] {
     if (before.length === 0 && hasFieldsOf(this.sample as Fields, state as Fields)) return before;
     const isDeleted = (path: Path) => valueAt(state, path) === undefined && isFields(valueAt(state, path.slice(0, -1)));
@@ -158,7 +160,7 @@ export class InitialState {
 
 /** A quick test that `state` has deleted no field of `sample`. */
 function hasFieldsOf(sample: Fields, state: Fields): boolean {
-  for (const name in sample) {
+  for (const name of Object.keys(sample)) {
     const [initial, value] = [sample[name], state[name]];
     if (value === undefined || typeof value === "function") return false;
     if (isFields(initial) && isFields(value) && !hasFieldsOf(initial, value)) return false;
@@ -167,8 +169,8 @@ function hasFieldsOf(sample: Fields, state: Fields): boolean {
 }
 
 /**
- * Whether a value looks like a time near today: in ms or seconds since 1970, or as an ISO date. Samples cannot show that
- * such a value varies, because they are made within one ms. A wrong guess only stores an actor earlier.
+ * Whether a value looks like a time near today: in ms or seconds since 1970, or as an ISO date. Samples cannot show
+ * that such a value varies, because they are made within one ms. A wrong guess only stores an actor earlier.
  */
 function isPresentTime(value: unknown): boolean {
   if (Array.isArray(value)) {

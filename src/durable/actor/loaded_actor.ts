@@ -9,14 +9,16 @@ import type { TurnResult } from "./answers.ts";
 import { SeenParts } from "./audit.ts";
 import {
   type AnyDurable,
+  callHook,
   handleMessage,
   hasFailedEvent,
+  hasHook,
   hasReadState,
+  type Hook,
   isHandled,
   makeWith,
   type PersistedEvent,
   restoreState,
-  startActor,
   stateOf,
 } from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
@@ -27,6 +29,14 @@ import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./s
 import { StateWriter } from "./state_writer.ts";
 import type { TurnContext } from "./turn_context.ts";
 
+/** What runs a loaded actor. */
+export interface ActorOwner {
+  /** For tests: whether only what is stored outlives a turn. */
+  readonly forgets: boolean;
+  /** Reports the failure of a hook, which no sender waits for. */
+  hookFailed(hook: Hook, error: unknown): void;
+}
+
 /** Calls the handlers of one actor, so that each either changes the state and has that stored, or changes nothing. */
 export class LoadedActor {
   /** Whether a rejected turn has applied events to the state, so that the actor must be loaded again. */
@@ -34,8 +44,7 @@ export class LoadedActor {
   /** Whether the last handler that replied has changed nothing and sent nothing. */
   hasOnlyRead = false;
   readonly #kind: HostedKind;
-  /** For tests: whether only what is stored outlives a turn. */
-  readonly #forgets: boolean;
+  readonly #owner: ActorOwner;
   #state: object;
   #writer: StateWriter;
   /** Undefined once the state was replaced, because its fields may depend on the earlier one. */
@@ -43,9 +52,10 @@ export class LoadedActor {
   #isStarted = false;
   #seenParts: SeenParts | undefined;
 
-  constructor(kind: HostedKind, recovered: Recovered, forgets: boolean) {
+  constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
+    const { forgets } = owner;
     this.#kind = kind;
-    this.#forgets = forgets;
+    this.#owner = owner;
     this.#instance = recovered.fresh;
     this.#state = recovered.stored?.state ?? stateOf(recovered.fresh);
     this.#writer = new StateWriter(kind, recovered, forgets);
@@ -81,13 +91,26 @@ export class LoadedActor {
     if (context.turn?.isDeleted) this.#delete(context, events);
     else writer.write(context, this.#state, events);
     this.hasOnlyRead = !hasEffects && events.length === 0 && writer.whole === whole;
-    if (this.#forgets) this.#replaceState(this.#writer.whole ?? encodeSnapshot(this.#state));
+    if (this.#owner.forgets) this.#replaceState(this.#writer.whole ?? encodeSnapshot(this.#state));
     return result;
   }
 
   /** Adds to the turn of a rejection what that may reveal and the store lacks, such as a drawn initial value. */
   writeRevealed(context: TurnContext): void {
     this.#writer.writeOwed(context);
+  }
+
+  /** Drops the instance, after its `stopped()`. */
+  end(): void {
+    const actor = this.#isStarted ? this.#instance : undefined;
+    this.#instance = undefined;
+    this.#isStarted = false;
+    if (actor === undefined || !hasHook(actor, "stopped")) return;
+    try {
+      if (!this.#leavesState(() => callHook(actor, "stopped"))) throw changeError("stopped");
+    } catch (error) {
+      this.#owner.hookFailed("stopped", error);
+    }
   }
 
   #call(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
@@ -122,40 +145,48 @@ export class LoadedActor {
   /** Gives the instance the current state, and calls its `started()`. */
   #start(): void {
     let actor = this.#instance ?? this.#kind.make();
-    if (hasReadState(actor) && stateOf(actor) !== this.#state) actor = this.#remake() ?? actor;
+    if (hasReadState(actor) && stateOf(actor) !== this.#state) {
+      // Its constructor has seen the initial state. A new one sees the real state, unless it would overwrite that.
+      const fresh = actor;
+      if (!this.#leavesState(() => actor = makeWith(this.#state, this.#kind.make))) actor = fresh;
+    }
     const seen = hasReadState(actor) ? stateOf(actor) : this.#state;
     restoreState(actor, this.#state);
-    startActor(actor);
+    if (hasHook(actor, "started") && !this.#leavesState(() => callHook(actor, "started"))) {
+      restoreState(actor, this.#state);
+      this.#owner.hookFailed("started", changeError("started"));
+    }
     this.#seenParts = hasReadState(actor) ? new SeenParts(seen, this.#state) : undefined;
     this.#instance = actor;
     this.#isStarted = true;
   }
 
-  /** An instance whose constructor sees the current state; undefined if the constructor would overwrite that. */
-  #remake(): AnyDurable | undefined {
+  /** Whether code that runs outside a turn leaves the state as it is. If not, a copy from before replaces the state. */
+  #leavesState(act: () => void): boolean {
     const encoded = encodeSnapshot(this.#state);
     const before = encoded?.text ?? textOfState(this.#state);
-    const actor = makeWith(this.#state, this.#kind.make);
-    if (textOfState(this.#state) === before) return actor;
-    if (encoded === undefined) {
-      throw new TypeError("The actor's constructor changes the stored state: pass the initial values to super()");
-    }
+    act();
+    if (textOfState(this.#state) === before) return true;
+    if (encoded === undefined) throw new TypeError("Only a handler may change the state, not a constructor or a hook");
     this.#state = this.#kind.initial.decode(encoded);
-    return undefined;
+    return false;
   }
 
   #replaceState(encoded: EncodedState | undefined): void {
+    this.end();
     if (encoded !== undefined) this.#state = this.#kind.initial.decode(encoded);
-    this.#instance = undefined;
-    this.#isStarted = false;
   }
 
   #delete(context: TurnContext, events: readonly PersistedEvent[]): void {
     const seq = this.#writer.writeDeletion(context, events);
+    this.end();
     const fresh = this.#kind.make();
-    this.#writer = new StateWriter(this.#kind, { fresh, seq, isComplete: true }, this.#forgets);
+    this.#writer = new StateWriter(this.#kind, { fresh, seq, isComplete: true }, this.#owner.forgets);
     this.#state = stateOf(fresh);
     this.#instance = fresh;
-    this.#isStarted = false;
   }
+}
+
+function changeError(hook: Hook): TypeError {
+  return new TypeError(`${hook}() has changed the state, and that change was discarded: make it in a handler`);
 }

@@ -202,11 +202,12 @@ function errorAt(what: string, path: Path, value: unknown): TypeError {
 }
 
 /**
- * Whether a state needs no {@linkcode Scan}: it is a tree of plain objects, arrays and values that JSON keeps. This takes
- * a third of the time, because it does not look for getters and symbols.
+ * Whether a state needs no {@linkcode Scan}: it is a tree of plain objects, arrays and values that JSON keeps. This
+ * takes a third of the time, because it does not look for getters and symbols.
  */
 function isOrdinary(parent: Fields, seen: Set<object> | undefined, level: number): boolean {
   for (const name in parent) {
+    if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
     const value = parent[name];
     if (typeof value === "object" ? !isOrdinaryObject(value, seen ??= new Set(), level) : !isKept(value)) return false;
   }
@@ -254,9 +255,8 @@ class Scan {
   }
 
   fields(parent: Fields): void {
-    for (const name in parent) {
-      const field = Object.getOwnPropertyDescriptor(parent, name);
-      if (field === undefined) continue;
+    for (const name of Object.keys(parent)) {
+      const field = Object.getOwnPropertyDescriptor(parent, name)!;
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);

@@ -1,5 +1,6 @@
 /**
- * Turns what a handler did to a state into the rows of its turn: the whole state, or events and now and then a snapshot.
+ * Turns what a handler did to a state into the rows of its turn: the whole state, or events and now and then a
+ * snapshot.
  * @module
  */
 
@@ -80,8 +81,8 @@ export class StateWriter {
   }
 
   /**
-   * Prepares for a message. A state with events is audited at each snapshot, with the first message of each type in this
-   * process, and with the first message after a load if it is small.
+   * Prepares for a message. A state with events is audited at each snapshot, with the first message of each type in
+   * this process, and with the first message after a load if it is small.
    */
   begin(state: object, messageType: string): void {
     const { isBuiltIn, auditedTypes } = this.#kind;

@@ -249,8 +249,8 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.notify}. */
-  notify(stream: string, message: AnyMessage): void {
-    this.actors.running(stream)?.doSend(message);
+  notify(stream: string, message: AnyMessage): boolean {
+    return this.actors.running(stream)?.doSend(message) !== undefined;
   }
 
   /** See {@linkcode EntityHost.stored}. */

@@ -43,7 +43,9 @@ export interface ListedRun {
 export interface RunCounts {
   /** The position of the shard at that moment. */
   readonly position: number;
-  /** Whether the rows are up to date. They are not after an import, or after a release without the table has written. */
+  /**
+   * Whether the rows are up to date. They are not after an import, or after a release without the table has written.
+   */
   readonly isIndexed: boolean;
   /** How many there are, including the held ones. */
   readonly unfinished: number;

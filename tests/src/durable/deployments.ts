@@ -1,5 +1,6 @@
-// Random states, messages and chains of releases. An actor that is restarted, compacted, exported and imported at random
-// moments must answer like the model: an object in memory that is never stored, and that each release upgrades at once.
+// Random states, messages and chains of releases. An actor that is restarted, compacted, exported and imported at
+// random moments must answer like the model: an object in memory that is never stored, and that each release upgrades
+// at once.
 
 // deno-lint-ignore-file no-explicit-any
 import { assert, assertEquals } from "@std/assert";

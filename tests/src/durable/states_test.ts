@@ -270,10 +270,36 @@ test("a field that keeps a replaced part of the state is found, unless that part
   assertEquals(await new World().run(make(true), 3), 3);
 });
 
+test("started() and stopped() come in pairs; what they change is discarded and reported", async (world) => {
+  const calls: string[] = [];
+  class Hooked extends DurableActor<any, { n: number }> {
+    started(): void {
+      calls.push(`started at ${this.state.n}`);
+      this.state.n = 100;
+    }
+    stopped(): void {
+      calls.push("stopped");
+      this.state.n = 200;
+    }
+    run(): number {
+      return ++this.state.n;
+    }
+  }
+  const make = () => new Hooked({ n: 0 });
+  assertEquals([await world.run(make, 2), await world.run(make)], [2, 3]);
+  assertEquals(calls, ["started at 0", "stopped", "started at 2", "stopped"]);
+  assertEquals(world.failures.map((text) => /(\w+)\(\) has changed the state/.exec(text)?.[1]), [
+    "started",
+    "stopped",
+    "started",
+    "stopped",
+  ]);
+});
+
 test("host() refuses hooks that would never run, and a factory that makes no new durable actor", async (world) => {
   const withMember = (member: object) => () => Object.assign(actorWith(() => ({}), () => {})(), member);
   const one = actorWith(() => ({}), () => {})();
-  assertStringIncludes(await world.run(withMember({ stopped() {} })), "no stopped() hook");
+  assertStringIncludes(await world.run(withMember({ terminated() {} })), "remove terminated()");
   assertStringIncludes(await world.run(withMember({ started(_ctx: unknown) {} })), "gets no context");
   assertStringIncludes(await world.run(withMember({ async started() {} })), "started() returned a promise");
   assertStringIncludes(await world.run(() => one), "the same actor each time");
