@@ -9,7 +9,7 @@ import type { AnyMessage } from "../message.ts";
 import { MessageRefusedError } from "../message_errors.ts";
 import { textHash } from "./actor/answers.ts";
 import { Delivery } from "./actor/delivery.ts";
-import { encode } from "./actor/state.ts";
+import { encode } from "./actor/storable.ts";
 import type { Routes } from "./host/routes.ts";
 import { typeIn } from "./kind.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "./limits.ts";

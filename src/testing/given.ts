@@ -18,7 +18,7 @@ import {
   stateOf,
 } from "../durable/actor/durable_actor.ts";
 import { InitialState } from "../durable/actor/initial_state.ts";
-import { copyForSender, decode, encode } from "../durable/actor/state.ts";
+import { copyForSender, decode, encode } from "../durable/actor/storable.ts";
 import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";

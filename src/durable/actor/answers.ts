@@ -8,7 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import type { Origin } from "./delivery.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "./rejections.ts";
-import { decode } from "./state.ts";
+import { decode } from "./storable.ts";
 
 /** What a handler has answered. */
 export type TurnResult =

@@ -8,7 +8,7 @@ import type { AnyMessage, Reply } from "../../message.ts";
 import { type Entity, type JsonSafe, typeIn } from "../kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../limits.ts";
 import type { Workflow } from "../workflow/kind.ts";
-import { encode } from "./state.ts";
+import { encode } from "./storable.ts";
 import { copyInitial } from "./state_codec.ts";
 
 /**

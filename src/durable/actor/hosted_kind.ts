@@ -11,7 +11,7 @@ import { type AnyDurable, applyEvent, checkHooks, DurableActor, stateOf } from "
 import { InitialState } from "./initial_state.ts";
 import { checkVersion, type MigratedEvent, migrateEvent, type Migration } from "./migration.ts";
 import { Releases } from "./releases.ts";
-import { copyOf } from "./state.ts";
+import { copyOf } from "./storable.ts";
 import { StoredMessages } from "./stored_messages.ts";
 
 /** How a kind of durable actor is run. */

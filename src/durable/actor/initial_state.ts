@@ -7,7 +7,7 @@
 import { unixMs } from "../../clock.ts";
 import { WATCHED_FIELDS_MAX } from "../limits.ts";
 import { differences, fieldsIn, isWithin, type Path, setField, valueAt } from "./paths.ts";
-import { type Fields, isFields } from "./state.ts";
+import { type Fields, isFields } from "./storable.ts";
 import { decodeFields, type EncodedState, encodeState, stateLike, textOfState } from "./state_codec.ts";
 
 const YEAR_MS = 365 * 86_400_000;

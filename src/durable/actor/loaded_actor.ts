@@ -24,7 +24,7 @@ import {
 import type { HostedKind } from "./hosted_kind.ts";
 import type { Recovered } from "./recovery.ts";
 import { detachRejection } from "./rejections.ts";
-import { copyForSender, copyOf } from "./state.ts";
+import { copyForSender, copyOf } from "./storable.ts";
 import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./state_codec.ts";
 import { StateWriter } from "./state_writer.ts";
 import type { TurnContext } from "./turn_context.ts";

@@ -5,7 +5,7 @@
 
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
-import { checkStorable, copyOf, encode, type Fields, isFields } from "./state.ts";
+import { checkStorable, copyOf, encode, type Fields, isFields } from "./storable.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
 
 /** The fields of a state or an event, as older code has stored them. */

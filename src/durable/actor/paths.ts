@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Fields, isFields } from "./state.ts";
+import { type Fields, isFields } from "./storable.ts";
 
 /** The names that lead from a state to one of its fields, with numbers for the items of arrays. */
 export type Path = readonly (string | number)[];

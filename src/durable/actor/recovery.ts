@@ -9,7 +9,7 @@ import { type AnyDurable, stateOf } from "./durable_actor.ts";
 import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import { type Path, setAt, valueAt } from "./paths.ts";
 import type { Upgraded } from "./releases.ts";
-import { copyOf } from "./state.ts";
+import { copyOf } from "./storable.ts";
 import { type EncodedState, encodeSnapshot, encodeState, type Notes, notesOf } from "./state_codec.ts";
 
 /** Where an actor is read from. */

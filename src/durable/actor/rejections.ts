@@ -6,7 +6,7 @@
 import { Rejection } from "../../errors.ts";
 import { classesStoodInFor, standInFor } from "../../internal/brand.ts";
 import { setField } from "./paths.ts";
-import { copyForSender, type Fields } from "./state.ts";
+import { copyForSender, type Fields } from "./storable.ts";
 
 /** What a subclass adds to the message and the detail of a rejection. */
 export interface ClassOfRejection {

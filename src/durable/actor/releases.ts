@@ -10,7 +10,7 @@ import type { StateRow } from "../store/turn.ts";
 import type { InitialState } from "./initial_state.ts";
 import { checkVersion, migrateState, type Migration } from "./migration.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "./paths.ts";
-import { copyOf, type Fields, isFields } from "./state.ts";
+import { copyOf, type Fields, isFields } from "./storable.ts";
 import { decodeFields, type Notes } from "./state_codec.ts";
 
 /** The code of a kind, as far as its stored states depend on it. */

@@ -8,7 +8,7 @@ import { LEVELS_MAX } from "../../json_loss.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "./paths.ts";
-import { checkLength, type Fields, isFields, lossError, lossIn, membersOf } from "./state.ts";
+import { checkLength, type Fields, isFields, lossError, lossIn, membersOf } from "./storable.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface Links {

@@ -10,7 +10,7 @@ import { TIMER_NAME_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
 import { encodeValue } from "../workflow/values.ts";
 import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
-import { encode } from "./state.ts";
+import { encode } from "./storable.ts";
 
 /** What a turn needs to know of its process. */
 export interface TurnHost {

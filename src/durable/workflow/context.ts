@@ -7,7 +7,7 @@ import { isRejection } from "../../errors.ts";
 import { refuseText } from "../../internal/check_number.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
-import { decode, encode } from "../actor/state.ts";
+import { decode, encode } from "../actor/storable.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import type { Command, Selector, StepResult } from "./commands.ts";
 import type { StepContext, WorkflowContext } from "./kind.ts";

@@ -7,7 +7,7 @@ import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import type { AnyMessage } from "../../message.ts";
-import { encode } from "../actor/state.ts";
+import { encode } from "../actor/storable.ts";
 import { checkKey, typeIn } from "../kind.ts";
 import { streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";

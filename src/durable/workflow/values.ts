@@ -5,7 +5,7 @@
  */
 
 import { isRejection, Rejection } from "../../errors.ts";
-import { encode } from "../actor/state.ts";
+import { encode } from "../actor/storable.ts";
 import { RESULT_LENGTH_MAX } from "../limits.ts";
 
 /** Begins a text that is not plain JSON, so that a release which knows only JSON fails on it and misreads nothing. */
