@@ -8,7 +8,7 @@ import { Rejection } from "../../mod.ts";
 import { asyncProperty, type Property } from "./property.ts";
 import { EngineRun, hasEffect } from "./workflows/engine.ts";
 import { type Effect, PlainRun } from "./workflows/plain.ts";
-import { SCENARIOS, textOf } from "./workflows/program.ts";
+import { type Scenario, SCENARIOS, textOf } from "./workflows/program.ts";
 
 /** What holds for any code: "done" means done, and "undone" means undone. */
 function checkPromise({ status: { kind }, result, served, balances, faults }: EngineRun): void {
@@ -30,6 +30,13 @@ function checkPromise({ status: { kind }, result, served, balances, faults }: En
     const wrong = later.find((second) => first.undone! < second.undone!);
     assertEquals(wrong?.id, undefined, `It began after ${first.id}, and was undone after it`);
   }
+}
+
+/** Only code with a bug or a missing `await` is held, and only code that waits for a message may run for ever. */
+function checkReason({ status: { kind, error } }: EngineRun, { program }: Scenario): void {
+  const text = JSON.stringify(program);
+  if (kind === "held") assert(/"(bug|stamped|forget|later)"/.test(text), `It is held: ${error}`);
+  if (kind === "running") assert(text.includes('"minutes":null'), "It does not end");
 }
 
 /** Compares outcome and effects with those of the plain function. */
@@ -84,9 +91,11 @@ export const WORKFLOWS: readonly Property[] = [
       const plain = await PlainRun.of(scenario);
       const engine = await EngineRun.of(scenario, plain.cancelledAt);
       checkPromise(engine);
+      checkReason(engine, scenario);
       // A retry that sends other content holds the workflow, wherever it is.
       const isRestamped = engine.served.values().some(({ call, tries }) => call.step.books === "stamped" && tries > 1);
-      if (!plain.isAmbiguous && !isRestamped) compare(engine, plain);
+      // From the third kill on, a step may have to wait in quarantine.
+      if (!plain.isAmbiguous && !isRestamped && engine.processes <= 3) compare(engine, plain);
     },
   ),
 ];

@@ -72,6 +72,7 @@ export class EngineRun {
   result: { readonly value: string } | { readonly error: unknown } | undefined;
   readonly served: Map<string, Served> = new Map();
   balances: Record<string, number> = {};
+  processes = 0;
   /** Collected, because a step that throws would only be retried. */
   readonly faults: string[] = [];
   readonly #scenario: Scenario;
@@ -139,6 +140,7 @@ export class EngineRun {
     const process = new KillableProcess(this.#clock, this.#store, () => this.#kills.includes(++this.#points));
     const system = new ActorSystem({ clock: process, onUnobservedFailure: () => {} });
     this.#process = process;
+    this.processes++;
     this.#entities = await Entities.open(system, { store: process.store });
     this.#entities.host(Ledgers, () => new Ledger({ balances: {} }));
     this.#entities.host(Programs, this.#codeIn(process), { maxSteps: this.#scenario.maxSteps });
