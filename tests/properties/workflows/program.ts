@@ -220,28 +220,21 @@ const REFUSALS = ["refused", "refused with cause", "refused by subclass"] as con
 const minutes = oneOf(1, 2, 3, 5, 8, 13, 21, 0);
 const topic = oneOf("a", "b");
 
-const leaf: fc.Arbitrary<Program> = fc.oneof(
-  often(
-    12,
-    record({
-      is: oneOf("step"),
-      minutes,
-      outcome: oneOf("ok", "ok", "ok", "ok", "ok", "ok", "ok", "ok", "flaky", "flaky", "lost", ...REFUSALS),
-      hasUndo: oneOf(false, true, true),
-      books: oneOf("no", "no", "no", "no", "no", "yes", "yes", "yes", "stamped"),
-    }),
-  ),
-  often(4, record({ is: oneOf("sleep", "sleep", "sleepUntil"), minutes })),
-  often(
-    3,
-    record({
-      is: oneOf("receive"),
-      topics: oneOf<Topic[]>(["a"], ["b"], ["a", "b"]),
-      minutes: oneOf(2, 5, 13, 21, null),
-    }),
-  ),
-  often(1, record({ is: oneOf("throw"), error: oneOf(...REFUSALS, "bug") })),
-);
+const step: fc.Arbitrary<Program> = record({
+  is: oneOf("step"),
+  minutes,
+  outcome: oneOf("ok", "ok", "ok", "ok", "ok", "ok", "ok", "ok", "flaky", "flaky", "lost", ...REFUSALS),
+  hasUndo: oneOf(false, true, true),
+  books: oneOf("no", "no", "no", "no", "no", "yes", "yes", "yes", "stamped"),
+});
+const sleep: fc.Arbitrary<Program> = record({ is: oneOf("sleep", "sleep", "sleepUntil"), minutes });
+const receive: fc.Arbitrary<Program> = record({
+  is: oneOf("receive"),
+  topics: oneOf<Topic[]>(["a"], ["b"], ["a", "b"]),
+  minutes: oneOf(2, 5, 13, 21, null),
+});
+const thrown: fc.Arbitrary<Program> = record({ is: oneOf("throw"), error: oneOf(...REFUSALS, "bug") });
+const leaf = fc.oneof(often(12, step), often(4, sleep), often(3, receive), often(1, thrown));
 
 function programOf(depth: number): fc.Arbitrary<Program> {
   if (depth === 0) return leaf;
@@ -256,20 +249,49 @@ function programOf(depth: number): fc.Arbitrary<Program> {
   );
 }
 
-const after = oneOf(0, 0, 1, 2, 3, 5, 8);
-const incident: fc.Arbitrary<Incident> = fc.oneof(
-  often(3, record({ is: oneOf("send"), after, topic })),
-  often(1, record({ is: oneOf("cancel"), after })),
-  often(
-    2,
-    record({ is: oneOf("downtime"), after, minutes: oneOf(0, 4, 30), topics: fc.array(topic, { maxLength: 2 }) }),
-  ),
-);
+const sequenceOf = (part: fc.Arbitrary<Program>, minLength: number): fc.Arbitrary<Program> =>
+  record({ is: oneOf("sequence"), parts: fc.array(part, { minLength, maxLength: 5 }) });
+const sideBySide = (part: fc.Arbitrary<Program>): fc.Arbitrary<Program> =>
+  record({ is: oneOf("race", "race", "all"), parts: fc.array(part, { minLength: 2, maxLength: 3 }) });
 
-export const SCENARIOS: fc.Arbitrary<Scenario> = record({
-  program: record({ is: oneOf("sequence"), parts: fc.array(programOf(3), { minLength: 1, maxLength: 5 }) }),
-  incidents: fc.array(incident, { maxLength: 4 }),
+const after = oneOf(0, 0, 1, 2, 3, 5, 8);
+const send: fc.Arbitrary<Incident> = record({ is: oneOf("send"), after, topic });
+const cancel: fc.Arbitrary<Incident> = record({ is: oneOf("cancel"), after });
+const downtime: fc.Arbitrary<Incident> = record({
+  is: oneOf("downtime"),
+  after,
+  minutes: oneOf(0, 4, 30),
+  topics: fc.array(topic, { maxLength: 2 }),
+});
+
+const ANY = {
+  program: sequenceOf(programOf(3), 1),
+  incidents: fc.array(fc.oneof(often(3, send), often(1, cancel), often(2, downtime)), { maxLength: 4 }),
   kills: fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 2 }),
   maxSteps: oneOf(100, 100, 100, 100, 1),
   forgets: fc.boolean(),
-});
+};
+
+/** Any program; and two sorts that chance would rarely make: waits that compete, and steps that wait for a permit. */
+export const SCENARIOS: fc.Arbitrary<Scenario> = fc.oneof(
+  often(6, record<Scenario>(ANY)),
+  often(
+    3,
+    record<Scenario>({
+      ...ANY,
+      program: sequenceOf(fc.oneof(sideBySide(fc.oneof(sleep, receive)), receive), 2),
+      incidents: fc.array(fc.oneof(send, send, downtime), { minLength: 2, maxLength: 5 }),
+      maxSteps: oneOf(100),
+    }),
+  ),
+  often(
+    1,
+    record<Scenario>({
+      ...ANY,
+      program: sequenceOf(sideBySide(fc.oneof(step, programOf(1))), 1),
+      incidents: fc.array(cancel, { maxLength: 1 }),
+      kills: oneOf([]),
+      maxSteps: oneOf(1, 2),
+    }),
+  ),
+);
