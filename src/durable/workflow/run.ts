@@ -93,6 +93,11 @@ export class Run implements StepRunnerOwner {
     return error && { error: error.message, step };
   }
 
+  /** Whether it is working on any step. */
+  get hasSteps(): boolean {
+    return this.#steps.hasTasks;
+  }
+
   /** Whether a new run is needed to continue. */
   get isStopped(): boolean {
     return this.#state !== "working";

@@ -120,6 +120,11 @@ export class StepRunner implements TaskHost {
     return this.#tasks.size + this.#line.length > 0;
   }
 
+  /** Whether any step or undo has begun whose outcome is not stored. */
+  get hasTasks(): boolean {
+    return this.#tasks.size > 0;
+  }
+
   /** Whether `takeEnded` has outcomes. */
   get hasEnded(): boolean {
     return this.#ended.length > 0;

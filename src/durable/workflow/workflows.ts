@@ -174,8 +174,8 @@ export class Workflows implements RunHost {
       case "terminate":
         return await this.#restart(key, { type: "terminate", reason: operation.reason });
       case "skip": {
-        // A step that is held has its task again only once its workflow has been resumed.
-        await this.#statusOf(key);
+        // Just after a restart, a held step has no task until its workflow is resumed.
+        if (!this.#runs.get(key)?.hasSteps) await this.#statusOf(key);
         return await this.#runs.get(key)?.skip(operation.step, operation.result) ?? false;
       }
     }

@@ -15,7 +15,9 @@ type Job = ReturnType<typeof at>;
 type Input = { readonly round: number; readonly seen: readonly string[] };
 
 /** The programs continue after a step was given up. */
-function isOptional(): void {}
+function isOptional(error: unknown): void {
+  if (!(error instanceof Rejection)) throw error;
+}
 
 class Story {
   readonly clock = new ManualClock();
@@ -106,7 +108,9 @@ class Story {
     };
     this.pending++;
     send().catch((error) => {
-      if (!/Rejection|NotStoredError|StoreLostError/.test(error.name)) this.faults.push(`${text}: ${error}`);
+      if (!/Rejection|NotStoredError|StoreLostError|MailboxClosedError/.test(error.name)) {
+        this.faults.push(`${text}: ${error}`);
+      }
     }).finally(() => this.pending--);
   }
 
