@@ -79,7 +79,15 @@ Deno.test("A duplicate, a refused row and a lost claim cost the other shards of 
     const statements = await count(async () => {
       kinds = (await Promise.all(all.map((one) => write(one, extra.get(one))))).map(({ kind }) => kind);
     });
-    assertEquals(kinds, ["handled", "stored", "stored", "handled", "refused", ...Array(5).fill("stored"), "fenced"]);
+    assertEquals(kinds, [
+      "duplicate",
+      "stored",
+      "stored",
+      "duplicate",
+      "refused",
+      ...Array(5).fill("stored"),
+      "fenced",
+    ]);
     // The second one finds out why the claim was lost.
     assertEquals(statements, 2);
     for (const [at, { shard, stream }] of all.entries()) {

@@ -157,7 +157,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
         return this.#awaitEarlierTells(received, waiting, row?.kind === "tell" ? row : undefined);
       }
     }
-    return received instanceof Delivery ? this.#deliver(received) : this.#handle(received, undefined, received);
+    return received instanceof Delivery ? this.#deliverOnce(received) : this.#handle(received, undefined, received);
   }
 
   // ------------------------------------------------------------------------------------------- from the store
@@ -214,7 +214,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   // ------------------------------------------------------------------------------------------------- a message
 
   /** A message that must be handled once. */
-  #deliver(delivery: Delivery): unknown {
+  #deliverOnce(delivery: Delivery): unknown {
     const { message, origin } = delivery;
     switch (origin.kind) {
       case "timer":
@@ -471,7 +471,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (received === undefined) return;
     if ("cause" in outcome && outcome.cause instanceof ShardLostError) return void this.#forward(late, received);
     if ("cause" in outcome) return this.#reject(late, received, this.#notStoredError(outcome, received));
-    if (outcome.kind === "handled") {
+    if (outcome.kind === "duplicate") {
       // A duplicate tell needs no answer.
       if (turn?.answered === undefined) return late.resolve(undefined);
       this.#answered!.doubt();

@@ -20,13 +20,13 @@ import type { Claim, Commit, ShardStore } from "../store/store.ts";
 import type { Turn } from "../store/turn.ts";
 
 /**
- * The outcome of a turn. `stored`: committed, like all turns before it. `handled`: its message was a duplicate.
+ * The outcome of a turn. `stored`: committed, like all turns before it. `duplicate`: its message was a duplicate.
  * `undone`: it followed a duplicate of its actor or overlapped an import, and must run again. `refused`: it had no
  * effect. `unknown`: the store was lost.
  */
 export type TurnOutcome =
   | { readonly kind: "stored"; readonly position: number }
-  | { readonly kind: "handled" | "undone" }
+  | { readonly kind: "duplicate" | "undone" }
   | { readonly kind: "refused" | "unknown"; readonly cause: unknown };
 
 /** A queued turn or, without `turn`, a caller that waits for the turns ahead of it. */
@@ -65,6 +65,9 @@ export class ShardLostError extends Error {
 
 /** The part of a store that a gate uses. */
 export type Writer = Pick<ShardStore, "commit" | "settle">;
+
+/** The stream of an entry that only waits for those before it, see `idle`. */
+const NO_ACTOR = "";
 
 const LOST = "The store cannot be reached";
 
@@ -149,13 +152,13 @@ export class Gate {
     // A commit serves many senders, so it must not run in the async context of one of them.
     queueInRootContext(() => {
       // The store threw instead of returning an outcome, so the fate of the commit is unknown.
-      this.#run().catch((error) => this.#lose(LOST, error));
+      this.#run().catch((error) => this.#closeAsLost(LOST, error));
     });
   }
 
   /** Resolves when everything that waits now has passed. */
   idle(): Promise<void> {
-    return this.#isBusy ? new Promise((resolve) => this.push("", undefined, () => resolve())) : Promise.resolve();
+    return this.#isBusy ? new Promise((resolve) => this.push(NO_ACTOR, undefined, () => resolve())) : Promise.resolve();
   }
 
   /** Whether turns of an actor wait to be stored. */
@@ -191,7 +194,8 @@ export class Gate {
       const batch = new Batch(this.#claim.position);
       const positions = waiting.map(({ turn }) => turn === undefined ? batch.before : batch.add(turn));
       // An empty commit checks that this node still owns the shard.
-      const isSettled = batch.turns === 0 && (!this.confirmsReads || waiting.every(({ stream }) => stream === ""));
+      const isSettled = batch.turns === 0 &&
+        (!this.confirmsReads || waiting.every(({ stream }) => stream === NO_ACTOR));
       if (isSettled) await this.#pass(waiting, positions);
       else await this.#write(batch, waiting, positions);
     }
@@ -234,15 +238,15 @@ export class Gate {
     if (commit.kind === "failed") {
       const streams = new Set(waiting.map(({ stream }) => stream));
       // Callers of `idle` keep their place, because turns of other actors may still be ahead of them.
-      streams.delete("");
+      streams.delete(NO_ACTOR);
       return this.#refuseStreams(streams, 0, commit.error);
     }
     if (commit.kind === "fenced") {
       const other = this.#isShared ? "node has taken over the shard" : "process has taken over the store";
-      return this.#lose(`Another ${other}`);
+      return this.#closeAsLost(`Another ${other}`);
     }
     if (commit.kind === "went-back") {
-      return this.#lose("The store has lost changes that it had confirmed", undefined, true);
+      return this.#closeAsLost("The store has lost changes that it had confirmed", undefined, true);
     }
     // `#commit` has established that the batch was not stored, so it is retried.
     if (commit.kind === "unknown") return;
@@ -294,7 +298,7 @@ export class Gate {
   }
 
   /** Closes the gate, because its claim is no longer usable. A shared shard continues under a new claim. */
-  #lose(why: string, cause?: unknown, isWentBack = false): void {
+  #closeAsLost(why: string, cause?: unknown, isWentBack = false): void {
     this.close(this.#isShared ? new ShardLostError(why, { cause, isWentBack }) : cause ?? new Error(why));
   }
 
@@ -323,11 +327,13 @@ export class Gate {
     const { stream } = this.#queue[at]!;
     this.#turnsMax = TURNS_PER_COMMIT_MAX;
     this.#tries = 0;
-    if (commit.kind !== "handled") return this.#refuseStreams(new Set([stream]), at, "error" in commit && commit.error);
+    if (commit.kind !== "duplicate") {
+      return this.#refuseStreams(new Set([stream]), at, "error" in commit && commit.error);
+    }
     const [first] = this.#queue.splice(at, 1);
     const undone = this.#take(new Set([stream]), at);
     this.#leave([first!, ...undone]);
-    first!.onOutcome({ kind: "handled" });
+    first!.onOutcome({ kind: "duplicate" });
     for (const { onOutcome } of undone) onOutcome({ kind: "undone" });
   }
 

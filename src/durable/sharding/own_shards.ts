@@ -27,6 +27,11 @@ export interface Elsewhere {
   readonly owner: string | undefined;
 }
 
+/** Whether a shard could not be taken, as opposed to one that was taken and may have closed since. */
+export function isElsewhere(taken: LocalShard | Elsewhere): taken is Elsewhere {
+  return taken.isOpen === undefined;
+}
+
 type Held =
   | { readonly kind: "open"; readonly shard: LocalShard }
   | {
@@ -147,7 +152,7 @@ export class OwnShards {
       if (result.isOpen) this.#held.set(index, { kind: "open", shard: result });
       else this.#held.delete(index);
       if (result.isOpen === false) this.lost(index, result);
-      this.#options.settled(index, result.isOpen === undefined ? result : undefined);
+      this.#options.settled(index, isElsewhere(result) ? result : undefined);
       return result;
     };
     const done = change.then(settle, (error) => {

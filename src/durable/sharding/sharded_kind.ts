@@ -21,7 +21,7 @@ import { keyOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/client.ts";
 import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import { Lane } from "./lane.ts";
-import { type Elsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
+import { type Elsewhere, isElsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
 import type { Call, PeerRequest, Peers } from "./peers.ts";
 import { placesByVersion } from "./placement.ts";
 import { Sending, Undelivered } from "./sending.ts";
@@ -36,7 +36,7 @@ type TimedOptions = SendOptions & { readonly timeout: number };
 interface ShardTask {
   readonly stream: string;
   readonly messageType: string;
-  /** Whether its sender only wants to know that the mailbox has it. */
+  /** Whether it comes from `doSend` or `trySend`, whose caller only wants to know that the mailbox has it. */
   readonly isTell: boolean;
   /** Whether it is idempotent. */
   readonly isRepeatable: boolean;
@@ -207,10 +207,10 @@ export class ShardedKind implements Mailboxes {
     const index = this.#indexOf(request.stream);
     const forwarding = this.own.forwarding(index);
     if (forwarding !== undefined) await forwarding;
-    const shard = await this.#takeForPeer(index);
+    const shard = await this.#takeOrRedirect(index);
     const bounces = this.#bounces.get(index) ?? 0;
     const { self } = this.#options.peers;
-    if (shard.isOpen === undefined) return this.#bounce(index, shard.owner);
+    if (isElsewhere(shard)) return this.#bounce(index, shard.owner);
     // An earlier message of its sender may have bounced, and must not be overtaken.
     if ((request.bounces ?? bounces) !== bounces) return movedTo(self);
     if (this.own.forwarding(index) !== undefined) return this.#bounce(index, self);
@@ -223,10 +223,10 @@ export class ShardedKind implements Mailboxes {
     return this.#bounce(index, undefined);
   }
 
-  /** Answers another node that asks whether a shard is here, with the number of messages that have bounced so far. */
+  /** Answers a node that asks whether a shard is here, taking it if it is free, with the bounces so far. */
   async owns(index: number): Promise<PeerResponse> {
-    const shard = await this.#takeForPeer(index);
-    return shard.isOpen === undefined ? movedTo(shard.owner) : { kind: "reply", value: this.#bounces.get(index) ?? 0 };
+    const shard = await this.#takeOrRedirect(index);
+    return isElsewhere(shard) ? movedTo(shard.owner) : { kind: "reply", value: this.#bounces.get(index) ?? 0 };
   }
 
   /** Gives the queued messages a moment to reach other nodes. */
@@ -250,13 +250,13 @@ export class ShardedKind implements Mailboxes {
     return movedTo(owner);
   }
 
-  /** Takes a shard that another node has asked for, or says where that node should try next. */
-  async #takeForPeer(index: number): Promise<LocalShard | Elsewhere> {
+  /** Takes a shard that another node has asked for, or says where it should try next. Waits for a handover. */
+  async #takeOrRedirect(index: number): Promise<LocalShard | Elsewhere> {
     if (this.#hasJustLeft(index)) return { owner: this.#places[index] };
     try {
       const shard = await this.own.take(index);
       // A shard without an owner was refused because this node's code is too old.
-      return shard.isOpen === undefined && shard.owner === undefined ? { owner: this.#elsewhere(index) } : shard;
+      return isElsewhere(shard) && shard.owner === undefined ? { owner: this.#elsewhere(index) } : shard;
     } catch {
       // This node does not reach the store. Others may.
       return { owner: undefined };
@@ -332,7 +332,8 @@ export class ShardedKind implements Mailboxes {
       messageType: "owns",
       request: { type: "owns", kind: this.#options.name, index },
     } as const;
-    const response = await this.#ask(node, this.#hosts.get(node) ? owns : status, timed).catch((error) => error);
+    const knowsOwns = (this.#hosts.get(node) ?? 0) > 0;
+    const response = await this.#ask(node, knowsOwns ? owns : status, timed).catch((error) => error);
     if (response instanceof AskTimeoutError) return false;
     if (response instanceof Undelivered) {
       const { reason } = response;

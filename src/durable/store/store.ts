@@ -70,14 +70,14 @@ export function newClaimId(): string {
  * - `stored`;
  * - `refused`: nothing was stored, because one of its rows is invalid;
  * - `failed`: nothing was stored, because the store cannot write at all now: its disk is full, say;
- * - `handled`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
+ * - `duplicate`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
  *   idempotency key that has an answer;
  * - `fenced`: nothing was stored, because another owner has the shard;
  * - `went-back`: nothing was stored, because the store has lost confirmed turns, as after a failover to a stale copy;
  * - `unknown`: nobody knows; {@linkcode ExclusiveStore.settle} finds out.
  */
 export type Commit =
-  | { readonly kind: "stored" | "handled" | "fenced" | "went-back" }
+  | { readonly kind: "stored" | "duplicate" | "fenced" | "went-back" }
   | { readonly kind: "refused" | "failed" | "unknown"; readonly error: unknown };
 
 /** What the store knows of an actor. */

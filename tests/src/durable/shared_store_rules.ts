@@ -121,7 +121,7 @@ rule(
     assertEquals((await other.commit(theirs, batch(theirs, handles()))).kind, "stored");
     assertEquals(await one.tells(undefined), []);
     const next = { ...theirs, position: theirs.position + 1 };
-    assertEquals((await other.commit(next, batch(next, handles()))).kind, "handled");
+    assertEquals((await other.commit(next, batch(next, handles()))).kind, "duplicate");
   },
 );
 

@@ -84,14 +84,14 @@ rule(
     const handled = { position: tell!.position, n: tell!.n };
     const other = turn("k/c", { state: state("c") });
     assertEquals(await writer.write(turn("k/b", { state: state("1"), handled })), "stored");
-    assertEquals(await writer.write(other, turn("k/b", { state: state("2"), handled })), "handled");
+    assertEquals(await writer.write(other, turn("k/b", { state: state("2"), handled })), "duplicate");
     assertEquals([(await engine.load("k/b")).state, (await engine.load("k/c")).state], [state("1"), undefined]);
     assertEquals(await engine.tells(undefined), []);
     // The same one twice in a batch.
     await writer.write(turn("k/a", { tells: [{ target: "k/b", text: "t" }] }));
     const [next] = await engine.tells(undefined);
     const again = { handled: { position: next!.position, n: 0 } };
-    assertEquals(await writer.write(turn("k/b", again), turn("k/b", again)), "handled");
+    assertEquals(await writer.write(turn("k/b", again), turn("k/b", again)), "duplicate");
     assertEquals((await engine.tells(undefined)).length, 1);
   },
 );
@@ -103,7 +103,7 @@ rule(
     const add = (id: string, at: number, text: string): Turn =>
       turn("k/a", { state: state(text), answered: answer(id, at, text) });
     assertEquals(await writer.write(add("x", 1_000, "1")), "stored");
-    assertEquals(await writer.write(add("x", 1_099, "2")), "handled");
+    assertEquals(await writer.write(add("x", 1_099, "2")), "duplicate");
     assertEquals(await engine.answered("k/a", "x"), answer("x", 1_000, "1"));
     assertEquals([await engine.answered("k/a", "y"), await engine.answered("k/b", "x")], [undefined, undefined]);
     assertEquals((await engine.load("k/a")).state, state("1"));

@@ -100,11 +100,11 @@ export class MemoryShard implements ExclusiveStore {
     }
     const { position } = this.#owner;
     if (epoch !== this.#owner.epoch || id !== this.#owner.id || position !== batch.before) return { kind: "fenced" };
-    if (new Set(batch.handled.map(idOf)).size < batch.handled.length) return { kind: "handled" };
-    for (const tell of batch.handled) if (!this.#outboxOf(tell)?.has(placeOf(tell))) return { kind: "handled" };
+    if (new Set(batch.handled.map(idOf)).size < batch.handled.length) return { kind: "duplicate" };
+    for (const tell of batch.handled) if (!this.#outboxOf(tell)?.has(placeOf(tell))) return { kind: "duplicate" };
     for (const [stream, { answered }] of batch.actors) {
       for (const [id, { at }] of answered) {
-        if ((this.#actors.get(stream)?.answered.get(id)?.until ?? 0) > at) return { kind: "handled" };
+        if ((this.#actors.get(stream)?.answered.get(id)?.until ?? 0) > at) return { kind: "duplicate" };
       }
     }
     this.#owner = { ...this.#owner, position: position + batch.turns };

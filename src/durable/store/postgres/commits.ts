@@ -63,7 +63,7 @@ export class Commits {
     for (const [part, code, message] of rows ?? []) {
       const { resolve } = calls[Number(part) - 1]!;
       if (code === FENCED) resolve({ kind: "fenced" });
-      else if (code === HANDLED) resolve({ kind: "handled" });
+      else if (code === HANDLED) resolve({ kind: "duplicate" });
       else resolve(this.#failure(faultOf(Object.assign(new Error(`${message}`), { code }))));
     }
     for (const { resolve } of calls) resolve(common);

@@ -66,7 +66,7 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async claim(): Promise<Claim> {
-    await this.#write(new Steps().add("endEpoch").add("nextEpoch", newClaimId()));
+    await this.#write(new Transaction().add("endEpoch").add("nextEpoch", newClaimId()));
     return await this.#owner();
   }
 
@@ -79,17 +79,18 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async commit({ epoch, id }: Claim, batch: Batch): Promise<Commit> {
-    const steps = new Steps().mustAdd("fence", batch.turns, epoch, id, batch.before);
-    for (const { position, n } of batch.handled) steps.mustAdd("deleteTell", position, n);
-    for (const [stream, writes] of batch.actors) addWrites(steps, stream, writes);
+    const transaction = new Transaction().mustAdd("fence", batch.turns, epoch, id, batch.before);
+    for (const { position, n } of batch.handled) transaction.mustAdd("deleteTell", position, n);
+    for (const [stream, writes] of batch.actors) addWrites(transaction, stream, writes);
     for (const { position, n, target, text, version = 0, tries = 0, at = 0 } of batch.tells) {
-      steps.add("putTell", position, n, target, text, version, tries, at);
+      transaction.add("putTell", position, n, target, text, version, tries, at);
     }
-    for (const { stream, id } of batch.spent) steps.add("deleteAnswer", stream, id);
+    for (const { stream, id } of batch.spent) transaction.add("deleteAnswer", stream, id);
     try {
-      const stopped = await this.#watched(this.#thread.ask("write", steps.text));
+      const stopped = await this.#watched(this.#thread.ask("write", transaction.text));
       if (stopped === undefined) return { kind: "stored" };
-      return { kind: stopped.stoppedAt === 0 ? "fenced" : "handled" };
+      // A statement that must change a row has found none. The first is the fence; the others catch duplicates.
+      return { kind: stopped.stoppedAt === 0 ? "fenced" : "duplicate" };
     } catch (cause) {
       if (!(cause instanceof SqliteError)) throw cause;
       const code = cause.code & 0xff;
@@ -193,7 +194,7 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async markIndexed(kind: string, { epoch, id }: Claim): Promise<void> {
-    await this.#write(new Steps().add("markIndexed", kind, epoch, id));
+    await this.#write(new Transaction().add("markIndexed", kind, epoch, id));
   }
 
   async history(kind: string, afterId: number): Promise<HistoryPage> {
@@ -214,7 +215,7 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async moveCursor(projection: string, id: number): Promise<void> {
-    await this.#write(new Steps().add("putCursor", projection, id));
+    await this.#write(new Transaction().add("putCursor", projection, id));
   }
 
   async projections(): Promise<readonly StoredProjection[]> {
@@ -228,7 +229,7 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async addRelease(kind: string, { id, version, text }: ReleaseRow): Promise<void> {
-    await this.#write(new Steps().add("addRelease", kind, id, version, text));
+    await this.#write(new Transaction().add("addRelease", kind, id, version, text));
   }
 
   async compactedActors(kind: string): Promise<number> {
@@ -238,18 +239,18 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   async forgetCursor(projection: string): Promise<void> {
-    await this.#write(new Steps().add("deleteCursor", projection));
+    await this.#write(new Transaction().add("deleteCursor", projection));
   }
 
   // Works in small transactions, so that commits can run in between.
   async tidy(now: number): Promise<void> {
-    await this.#repeat(new Steps().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
+    await this.#repeat(new Transaction().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
     for (let after = "";;) {
       const page = await this.#read(["obsolete", 0, after, ACTORS_AT_A_TIME], 1);
       const last = page.at(-1)?.[0];
       if (last === undefined) return;
-      await this.#repeat(new Steps().mustAdd("deleteObsoleteEvents", after, last, PAGE_ROWS));
-      await this.#write(new Steps().add("deleteEmptyStates", after, last).add("deleteObsolete", after, last));
+      await this.#repeat(new Transaction().mustAdd("deleteObsoleteEvents", after, last, PAGE_ROWS));
+      await this.#write(new Transaction().add("deleteEmptyStates", after, last).add("deleteObsolete", after, last));
       after = last;
     }
   }
@@ -263,7 +264,9 @@ export class SqliteEngine implements ExclusiveStore {
       const last = page.at(-1)?.[0];
       if (last === undefined) return;
       const range = [after, last] as const;
-      await this.#write(new Steps().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range));
+      await this.#write(
+        new Transaction().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range),
+      );
       after = last;
       count += page.length;
       done?.(count);
@@ -287,13 +290,13 @@ export class SqliteEngine implements ExclusiveStore {
   }
 
   /** Runs a transaction until it changes nothing any more. */
-  async #repeat(steps: Steps): Promise<void> {
-    while (await this.#write(steps) === undefined);
+  async #repeat(transaction: Transaction): Promise<void> {
+    while (await this.#write(transaction) === undefined);
   }
 
-  async #write({ text }: Steps): Promise<{ readonly stoppedAt: number } | undefined> {
+  async #write({ text }: Transaction): Promise<{ readonly stoppedAt: number } | undefined> {
     try {
-      return await this.#watched(this.#thread.ask("write", `${text}\0${new Steps().add("addLink").text}`));
+      return await this.#watched(this.#thread.ask("write", `${text}\0${new Transaction().add("addLink").text}`));
     } catch (error) {
       throw storeError(`Cannot write ${this.name}`, error);
     }
@@ -317,7 +320,7 @@ export class SqliteEngine implements ExclusiveStore {
 type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (string | number)[]];
 
 /** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
-class Steps {
+class Transaction {
   readonly #parts: (string | number)[] = [];
 
   get text(): string {
@@ -339,32 +342,32 @@ class Steps {
   }
 }
 
-function addWrites(steps: Steps, stream: string, writes: Writes): void {
+function addWrites(transaction: Transaction, stream: string, writes: Writes): void {
   const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
   if (isDeleted) {
-    steps.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
-    steps.add("deleteRun", stream);
+    transaction.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
+    transaction.add("deleteRun", stream);
     const end = events.findLast(({ name }) => name === DELETED);
-    if (end !== undefined) steps.add("putObsolete", stream, end.seq);
+    if (end !== undefined) transaction.add("putObsolete", stream, end.seq);
   }
-  if (isCompacted) steps.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
-  if (state !== undefined) steps.add("putState", stream, state.seq, state.version, state.text, state.missing);
+  if (isCompacted) transaction.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
+  if (state !== undefined) transaction.add("putState", stream, state.seq, state.version, state.text, state.missing);
   if (snapshot !== undefined) {
-    steps.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
+    transaction.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
   }
   for (const { id, seq, version, name, text, at } of events) {
-    steps.add("putEvent", id, stream, seq, version, name, text, at);
+    transaction.add("putEvent", id, stream, seq, version, name, text, at);
   }
   if (writes.run !== undefined) {
     const { status, version, startedAt = "", endedAt = "", text } = writes.run;
-    steps.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text);
+    transaction.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text);
   }
   for (const { id, content, answer, at, until } of answered.values()) {
-    steps.mustAdd("putAnswer", stream, id, content, answer, at, until);
+    transaction.mustAdd("putAnswer", stream, id, content, answer, at, until);
   }
   for (const [name, timer] of timers) {
-    if (timer === undefined) steps.add("deleteTimer", stream, name);
-    else steps.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
+    if (timer === undefined) transaction.add("deleteTimer", stream, name);
+    else transaction.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
   }
 }
 
