@@ -114,7 +114,7 @@ export function run(program: Program, on: Runtime, scope: Scope = { name: "", id
       return program.is === "race" ? Promise.race(promises) : Promise.any(promises);
     }
     case "then":
-      return part(program.body, 0).then((value) => [value]);
+      return part(program.body, 0).then((value) => [scope.id, value]);
     default:
       return runStatement(program, on, part);
   }
@@ -233,6 +233,8 @@ const receive: fc.Arbitrary<Program> = record({
   topics: oneOf<Topic[]>(["a"], ["b"], ["a", "b"]),
   minutes: oneOf(2, 5, 13, 21, null),
 });
+/** Unlike a bare sleep, it has a value that tells who has won a race. */
+const derivedSleep: fc.Arbitrary<Program> = record({ is: oneOf("then"), body: sleep });
 const thrown: fc.Arbitrary<Program> = record({ is: oneOf("throw"), error: oneOf(...REFUSALS, "bug") });
 const leaf = fc.oneof(often(12, step), often(4, sleep), often(3, receive), often(1, thrown));
 
@@ -279,7 +281,10 @@ export const SCENARIOS: fc.Arbitrary<Scenario> = fc.oneof(
     3,
     record<Scenario>({
       ...ANY,
-      program: sequenceOf(fc.oneof(sideBySide(fc.oneof(sleep, receive)), receive), 2),
+      program: sequenceOf(
+        fc.oneof(sideBySide(fc.oneof(sleep, receive, receive, derivedSleep, derivedSleep)), receive),
+        2,
+      ),
       incidents: fc.array(fc.oneof(send, send, downtime), { minLength: 2, maxLength: 5 }),
       maxSteps: oneOf(100),
     }),
