@@ -85,7 +85,7 @@ function compare(engine: EngineRun, plain: PlainRun): void {
 export const WORKFLOWS: readonly Property[] = [
   asyncProperty(
     "a workflow has the effects and the outcome of its plain function",
-    400,
+    1_000,
     SCENARIOS,
     async (scenario) => {
       const plain = await PlainRun.of(scenario);
