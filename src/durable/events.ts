@@ -19,7 +19,8 @@
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
  *   `entity`, because they were compacted. It goes on with the events that are left;
  * - `"step-failed"`: a workflow's step, or its undo, has failed `tries` times, the last with `error`. The first two
- *   failures are not reported;
+ *   failures are not reported. It also reports a try that succeeds after its step was given up, and a failed message
+ *   that the step did not await;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;

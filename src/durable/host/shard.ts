@@ -194,7 +194,7 @@ export class Shard implements EntityHost {
     const { system, emit } = this.#options;
     if ("codes" in hosting) {
       // Each step has a timeout, so workflows use the system's shared timers.
-      const workflows = new Workflows(hosting, this, runtimeOf(system).timers, emit);
+      const workflows = new Workflows(hosting, this, runtimeOf(system), emit);
       this.workflows.set(hosting.name, workflows);
       this.kinds.set(hosting.name, workflows.kind);
       workflows.index.refresh();

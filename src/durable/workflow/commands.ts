@@ -30,8 +30,8 @@ export interface Deadline {
 
 /** An operation that the workflow code requests. */
 export type Command =
-  /** `id` is a UUID: the idempotency key of each try. */
-  | { readonly kind: "step"; readonly name: string; readonly id: string }
+  /** `id` is a UUID: the idempotency key of each try. Format 1 does not say whether a step has an undo. */
+  | { readonly kind: "step"; readonly name: string; readonly id: string; readonly noUndo?: true | undefined }
   | ({ readonly kind: "sleep"; readonly name: string } & Deadline)
   | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector);
 

@@ -24,7 +24,7 @@ export interface StepBody {
 
 /** What carries out the calls of the code. */
 export interface CommandSink {
-  /** Issues a command. `make` gets its unique name, and is called only if the command is not in the history. */
+  /** Issues a command. `make` gets its unique name, and describes what the code wants now. */
   issue(kind: Command["kind"], name: string, make: (name: string) => Command, body?: StepBody): Promise<never>;
   reply(message: object, result: StepResult): void;
   again(input: string | undefined): Promise<never>;
@@ -47,7 +47,12 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
       if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
       refuseText("timeout", timeout);
       if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
-      return sink.issue("step", `${name}`, newStep, { run, undo: undo as StepBody["undo"], tries, timeout });
+      return sink.issue("step", `${name}`, undo === undefined ? newStep : newUndoableStep, {
+        run,
+        undo: undo as StepBody["undo"],
+        tries,
+        timeout,
+      });
     },
     sleep: (delay) => {
       const ms = Math.max(0, checkTime("the time to sleep", delay));
@@ -74,6 +79,10 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
 }
 
 function newStep(name: string): Command {
+  return { kind: "step", name, id: randomUuid(), noUndo: true };
+}
+
+function newUndoableStep(name: string): Command {
   return { kind: "step", name, id: randomUuid() };
 }
 

@@ -66,7 +66,21 @@ export class HeldError extends Error {
 }
 
 /** The code of a workflow does not issue the commands of its history. */
-export class MismatchError extends HeldError {}
+export class MismatchError<R = unknown> extends HeldError {
+  /** Private, so that a log of the error does not print it. */
+  readonly #replay: R;
+
+  constructor({ message, cause }: HeldError, replay: R) {
+    super(message);
+    if (cause !== undefined) this.cause = cause;
+    this.#replay = replay;
+  }
+
+  /** The replay, as far as it got. */
+  get replay(): R {
+    return this.#replay;
+  }
+}
 
 /** A thrown value, and the errors that it has as a `cause` or gathers, outermost first. Never throws. */
 export function causesOf(error: unknown): unknown[] {

@@ -22,6 +22,8 @@ export interface Tries {
   readonly crashes?: number | undefined;
   /** How many messages a try may have sent to durable actors, if one of them may have changed its actor. */
   readonly sent?: number | undefined;
+  /** The messages of failed tries that may have changed their actors. */
+  readonly changes?: readonly string[] | undefined;
   /** How often each read of a durable actor was made anew. */
   readonly renewals?: Readonly<Record<string, number>> | undefined;
 }

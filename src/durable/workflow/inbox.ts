@@ -62,7 +62,7 @@ function selects({ type, match = {} }: Selector, message: AnyMessage): boolean {
 }
 
 /** Compares two values of JSON, whatever the order of their fields. */
-function isEqual(a: unknown, b: unknown): boolean {
+export function isEqual(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
   const fields = Object.entries(a);
   return Array.isArray(a) === Array.isArray(b) && fields.length === Object.keys(b).length &&

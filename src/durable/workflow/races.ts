@@ -8,6 +8,11 @@
 
 type Handler = ((value: never) => unknown) | null | undefined;
 
+interface Reaction {
+  readonly handlers: readonly Handler[];
+  readonly derived: CommandPromise<unknown>;
+}
+
 /** The handlers of the promises that can lose, and whether any promise has called them. */
 const called: WeakMap<object, boolean> = new WeakMap();
 
@@ -30,42 +35,43 @@ export class CommandPromise<T> extends Promise<T> {
 
   /** How often it was awaited, or given to a combinator. */
   #uses = 0;
-  #handlers: (readonly [fulfilled: Handler, rejected: Handler])[] | undefined;
+  /** The calls of its `then`; undefined if it need not know whether it has lost. */
+  #reactions: Reaction[] | undefined;
 
   /** A pending promise with its resolving functions. Only one that `canLose` keeps track of its handlers. */
   static pending(canLose: boolean): PromiseWithResolvers<unknown> & { readonly promise: CommandPromise<unknown> } {
     const pending = this.withResolvers() as ReturnType<typeof CommandPromise.pending>;
-    if (canLose) pending.promise.#handlers = [];
+    if (canLose) pending.promise.#reactions = [];
     return pending;
   }
 
   /** Whether the code has used it in any way. */
   get isUsed(): boolean {
-    return this.#uses > 0 || this.#handlers!.length > 0;
+    return this.#uses > 0 || this.#reactions!.length > 0;
   }
 
-  /** Whether it was used only in races that are decided. Another use makes it count again. */
+  /** Whether it, or what `then` has made of it, was used only in races that are decided. Another use revives it. */
   get hasLost(): boolean {
-    const handlers = this.#handlers!;
-    return handlers.length > 0 && this.#uses <= handlers.length && handlers.every((pair) => pair.some(isSpent));
+    const reactions = this.#reactions!;
+    // A combinator looks at the constructor as `await` does, but then calls `then`.
+    const isAwaited = this.#uses > reactions.filter(({ handlers }) => handlers.some(isBuiltIn)).length;
+    return reactions.length > 0 && !isAwaited &&
+      reactions.every(({ handlers, derived }) => handlers.some(isSpent) || derived.hasLost);
   }
 
   override then<A = T, B = never>(
     fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    if (this.#handlers !== undefined) {
-      this.#handlers.push([fulfilled, rejected]);
-      for (const one of [fulfilled, rejected]) {
-        if (typeof one === "function" && !called.has(one)) called.set(one, false);
-      }
-    }
     isDeriving = true;
-    try {
-      return super.then(noting(fulfilled), noting(rejected));
-    } finally {
-      isDeriving = false;
-    }
+    const derived = super.then(noting(fulfilled), noting(rejected)) as CommandPromise<A | B>;
+    isDeriving = false;
+    if (this.#reactions === undefined) return derived;
+    const handlers = [fulfilled, rejected];
+    for (const handler of handlers.filter(isBuiltIn)) called.set(handler!, called.get(handler!) ?? false);
+    this.#reactions.push({ handlers, derived });
+    derived.#reactions = [];
+    return derived;
   }
 }
 
@@ -77,8 +83,13 @@ function noting<V, R>(handler: ((value: V) => R) | null | undefined): typeof han
   };
 }
 
-/** Whether calling the handler has no effect any more. Only the platform's own are known to work once. */
+/** Whether the platform has made the handler. Only those are known to work once. */
+function isBuiltIn(handler: Handler): boolean {
+  return typeof handler === "function" && handler.name === "" &&
+    (called.has(handler) || Function.prototype.toString.call(handler).includes("[native code]"));
+}
+
+/** Whether calling the handler has no effect any more. */
 function isSpent(handler: Handler): boolean {
-  return typeof handler === "function" && called.get(handler) === true && handler.name === "" &&
-    Function.prototype.toString.call(handler).includes("[native code]");
+  return called.get(handler!) === true;
 }

@@ -22,6 +22,14 @@ export interface Refusal {
   readonly isGivenUp?: boolean;
 }
 
+/** A subclass, and why each of its fields that is missing could not be stored. */
+interface Subclass extends ClassOfRejection {
+  readonly lost?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The `lost` of restored rejections, which may be stored again. */
+const lostFields: WeakMap<object, Subclass["lost"]> = new WeakMap();
+
 /** The refusal that a thrown value stands for: a `Rejection`, or nothing but refusals gathered by `Promise.any`. */
 export function asRejection(error: unknown): Rejection<unknown> | undefined {
   if (isRejection(error)) return error;
@@ -56,9 +64,15 @@ export function refusalOf(error: Rejection<unknown>): Refusal {
 
 /** The `Rejection` that was stored. */
 export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refusal): Rejection<unknown> {
-  const error = isGivenUp
-    ? new StepGivenUpError(text)
-    : restoreRejection(text, decodeValue(detail), decodeValue(subclass) as ClassOfRejection | undefined);
+  const of = decodeValue(subclass) as Subclass | undefined;
+  const error = isGivenUp ? new StepGivenUpError(text) : restoreRejection(text, decodeValue(detail), of);
+  if (of?.lost !== undefined) lostFields.set(error, of.lost);
+  for (const [name, why] of Object.entries(of?.lost ?? {})) {
+    const get = () => {
+      throw new TypeError(`Cannot read "${name}" of the rejection "${text}". ${why}`);
+    };
+    Object.defineProperty(error, name, { get, configurable: true });
+  }
   if (cause !== undefined) error.cause = new Error(cause);
   return error;
 }
@@ -86,19 +100,20 @@ function encodeDetail(detail: unknown): string | undefined {
   }
 }
 
-/** Only the detail is promised, and a refusal must not be held up by another field, such as a `Response`. */
+/** A field that cannot be stored, such as a `Response`, must not hold a refusal up. It fails only if it is read. */
 function encodeSubclass(error: Rejection<unknown>): string | undefined {
   const subclass = classOfRejection(error);
   if (subclass === undefined) return undefined;
-  const fields = Object.fromEntries(Object.entries(subclass.fields).filter(([, value]) => isStorable(value)));
-  return encodeValue({ ...subclass, fields }, "the fields of a rejection");
-}
-
-function isStorable(value: unknown): boolean {
-  try {
-    encodeValue(value, "it");
-    return true;
-  } catch {
-    return false;
+  let lost = lostFields.get(error);
+  for (const [name, value] of Object.entries(subclass.fields)) {
+    try {
+      encodeValue(value, "it");
+    } catch (why) {
+      lost = { ...lost, [name]: describe(why) };
+    }
   }
+  const fields = Object.fromEntries(
+    Object.entries(subclass.fields).filter(([name]) => !Object.hasOwn(lost ?? {}, name)),
+  );
+  return encodeValue({ ...subclass, fields, lost }, "the fields of a rejection");
 }

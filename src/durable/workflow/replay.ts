@@ -6,9 +6,19 @@
 import type { Clock } from "../../clock.ts";
 import { WAITS_MAX } from "../limits.ts";
 import { Activations } from "./activations.ts";
-import { type Command, COMMANDS, type Entry, type StepResult, type Stimulus, type TicketReply } from "./commands.ts";
+import {
+  type Command,
+  COMMANDS,
+  type Deadline,
+  type Entry,
+  type Selector,
+  type StepResult,
+  type Stimulus,
+  type TicketReply,
+} from "./commands.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
+import { isEqual } from "./inbox.ts";
 import { CommandPromise } from "./races.ts";
 import { asRejection, refusalOf, rejectionFrom } from "./refusal.ts";
 import type { Verdict } from "./requests.ts";
@@ -33,7 +43,11 @@ export interface ReplayOptions {
 }
 
 /** A command whose promise the code has. */
-type Pending = ReturnType<typeof CommandPromise.pending> & { readonly kind: Command["kind"] };
+type Pending = ReturnType<typeof CommandPromise.pending> & {
+  readonly kind: Command["kind"];
+  /** For a sleep: how long the code wants it, and how long the history has it. */
+  sleep?: { readonly wanted: Deadline; readonly stored: Deadline };
+};
 
 /** A promise that never settles. Code that awaits it is garbage-collected with it. */
 export function never<T>(): Promise<T> {
@@ -103,13 +117,24 @@ export class Replay implements CommandSink {
   static async run(options: ReplayOptions, entries: readonly Entry[]): Promise<Replay> {
     const replay = new Replay(options, entries);
     await replay.#activate(() => replay.#begin());
-    for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry);
+    for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry, false);
     // These were stored with the entries.
     replay.#replies = [];
     const missing = replay.#known[replay.#at];
     if (missing === undefined) return replay;
-    const { message = `its code does not ask for "${missing.name}" any more`, cause } = replay.#failure ?? {};
-    throw Object.assign(new MismatchError(message), cause === undefined ? {} : { cause });
+    replay.#fail(`its code does not ask for "${missing.name}" any more`);
+    throw new MismatchError(replay.#failure!, replay);
+  }
+
+  /** Whether it has the function of each step of a history that may still have to run or to be undone. */
+  canUndo(entries: readonly Entry[]): boolean {
+    const outcomes = new Map(
+      entries.flatMap((entry) => "settled" in entry ? [[entry.settled.name, entry.settled]] : []),
+    );
+    return this.#known.slice(this.#at).every((command) => {
+      const outcome = outcomes.get(command.name);
+      return command.kind !== "step" || (outcome !== undefined && (command.noUndo || outcome.refusal !== undefined));
+    });
   }
 
   /** Why the code cannot continue. It gets no further stimuli. */
@@ -149,7 +174,7 @@ export class Replay implements CommandSink {
   /** Delivers a new stimulus, and lets the code run until it waits again. */
   deliver(stimulus: Stimulus): Promise<void> | undefined {
     this.#log.push(stimulus);
-    return this.#deliver(stimulus);
+    return this.#deliver(stimulus, true);
   }
 
   /**
@@ -179,7 +204,7 @@ export class Replay implements CommandSink {
     const name = this.#unique(label);
     const { delaysEnd } = COMMANDS[kind];
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
-    const pending = { promise, resolve, reject, kind };
+    const pending: Pending = { promise, resolve, reject, kind };
     if (!delaysEnd && this.#verdict !== undefined) (this.#dropped ??= new Map()).set(name, pending);
     else {
       const command = this.#match(kind, name, make);
@@ -188,6 +213,7 @@ export class Replay implements CommandSink {
         const { run, undo, tries, timeout } = body!;
         this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout });
       }
+      if (command.kind === "sleep") pending.sleep = { wanted: make(name) as Deadline, stored: command };
       (delaysEnd ? this.#steps : this.#waits).set(name, pending);
     }
     return pending.promise as unknown as Promise<never>;
@@ -245,6 +271,9 @@ export class Replay implements CommandSink {
     if (known.name !== name || known.kind !== kind) {
       return this.#fail(`its code asks for "${name}", where it asked for "${known.name}" before`);
     }
+    if (known.kind === "receive" && !isEqual(known.match, (make(name) as Selector).match)) {
+      return this.#fail(`its code asks for "${name}" with another match than before`);
+    }
     this.#at++;
     return known;
   }
@@ -285,7 +314,7 @@ export class Replay implements CommandSink {
     this.#verdict ??= verdict;
   }
 
-  #deliver(stimulus: Stimulus): Promise<void> | undefined {
+  #deliver(stimulus: Stimulus, isNew: boolean): Promise<void> | undefined {
     if (this.#failure !== undefined) return undefined;
     if ("cancelled" in stimulus) return this.#cancel(stimulus.cancelled);
     const { name, value, refusal, ticket } = stimulus.settled;
@@ -294,6 +323,7 @@ export class Replay implements CommandSink {
       return this.#dropped?.has(name) ? undefined : this.#fail(`its code does not ask for "${name}" any more`);
     }
     if (!this.#steps.delete(name)) this.#waits.delete(name);
+    if (pending.sleep !== undefined && this.#prolong(name, pending, isNew)) return undefined;
     if (refusal !== undefined) {
       const error = rejectionFrom(refusal);
       (this.#refused ??= new WeakMap()).set(error, name);
@@ -304,6 +334,21 @@ export class Replay implements CommandSink {
       (this.#tickets ??= new WeakMap()).set(result as object, ticket);
     }
     return this.#activate(() => pending.resolve(result));
+  }
+
+  /**
+   * Continues a sleep that has ended earlier than the code wants, and returns whether it did. Sleeps are told apart
+   * only by their order, so a deployment that removes a short one gives its deadline to the next.
+   */
+  #prolong(name: string, pending: Pending, isNew: boolean): boolean {
+    const { wanted, stored } = pending.sleep!;
+    const next = `${name}+`;
+    const rest = restOf(wanted, stored);
+    if (this.#known[this.#at]?.name !== next && (!isNew || rest === undefined)) return false;
+    const command = this.#match("sleep", next, () => ({ kind: "sleep", name: next, ...rest })) as Deadline | undefined;
+    const total = command?.ms === undefined ? command ?? stored : { ms: (stored.ms ?? 0) + command.ms };
+    this.#waits.set(next, { ...pending, sleep: { wanted, stored: total } });
+    return true;
   }
 
   #cancel(reason: string): Promise<void> | undefined {
@@ -392,6 +437,13 @@ export class Replay implements CommandSink {
     await copy.#activate(() => copy.#interrupt(pending, "The workflow has returned"));
     return (await copy.#activations.unhandled()).length > 0 ? first : undefined;
   }
+}
+
+/** What is left of the sleep that the code wants when the stored one has ended; undefined if nothing is. */
+function restOf({ ms, until }: Deadline, stored: Deadline): Deadline | undefined {
+  if (until !== undefined) return until > (stored.until ?? -Infinity) ? { until } : undefined;
+  // Whole ms, so that sums of fractions come to an end.
+  return ms! - (stored.ms ?? 0) >= 1 ? { ms: ms! - (stored.ms ?? 0) } : undefined;
 }
 
 /** Whether an error of the code is a bug: neither a refusal nor the result of a cancel. */

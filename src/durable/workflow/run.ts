@@ -289,7 +289,7 @@ export class Run implements StepRunnerOwner {
     this.#steps.restore(beginning!, entries, end?.refusal !== undefined);
     await this.#host.plan.replays.acquire();
     try {
-      this.#replay = await this.#replayFrom(beginning!, entries.slice(0, beginning!.heard));
+      this.#replay = await this.#replayFrom(beginning!, entries);
     } finally {
       this.#host.plan.replays.release();
     }
@@ -303,7 +303,8 @@ export class Run implements StepRunnerOwner {
   }
 
   /** @throws {HeldError} If no code fits the history. */
-  async #replayFrom({ version, input }: Beginning, entries: readonly Entry[]): Promise<Replay> {
+  async #replayFrom({ version, input, heard }: Beginning, all: readonly Entry[]): Promise<Replay> {
+    const entries = all.slice(0, heard);
     const { plan: { codes: versions }, clock } = this.#host;
     const misplaced = (error: HeldError) => this.#misplaced(error);
     const replay = (code: AnyCode, entries: readonly Entry[]) =>
@@ -319,7 +320,9 @@ export class Run implements StepRunnerOwner {
         this.#host.shard.notify(this.#stream, { type: "retry", version: other } as JournalMessage);
         return fitting;
       }
-      const { step, cancel } = this.#summary;
+      const { step, cancel, end } = this.#summary;
+      const partial = error instanceof MismatchError ? error.replay as Replay : undefined;
+      if (end?.refusal !== undefined && partial?.canUndo(all)) return partial;
       if (step !== undefined || cancel === undefined) throw error;
       return await replay(() => Promise.reject(error), []);
     }

@@ -12,7 +12,7 @@ import { Delivery, type Origin } from "../actor/delivery.ts";
 import { type EntityRef, KeyedRef } from "../entity_ref.ts";
 import type { Mailboxes, Routes } from "../host/routes.ts";
 import { checkKey, type Entity } from "../kind.ts";
-import { type AnsweredId, streamOf } from "../store/turn.ts";
+import { type AnsweredId, kindOf, streamOf } from "../store/turn.ts";
 import { HeldError } from "./errors.ts";
 import type { Tries } from "./history.ts";
 
@@ -24,6 +24,8 @@ export interface Sender {
   readonly tries: Tries;
   /** Stores more of that. */
   note(tries: Tries): Promise<unknown>;
+  /** Keeps the error of a message from ending the process if the step awaits it late, or never. */
+  mayGoUnheard(error: unknown): void;
   /** Remembers an idempotency record, to delete it when the task has ended. */
   keep(id: AnsweredId): void;
 }
@@ -62,12 +64,43 @@ export class Sends implements Mailboxes {
     this.#isOver = true;
   }
 
+  /**
+   * The error for a try that has left out a change of an earlier one, and made one like it elsewhere. That can be told
+   * only at its end, because concurrent messages have no fixed order.
+   */
+  get deviation(): HeldError | undefined {
+    const { step, tries: { changes: earlier = [] } } = this.#sender;
+    if (earlier.length === 0) return undefined;
+    const [before, sent] = [new Set(earlier), new Set(this.#names.values())];
+    const missed = new Map(earlier.filter((name) => !sent.has(name)).map((name) => [partsOf(name).likeness, name]));
+    for (const name of this.#changes.filter((name) => !before.has(name))) {
+      const { type, stream, likeness } = partsOf(name);
+      if (!missed.has(likeness)) continue;
+      return new HeldError(
+        `the step "${step}" sent "${type}" to /${stream}, but an earlier try to /${
+          partsOf(missed.get(likeness)!).stream
+        }, ` +
+          `and both may have taken effect: ${REMEDY}`,
+      );
+    }
+    return undefined;
+  }
+
+  /** The names of the messages that may have changed their actors. */
+  get #changes(): string[] {
+    const reads = new Set(this.#reads.map(({ name }) => name));
+    return [...this.#names.values()].filter((name) => !reads.has(name));
+  }
+
   /** What to store after this try has failed, and the idempotency records that no later try will use. */
   afterFailure(): { readonly tries: Tries; readonly spent: readonly AnsweredId[] } {
     const { sent = 0, renewals } = this.#sender.tries;
     const count = this.#names.size;
     // An earlier try that got further may have changed an actor because of what it read.
-    if (this.#reads.length < count || count < sent) return { tries: { sent: Math.max(sent, count) }, spent: [] };
+    if (this.#reads.length < count || count < sent) {
+      const changes = [...new Set([...this.#sender.tries.changes ?? [], ...this.#changes])];
+      return { tries: { sent: Math.max(sent, count), changes }, spent: [] };
+    }
     const renewed = Object.fromEntries(this.#reads.map(({ name }) => [name, (renewals?.[name] ?? 0) + 1]));
     return {
       tries: { sent: undefined, renewals: { ...renewals, ...renewed } },
@@ -91,6 +124,7 @@ export class Sends implements Mailboxes {
     } catch (error) {
       if (isKeyConflict(error)) this.#spoil(conflictError(this.#sender.step, `"${content.type}" to /${stream}`));
       else if (isRejection(error)) read();
+      this.#sender.mayGoUnheard(error);
       throw error;
     }
   }
@@ -124,7 +158,7 @@ export class Sends implements Mailboxes {
     this.#checkOpen(stream);
     const count = (this.#counts.get(`${type} ${stream}`) ?? 0) + 1;
     this.#counts.set(`${type} ${stream}`, count);
-    const name = `${count} ${type} ${stream}`;
+    const name = JSON.stringify([type, stream, count]);
     const renewals = this.#sender.tries.renewals?.[name];
     const id = `${type} ${this.#sender.idempotencyKey} ${count}${renewals === undefined ? "" : `.${renewals}`}`;
     this.#names.set(`${id} ${stream}`, name);
@@ -137,10 +171,17 @@ export class Sends implements Mailboxes {
   }
 }
 
+const REMEDY = "compute what varies, such as the time, in an earlier step, and settle this one with skip()";
+
+/** What the name of a message says. Messages of one type to actors of one kind are alike. */
+function partsOf(name: string): { readonly type: string; readonly stream: string; readonly likeness: string } {
+  const [type, stream] = JSON.parse(name) as [string, string];
+  return { type, stream, likeness: `${kindOf(stream)}/${type}` };
+}
+
 /** Why a step is held whose message differs from the one that has already been handled. */
 export function conflictError(step: string, message: string): HeldError {
   return new HeldError(
-    `the step "${step}" sent ${message} with other content than an earlier try, which may have taken effect: ` +
-      "compute what varies, such as the time, in an earlier step, and settle this one with skip()",
+    `the step "${step}" sent ${message} with other content than an earlier try, which may have taken effect: ${REMEDY}`,
   );
 }

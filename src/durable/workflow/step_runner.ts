@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import type { Deadlines } from "../../internal/deadlines.ts";
 import { textOf } from "../../internal/error_text.ts";
 import type { Handling } from "../../internal/instrument.ts";
 import { Queue } from "../../internal/queue.ts";
@@ -28,6 +29,7 @@ export interface StepRunnerHost {
   readonly plan: WorkflowPlan;
   readonly shard: Shard;
   readonly clock: Clock;
+  readonly deadlines: Deadlines;
   readonly emit: (event: DurableEvent) => void;
 }
 
@@ -270,6 +272,10 @@ export class StepRunner implements TaskHost {
 
   // ------------------------------------------------------------------------------------------------ for its tasks
 
+  get deadlines(): Deadlines {
+    return this.#host.deadlines;
+  }
+
   blocked(): Promise<unknown> | undefined {
     // The run may have been stopped during a replay. A try that began now would never be aborted.
     if (this.#isStopped) return never();
@@ -285,12 +291,13 @@ export class StepRunner implements TaskHost {
     return shard.probe?.step({ workflow, key: this.#key, step, isUndo, attempt, trace: this.#stored?.trace });
   }
 
-  tryFailed(task: Task, error: unknown): void {
-    const { step, isUndo, tries: { failures } } = task;
+  report({ step, isUndo, tries: { failures = 1 } }: Task, error: unknown): void {
     const { plan: { name: workflow }, emit } = this.#host;
-    if (failures! >= REPORTED_TRIES_MIN) {
-      emit({ kind: "step-failed", workflow, key: this.#key, step, isUndo, tries: failures!, error });
-    }
+    emit({ kind: "step-failed", workflow, key: this.#key, step, isUndo, tries: failures, error });
+  }
+
+  tryFailed(task: Task, error: unknown): void {
+    if (task.tries.failures! >= REPORTED_TRIES_MIN) this.report(task, error);
     this.idles(task);
   }
 

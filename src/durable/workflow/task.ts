@@ -5,8 +5,10 @@
 
 import type { ClockTimer } from "../../clock.ts";
 import { backoffMs } from "../../internal/backoff.ts";
+import type { Deadlines } from "../../internal/deadlines.ts";
 import type { Handling } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
+import { failUnheard } from "../../internal/unheard.ts";
 import { isKeyConflict } from "../actor/answers.ts";
 import { CRASHES_MAX, QUARANTINE_MIN_MS, RESTARTS_TRUSTED, RETRY } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
@@ -30,6 +32,10 @@ export interface TaskHost extends TryHost {
   note(task: Task, spent: readonly AnsweredId[]): Promise<unknown>;
   /** Reports the start of a try to telemetry. */
   trying(task: Task, attempt: number): Handling | undefined;
+  /** Times how long an error may stay unhandled. */
+  readonly deadlines: Deadlines;
+  /** Reports an error that the outcome of the task does not show. */
+  report(task: Task, error: unknown): void;
   /** Reports a failed try. */
   tryFailed(task: Task, error: unknown): void;
   /** Reports that the task waits for something else than its own code, and so can make room for another. */
@@ -147,6 +153,20 @@ export class Task implements TryOwner {
   /** See {@linkcode TryOwner.idles}. */
   idles(): void {
     this.#host.idles(this);
+  }
+
+  /** See {@linkcode TryOwner.mayGoUnheard}. */
+  mayGoUnheard(error: unknown): void {
+    const tell = (cause: unknown) =>
+      this.#host.report(this, new Error("It has not awaited a message that failed", { cause }));
+    failUnheard(this.ended, error, { deadlines: this.#host.deadlines, tell }, true);
+  }
+
+  /** See {@linkcode TryOwner.succeededLate}. */
+  succeededLate(): void {
+    if (this.#failures < this.#options.triesMax) return;
+    const text = "It has succeeded after it was given up, so its undo may have come too early: pass on its signal";
+    this.#host.report(this, new Error(text));
   }
 
   async #run(): Promise<void> {

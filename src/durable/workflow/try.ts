@@ -4,6 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../clock.ts";
+import { ignore } from "../../internal/ignore.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { Routes } from "../host/routes.ts";
 import type { HeldError } from "./errors.ts";
@@ -39,6 +40,8 @@ export interface TryHost {
 export interface TryOwner extends Sender {
   /** The try waits for a workflow, and has given its permit back meanwhile. */
   idles(): void;
+  /** The code of a try has returned after its timeout. */
+  succeededLate(): void;
 }
 
 /** A try that has taken a permit, and keeps it until `close`. */
@@ -74,7 +77,7 @@ export class Try {
 
   /** The rule that its code has broken, if any. */
   get fault(): HeldError | undefined {
-    return this.#fault;
+    return this.#fault ??= this.#sends?.deviation;
   }
 
   /** Created on first use: most steps do not need it, and it costs more than many of them. */
@@ -96,7 +99,10 @@ export class Try {
       promise.then(resolve, reject);
       if (this.#abortedBy !== undefined) reject(this.#abortedBy.reason);
       if (timeoutMs === Infinity) return;
-      const expire = () => this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
+      const expire = () => {
+        this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
+        promise.then(() => this.#owner.succeededLate(), ignore("The try has failed already"));
+      };
       this.#timer = this.#host.clock.schedule(timeoutMs, expire);
     });
   }

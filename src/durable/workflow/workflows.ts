@@ -5,6 +5,8 @@
 
 import type { Clock } from "../../clock.ts";
 import { ignore } from "../../internal/ignore.ts";
+import type { Deadlines } from "../../internal/deadlines.ts";
+import type { Runtime } from "../../internal/runtime.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
 import { RunIndex } from "../host/run_index.ts";
@@ -33,6 +35,7 @@ export class Workflows implements RunHost {
   readonly plan: WorkflowPlan;
   readonly shard: Shard;
   readonly clock: Clock;
+  readonly deadlines: Deadlines;
   readonly emit: (event: DurableEvent) => void;
   /** The kind of their journals. */
   readonly kind: HostedKind;
@@ -52,11 +55,17 @@ export class Workflows implements RunHost {
   #isClosed = false;
 
   /** Runs are created later, when a workflow is started or resumed. */
-  constructor(plan: WorkflowPlan, shard: Shard, clock: Clock, emit: (event: DurableEvent) => void) {
+  constructor(
+    plan: WorkflowPlan,
+    shard: Shard,
+    { timers: clock, deadlines }: Runtime,
+    emit: (event: DurableEvent) => void,
+  ) {
     const { name, codes, idleTimeout } = plan;
     this.plan = plan;
     this.shard = shard;
     this.clock = clock;
+    this.deadlines = deadlines;
     this.emit = emit;
     this.index = new RunIndex(name, shard, plan.backfill);
     this.#results = new Waiters(clock);

@@ -16,6 +16,8 @@ test("the first of several types is taken in the order of arrival, from a list o
   const ways = [
     ({ receive }: Parameters<Code>[1]) => receive(["note", "add"]),
     ({ receive }: Parameters<Code>[1]) => Promise.race([receive("note"), receive("add")]),
+    ({ receive }: Parameters<Code>[1]) =>
+      Promise.race([receive("note").then((m) => m), receive("add").finally(() => {})]),
   ];
   const messages = [add(1), note("a"), note("b"), add(2), add(3), note("c")];
   for (const next of ways) {
@@ -49,6 +51,24 @@ test("a receive that has lost to a sleep takes no message, unless it is awaited 
       assertEquals(await job.result({ timeout: 0 }), "a");
     });
   }
+});
+
+test("a receive whose result is mapped loses a race too, but not while it is awaited elsewhere", async () => {
+  await live(async (_, { receive, sleep }) => {
+    const round = (next: Promise<{ text: string }>) =>
+      Promise.race([next.then(({ text }) => text), sleep(1_000).then(() => "late")]);
+    const kept = receive("add").then(({ n }) => ({ text: `${n}` }));
+    const elsewhere = (async () => await kept)();
+    const seen = [await round(kept), await round(receive("note"))];
+    await sleep(1_000);
+    return [...seen, await round(receive("note")), (await elsewhere).text];
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(2_500);
+    await Promise.all([job.send(note("a")), job.send(add(1))]);
+    await clock.advance(1_000);
+    assertEquals(await job.result({ timeout: 0 }), ["late", "late", "a", "1"]);
+  });
 });
 
 test("match leaves other messages in the inbox", async () => {

@@ -1,6 +1,6 @@
 // Workflows that are written as any async function is: with helpers, races, `finally`, typed errors and slips.
 
-import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { Rejection } from "../../../../mod.ts";
 import { CancelledError, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
@@ -89,7 +89,9 @@ test("a refusal keeps its class, fields, detail and cause", async () => {
     (_, { step }) => step("a", () => Promise.reject(new OutOfStock("None", { cause: new Error("422"), left: 0 }))),
     async (job) => {
       await job.start(1);
-      const { name, sku, detail, cause } = await assertRejects(() => job.result(), OutOfStock, "None");
+      const error = await assertRejects(() => job.result(), OutOfStock, "None");
+      assertThrows(() => error.response, TypeError, "the class Map");
+      const { name, sku, detail, cause } = error;
       assertEquals([name, sku, detail.left, detail.cause.message, `${cause}`], [
         "OutOfStock",
         "tea",

@@ -201,3 +201,36 @@ test("more steps at once than a history takes hold the workflow, and the error n
     },
   );
 });
+
+test("a retried step that sends to another actor is held, but not one that gets further, or in another order", async () => {
+  for (const [second, kind] of [["b", "held"], ["ba", "done"], ["", "done"]] as const) {
+    const tries = ["a", second];
+    await live((_, { step }) =>
+      step("debit", async ({ at }) => {
+        for (const key of tries.shift()!) await at(Counters, key).send({ type: "add", n: 1 });
+        if (tries.length > 0) fail();
+      }), async (job, clock) => {
+      await job.start(1);
+      await clock.advance(60_000);
+      const status = await job.status();
+      assertEquals(status.kind, kind);
+      if (kind === "held") assertStringIncludes(status.error!, "to /counter/b, but an earlier try to /counter/a");
+    });
+  }
+});
+
+test("a try that succeeds after it was given up, and a failed message that a step never awaits, are reported", async () => {
+  const [clock, failures] = [new ManualClock(), [] as UnobservedFailure[]];
+  await live(
+    async (_, { step }) => {
+      await step("slow", () => delay(clock, 1_000), { timeout: 10, tries: 1 }).catch(String);
+      await step("careless", ({ at }) => void at(Counters, "a").send({ type: "unknown" } as never));
+    },
+    (job) => job.start(1).then(() => clock.advance(10_000)),
+    { clock, failures },
+  );
+  const texts = failures.map(({ error }) => `${error}`).join();
+  for (const part of ["succeeded after it was given up", "has not awaited a message"]) {
+    assertStringIncludes(texts, part);
+  }
+});

@@ -66,3 +66,42 @@ test("versions that contradict each other are refused", async () => {
   await assertRejects(() => host({ version: "may", older: { may: code } }), TypeError, "also in older");
   await assertRejects(() => host({ version: 2 }), TypeError, "non-empty string");
 });
+
+test("a sleep that gets the deadline of a removed one still lasts as long as its code says", async () => {
+  const world = newWorld();
+  await begin("a", (_, { sleep }) => sleep(1_000).then(() => sleep(60_000)), world);
+  for (const [ms, kind] of [[30_000, "running"], [29_999, "running"], [1, "done"]] as const) {
+    await live((_, { sleep }) => sleep(60_000), async (job, clock) => {
+      await clock.advance(ms);
+      assertEquals((await job.status()).kind, kind);
+    }, world);
+  }
+});
+
+test("a receive with another match than before holds the workflow", async () => {
+  const matching = (text: string): Code => (_, { receive }) => receive("note", { match: { text } });
+  const world = newWorld();
+  await begin("a", matching(""), world);
+  await live(matching("other"), async (job, clock) => {
+    await job.send(NOTE);
+    await clock.settle();
+    assertStringIncludes((await job.status()).error!, "another match");
+  }, world);
+});
+
+test("a second cancel undoes a workflow that fits no code, unless an undo is missing", async () => {
+  for (const hasUndo of [false, true]) {
+    const effects: string[] = [];
+    const codeWith = (name: string): Code => async (_, { step, receive }) => {
+      await step("lock", () => {}, { undo: () => effects.push("unlocked") });
+      await step(name, () => {}, hasUndo ? { undo: () => {} } : {});
+      await receive("note");
+    };
+    const world = newWorld();
+    await begin("a", codeWith("old"), world);
+    await live(codeWith("new"), async (job, clock) => {
+      for (const _ of [1, 2]) await job.cancel().then(() => clock.settle());
+      assertEquals([(await job.status()).kind, effects], hasUndo ? ["held", []] : ["undone", ["unlocked"]]);
+    }, world);
+  }
+});
