@@ -12,8 +12,9 @@
  * - `"delivery-failed"`: a message that nobody waits for failed with `error`, was rejected, or is for a kind that
  *   nobody hosts. It came from a timer, `ctx.tell`, or `doSend` or `trySend`. If `isRetried` is `false`, it is gone;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
- * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped; otherwise the actor is
- *   held until compatible code is deployed;
+ * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
+ *   compaction is left out, and a field that seems renamed keeps its old name; otherwise the actor is held until
+ *   compatible code is deployed;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind

@@ -1,14 +1,16 @@
 /**
- * Finds changes that a restart would not bring back: those of a state that bypass its events, and those of an object
- * that is no longer a part of the state.
+ * Finds changes that a restart would not bring back: those of a state that bypass its events, those of an object that
+ * is no longer a part of the state, and those of an object that several states share.
  * @module
  */
 
+import { hash } from "../../internal/rendezvous.ts";
 import { AUDITED_LENGTH_MAX } from "../limits.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { differences, pathText } from "./paths.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
+import { copyOf, lossIn } from "./storable.ts";
 
 /** A state as it once was, and the events since. Together they must lead to the state in memory. */
 export class EventAudit {
@@ -84,6 +86,33 @@ export class SeenParts {
             `Use this.state.${name} in each handler`,
         );
       }
+    }
+  }
+}
+
+/** The objects that were seen at the top of a state: in which one, unless in several, and their content at first. */
+const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
+
+/**
+ * Replaces each object at the top of a state that another state has had, such as a constant, by a copy.
+ *
+ * @throws {TypeError} If it has changed since, so that one actor would get the data of another.
+ */
+export function unshareParts(state: object): void {
+  for (const name of Object.keys(state)) {
+    const part: unknown = Reflect.get(state, name);
+    if (typeof part !== "object" || part === null) continue;
+    const known = parts.get(part);
+    if (known?.state === state || Object.getOwnPropertyDescriptor(state, name)?.value !== part) continue;
+    if (lossIn(part) !== undefined) continue;
+    const content = hash(JSON.stringify(part));
+    if (known === undefined) parts.set(part, { state, hash: content });
+    else if (known.hash === content) {
+      known.state = undefined;
+      Reflect.set(state, name, copyOf(part));
+    } else {
+      const remedy = "assign a copy, such as structuredClone(value)";
+      throw new TypeError(`Cannot store the state: ${name} is an object that actors share and have changed; ${remedy}`);
     }
   }
 }

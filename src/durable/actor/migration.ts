@@ -6,6 +6,7 @@
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { checkStorable, copyOf, encode, type Fields, isFields } from "./storable.ts";
+import { differences } from "./paths.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
 
 /** The fields of a state or an event, as older code has stored them. */
@@ -76,7 +77,7 @@ export function migrateEvent({ events = {} }: Migration, event: MigratedEvent, i
   const { type, ...fields } = event;
   if (!Object.hasOwn(events, type)) return [event];
   const what = `the result of migrations[${index}].events.${type}`;
-  return [events[type]!(fields) ?? []].flat().map((migrated) => {
+  return [convert(events[type]!, fields, what) ?? []].flat().map((migrated) => {
     checkStorable(checkResult(migrated, what), what);
     if (typeof migrated.type === "string") return migrated;
     throw new TypeError(`Cannot use ${what}: an event needs a type, such as { type: "${type}", ...fields }`);
@@ -90,14 +91,21 @@ export function migrateMessage(
   index: number,
 ): AnyMessage | undefined {
   if (!Object.hasOwn(messages, message.type)) return message;
-  // A copy, because a delivery may be migrated again.
-  const { type, ...fields } = copyOf(message);
-  const migrated = messages[type]!(fields);
-  if (migrated === undefined) return undefined;
+  const { type, ...fields } = message;
   const what = `the result of migrations[${index}].messages.${type}`;
+  const migrated = convert(messages[type]!, fields, what);
+  if (migrated === undefined) return undefined;
   const text = encode(checkResult(migrated, what), what)!;
   if (typeof migrated.type === "string") return JSON.parse(text);
   throw new TypeError(`Cannot use ${what}: a message needs a type, such as { type: "${type}", ...fields }`);
+}
+
+/** Calls a converter. One that changes its argument and returns nothing does not mean to drop it. */
+function convert<T>(converter: (fields: Fields) => T, fields: Fields, what: string): T {
+  const given = copyOf(fields);
+  const result = converter(given);
+  if (result !== undefined || differences(fields, given).next().done) return result;
+  throw new TypeError(`Cannot use ${what}: it has changed its argument, but returns nothing; return the new value`);
 }
 
 function checkResult(result: unknown, what: string): Fields {

@@ -5,6 +5,7 @@
 
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import type { EventRow, StateRow } from "../store/turn.ts";
+import { addAgain } from "./additions.ts";
 import { type AnyDurable, stateOf } from "./durable_actor.ts";
 import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import { type Path, setAt, valueAt } from "./paths.ts";
@@ -97,14 +98,29 @@ export async function recover(
   if (start === undefined || (isRebuilt && isComplete)) start = fromBase(kind, base, own, start);
 
   const { fields, row, deleted } = start;
-  const state = kind.initial.stateFrom(fields);
+  if (start.renamed !== undefined && !kind.isBuiltIn) {
+    const { from, to } = start.renamed;
+    const text = `The code has dropped it, and "${to}" begins with its default. If that is a rename, add a migration`;
+    source.unreadable(stream, `its field "${from}"`, new Error(`${text}; a state with events also needs a rebuild`));
+  }
+  let state = kind.initial.stateFrom(fields);
+  let isChanged = start.isChanged || isRebuilt;
   // A new field begins with its default, wherever the snapshot fell. So the replay must leave no trace in it.
   const defaults = start.added.map((path): [Path, unknown] => [path, copyOf(valueAt(fields, path))]);
   const since = { events: 0, length: 0 };
   let { seq } = row;
   let events: readonly EventRow[] = row === last ? loaded.events : await source.store.eventsAfter(stream, seq);
+  const additions = [...start.additions];
+  const addUpTo = (version: number): void => {
+    while (additions.length > 0 && additions[0]!.index < version) {
+      const addition = additions.shift()!;
+      const again = since.events === 0 ? undefined : addAgain(state, addition);
+      if (again !== undefined) [state, isChanged] = [kind.initial.stateFrom(again), true];
+    }
+  };
   for (;;) {
     for (const event of events) {
+      addUpTo(event.version);
       replay(kind, state, event);
       since.events++;
       since.length += event.text.length;
@@ -113,10 +129,11 @@ export async function recover(
     if (isLastPage(events)) break;
     events = await source.store.eventsAfter(stream, seq);
   }
+  addUpTo(Infinity);
 
   let upgrade: StoredState["upgrade"];
   let isLoose = start.notes.isLoose;
-  if ((start.isChanged || isRebuilt) && !kind.isBuiltIn) {
+  if (isChanged && !kind.isBuiltIn) {
     let encoded = encodeSnapshot(state);
     if (encoded !== undefined && defaults.length > 0 && since.events > 0) {
       for (const [path, value] of defaults) setAt(state, path, value);

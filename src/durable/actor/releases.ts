@@ -7,6 +7,7 @@
 import { hash } from "../../internal/rendezvous.ts";
 import type { ReleaseRow, ReleaseStore } from "../store/store.ts";
 import type { StateRow } from "../store/turn.ts";
+import { addedPaths, type Addition } from "./additions.ts";
 import type { InitialState } from "./initial_state.ts";
 import { checkVersion, migrateState, type Migration } from "./migration.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "./paths.ts";
@@ -32,6 +33,10 @@ export interface Upgraded {
   readonly isChanged: boolean;
   /** The fields that got a default, and that the code which stored the following events cannot have set. */
   readonly added: readonly Path[];
+  /** The migrations that have only added to it, oldest first. */
+  readonly additions: readonly Addition[];
+  /** A field that the code has dropped and a new one of the same type, although there was no migration. */
+  readonly renamed?: { readonly from: string; readonly to: string } | undefined;
 }
 
 /** Follows a field through a migration. No stored value equals it. */
@@ -94,12 +99,17 @@ export class Releases {
     checkVersion(row.version, this.#migrations);
     let fields = decodeFields(row.text, notes);
     let { deleted } = notes;
-    if (notes.release === this.#running.id) return { fields, deleted, isChanged: false, added: [] };
+    if (notes.release === this.#running.id) return { fields, deleted, isChanged: false, added: [], additions: [] };
     const writer = this.#find(notes.release);
+    const dropped = Object.keys(fields).filter((name) =>
+      !Object.hasOwn(own, name) && Object.hasOwn(writer?.defaults ?? fields, name)
+    );
     let added: Path[] = [];
+    const additions: Addition[] = [];
     let { version } = row;
     let isMigrated = false;
     let isChanged = false;
+    let renamed: Upgraded["renamed"];
     for (const release of this.#after(writer, version)) {
       for (; version < release.version; version++) {
         const migration = this.#migrations[version]!;
@@ -107,15 +117,23 @@ export class Releases {
         const trace = (path: Path) => placesAfter(migration, fields, path);
         added = added.flatMap((path) => trace(path) ?? []);
         deleted = deleted.flatMap((path) => trace(path) ?? [path]);
+        const before = copyOf(fields);
         fields = migrateState(migration, fields, version);
         isMigrated = true;
+        // Today's events keep only today's fields up to date, and the migration may read the others.
+        const paths = dropped.length === 0 ? addedPaths(before, fields) : undefined;
+        if (paths !== undefined) additions.push({ index: version, migration, paths });
       }
-      for (const path of addDefaults(fields, release, { own, deleted })) {
+      for (const path of addDefaults(fields, release, { own, deleted, isLatest: version === this.#running.version })) {
         isChanged = true;
         if (writer !== undefined && !notes.isLoose && isInRecord(path, writer)) added.push(path);
+        if (row.version < this.#running.version || path.length > 1 || !Object.hasOwn(own, path[0]!)) continue;
+        const from = dropped.find((name) => typeOf(fields[name]) === typeOf(valueAt(fields, path)));
+        if (from !== undefined) renamed ??= { from, to: `${path[0]}` };
       }
     }
-    return { fields, deleted, added, isChanged: isChanged || (isMigrated && JSON.stringify(fields) !== row.text) };
+    isChanged ||= isMigrated && JSON.stringify(fields) !== row.text;
+    return { fields, deleted, added, additions, isChanged, renamed };
   }
 
   async #record(store: ReleaseStore): Promise<void> {
@@ -146,26 +164,36 @@ function releaseFrom({ id, version, text }: ReleaseRow): Release {
   return { ...JSON.parse(text), id, version };
 }
 
-/** Gives a state the fields of a release that it lacks and has not deleted, and returns their paths. */
+/**
+ * Gives a state the fields of a release that it lacks and has not deleted, and returns their paths. `isLatest` says
+ * that no migration follows.
+ */
 function addDefaults(
   fields: Fields,
   { defaults, drawn }: Release,
-  { own, deleted }: { readonly own: object; readonly deleted: readonly Path[] },
+  { own, deleted, isLatest }: { readonly own: object; readonly deleted: readonly Path[]; readonly isLatest: boolean },
 ): Path[] {
   const added: Path[] = [];
   const isDeleted = new Set(deleted.map((path) => JSON.stringify(path)));
   for (const [path, recorded] of fieldsIn(defaults)) {
     if (valueAt(fields, path) !== undefined || !isFields(valueAt(fields, path.slice(0, -1)))) continue;
     if (isDeleted.has(JSON.stringify(path))) continue;
-    const isDrawn = drawn.some((parent) => isWithin(path, parent));
-    const value = isDrawn ? valueAt(own, path) : recorded;
-    // Only the running code can draw a value. If its field has another name or type now, a later release provides it.
-    if (typeof value !== typeof recorded) continue;
-    // The fields of an object follow, one by one.
-    setAt(fields, path, isFields(value) && !isDrawn ? {} : copyOf(value));
+    const ownValue = valueAt(own, path);
+    const isOtherType = typeOf(ownValue) !== typeOf(recorded);
+    // Only the running code can draw a value. A default of another type was withdrawn, if no migration converts it.
+    const isOwn = drawn.some((parent) => isWithin(path, parent)) ||
+      (isLatest && isOtherType && (ownValue ?? null) !== null && recorded !== null);
+    // If the field has another name or type now, a later release provides it.
+    if (isOwn && (ownValue === undefined || (isOtherType && !isLatest))) continue;
+    // The fields of a recorded object follow, one by one.
+    setAt(fields, path, isOwn ? copyOf(ownValue) : isFields(recorded) ? {} : copyOf(recorded));
     if (!added.some((parent) => isWithin(path, parent))) added.push(path);
   }
   return added;
+}
+
+function typeOf(value: unknown): string {
+  return Array.isArray(value) ? "array" : typeof value;
 }
 
 /** Whether a field belongs to an object in which the release noticed new fields, unlike an empty dictionary. */

@@ -36,6 +36,9 @@ export interface EncodedState {
   readonly links: Links | undefined;
 }
 
+/** Items up to which all keys of an array are listed. */
+const LISTED_ITEMS_MAX = 32;
+
 /** The getters of initial states. Every state of their kind gets them back when it is loaded. */
 const initialGetters: WeakSet<object> = new WeakSet();
 
@@ -219,11 +222,19 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
   if (seen.size === seen.add(value).size || level === LEVELS_MAX) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype) return isOrdinary(value as Fields, seen, level + 1);
-  if (prototype !== Array.prototype) return false;
+  if (prototype !== Array.prototype || (level === 0 && strayKeyOf(value as unknown[]) !== undefined)) return false;
   for (const item of value as unknown[]) {
     if (typeof item === "object" ? !isOrdinaryObject(item, seen, level + 1) : !isKept(item)) return false;
   }
   return true;
+}
+
+/** A key of an array that is not an index. In a long array only -1, the result of a failed search, is cheap to find. */
+function strayKeyOf(array: readonly unknown[]): string | undefined {
+  if (array.length > LISTED_ITEMS_MAX) return (-1) in array ? "-1" : undefined;
+  const key = Object.keys(array)[array.length];
+  // The result of a regular expression has such fields, and means its items.
+  return key === "index" && "input" in array ? undefined : key;
 }
 
 function isKept(value: unknown): boolean {
@@ -292,7 +303,13 @@ class Scan {
     }
     if (prototype === null) ((this.#links ??= {}).bare ??= []).push([...path]);
     if (!Array.isArray(value)) this.fields(value as Fields);
-    else for (let at = 0; at < value.length; at++) this.#value(value, at, value[at]);
+    else {
+      for (let at = 0; at < value.length; at++) this.#value(value, at, value[at]);
+      const stray = strayKeyOf(value);
+      if (stray !== undefined) {
+        throw lossError(this.#what, `${pathText([...path, stray])} is a named field of an array`);
+      }
+    }
     path.pop();
   }
 }

@@ -6,7 +6,7 @@
 
 import { EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } from "../limits.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
-import { EventAudit } from "./audit.ts";
+import { EventAudit, unshareParts } from "./audit.ts";
 import { type PersistedEvent, stateOf } from "./durable_actor.ts";
 import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import type { FieldNames } from "./initial_state.ts";
@@ -131,6 +131,7 @@ export class StateWriter {
   }
 
   #writeWhole(context: TurnContext, state: object): void {
+    if (this.whole!.text.length <= SMALL_STATE_LENGTH) unshareParts(state);
     this.#kind.initial.shape(state);
     const whole = encodeChange(state, this.whole!);
     if (whole === undefined) return;

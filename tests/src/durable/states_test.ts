@@ -176,6 +176,26 @@ test("the detail of a rejection is a copy, and must be storable", async (world) 
   });
 });
 
+test("a named field of an array is refused", async () => {
+  for (const [length, key] of [[2, "bob"], [2, -1], [5_000, -1]] as const) {
+    const make = actorWith(() => ({ list: Array(length).fill(0) }), (state) => state.list[key] = state.n = 1);
+    assertStringIncludes(await new World().run(make), "is a named field of an array");
+  }
+});
+
+test("a constant that handlers assign never carries one actor's data to another", async (world) => {
+  for (const keys of [["a", "b", "a"], ["c", "c", "d"], ["e", "f", "f", "g"]]) {
+    const empty: string[] = [];
+    const make = actorWith(() => ({}), (state) => state.cart?.push("tea") ?? (state.cart = empty).length);
+    const replies = await world.live(make, async (entities) => {
+      const all = [];
+      for (const key of keys) all.push(await send(entities, key).catch(({ cause }) => /actors share/.test(cause)));
+      return all;
+    });
+    assertEquals(replies, { a: [0, 0, true], c: [0, 1, true], e: [0, 0, 1, 0] }[keys[0]!]);
+  }
+});
+
 // ------------------------------------------------------------------------------------------ changes outside events
 
 test("a change outside an event is refused after a load, with a type's first message, and at a snapshot", async (world) => {
@@ -395,6 +415,55 @@ test("an actor whose first events are gone is not rebuilt, and that is reported;
     4,
     [],
   ]);
+});
+
+class Basket {
+  items: any[] = [];
+  counted(): void {
+    this.items.push({ price: 1 });
+  }
+}
+const fill: Handler = (_, actor) => actor.persist({ type: "counted" });
+
+test("a migration that only adds sees all earlier events, wherever the snapshot fell and in a rebuild", async (world) => {
+  const adding = {
+    state: ({ items }: any) => ({ items: items.map((item: any) => ({ ...item, old: true })), gold: items.length > 10 }),
+  };
+  const make = (handler: Handler) => actorWith(() => Object.assign(new Basket(), { gold: false }), handler);
+  const read = make(({ items, gold }) => [items.length, items.filter(({ old }: any) => old).length, gold]);
+  for (const n of [5, 50, 130]) await world.run(actorWith(() => new Basket(), fill), n, { key: `${n}` });
+  for (const n of [5, 50, 130]) {
+    await world.run(make(fill), 7, { key: `${n}`, migrations: [adding] });
+    for (const migrations of [[adding], [adding, { rebuild: true }]]) {
+      assertEquals(await world.run(read, 1, { key: `${n}`, migrations }), [n + 7, n, n > 10]);
+    }
+  }
+});
+
+test("a migration that converts items is not applied to those that today's events have made", async (world) => {
+  await world.run(actorWith(() => new Basket(), fill), 2);
+  class Cents extends Basket {
+    override counted(): void {
+      this.items.push({ price: 100 });
+    }
+  }
+  const state = ({ items }: any) => ({ items: items.map(({ price }: any) => ({ price: price * 100 })) });
+  const read = actorWith(() => new Cents(), ({ items }) => items);
+  assertEquals(await world.run(read, 1, { migrations: [{ state }] }), [{ price: 100 }, { price: 100 }]);
+});
+
+test("a converter that changes an event and forgets to return it holds the actor", async (world) => {
+  const make = actorWith(() => new Tally(), count);
+  await world.run(make);
+  const migrations = [{ events: { counted: (fields: any) => void (fields.by = 1) } }];
+  await assertRejects(() => world.live(make, send, { migrations }), ActorHeldError, "returns nothing");
+});
+
+test("a rename without a migration is reported, and a withdrawn default of another type is not given", async (world) => {
+  await world.run(actorWith(() => ({ euros: 0 }), (state) => ++state.euros));
+  await world.run(actorWith(() => ({ euros: 0, tags: "" }), () => {}), 0);
+  assertEquals(await world.run(actorWith(() => ({ cents: 0, tags: [] }), (state) => state.tags)), []);
+  assertStringIncludes(world.failures.join(), 'its field "euros": The code has dropped it, and "cents" begins');
 });
 
 test("events of format 1 keep counting in a field that their base state lacks", async (world) => {
