@@ -30,7 +30,7 @@ export class Backfill {
     this.#kind = kind;
   }
 
-  /** Resolves after a pass, with `false` if a journal was unreadable. Rejects if the store fails or the shard closes. */
+  /** Resolves after a pass, with `false` if a journal was unreadable. Rejects if the store or the shard fails. */
   fill(shard: Shard): Promise<boolean> {
     const member = { ...Promise.withResolvers<boolean>(), shard, isComplete: true };
     this.#waiting.push(member);

@@ -167,3 +167,29 @@ Deno.test("workflows of format 1 get their rows once, when their kind is first h
       ["trip/Rome", "running", "0", 0, null, ""],
     ]);
   }));
+
+Deno.test("a journal that cannot be read keeps no other from its row, and the next process tries it again", () =>
+  inFolder(async (folder) => {
+    const [path, clock] = [`${folder}/store.db`, new ManualClock()];
+    {
+      await using store = await SqliteStore.open(path, { durability: "crash" });
+      await fill(store, clock);
+    }
+    const rename = (from: string, to: string) =>
+      `update event set name = '${to}' where name = '${from}' and stream = 'job/waits'`;
+    const lives = [
+      [`delete from run; insert into unindexed values ('job'); ${rename("started", "unknown")}`, 2],
+      [rename("unknown", "started"), 3],
+    ] as const;
+    for (const [sql, total] of lives) {
+      {
+        using database = new DatabaseSync(path);
+        database.exec(sql);
+      }
+      await using store = await SqliteStore.open(path, { durability: "crash" });
+      await using process = await open(store, clock);
+      process.entities.host(Jobs, code);
+      await clock.settle();
+      assertEquals(process.counts(), { total, held: 1 });
+    }
+  }));
