@@ -7,12 +7,14 @@ import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
 import type { Kind } from "../durable/kind.ts";
 import { MemoryStore } from "../durable/store/memory/store.ts";
+import type { Store } from "../durable/store/store.ts";
 import type { WorkflowRef } from "../durable/workflow/kind.ts";
 import { isRejection } from "../errors.ts";
 import { checkNumber } from "../internal/check_number.ts";
 import { ignore } from "../internal/ignore.ts";
 import type { AnyMessage } from "../message.ts";
 import { ActorSystem } from "../system.ts";
+import { interceptedStore } from "./intercepted_store.ts";
 import { KillableProcess, type Side } from "./killable_process.ts";
 import { ManualClock } from "./manual_clock.ts";
 
@@ -39,8 +41,8 @@ export interface KillOptions {
    */
   readonly kills?: 1 | 2;
   /**
-   * The maximum number of kill points to try, spread evenly over the story. Each costs a run, and a story of 1,000 steps
-   * has 2,000 of them.
+   * The maximum number of kill points to try, spread evenly over the story. Each costs a run, and a story of 1,000
+   * steps has 2,000 of them.
    *
    * @default {Infinity}
    */
@@ -136,7 +138,7 @@ interface Outcome {
 /** Runs a story with kills at the given points; returns how many kill points it passed. */
 async function play(story: Story, killAt: readonly number[], forgets: boolean): Promise<number> {
   story.before?.();
-  const store = new MemoryStore({ forgets });
+  const store = keepingAnswers(new MemoryStore({ forgets }));
   const clock = new ManualClock();
   const kills: string[] = [];
   const where = (): string => kills.length === 0 ? "without a kill" : `after a kill ${kills.join(" and another ")}`;
@@ -176,6 +178,18 @@ async function play(story: Story, killAt: readonly number[], forgets: boolean): 
     }
     return points;
   }
+}
+
+/** Lets no idempotency key expire, because a kill makes the story repeat its messages however long ago it sent them. */
+function keepingAnswers(store: Store): Store {
+  return interceptedStore(store, {
+    commit: (commit, { actors }) => {
+      for (const { answered } of actors.values()) {
+        for (const [id, row] of answered) answered.set(id, { ...row, until: Infinity });
+      }
+      return commit();
+    },
+  });
 }
 
 /**

@@ -166,3 +166,21 @@ test("killEverywhere refuses options that it cannot follow", async () => {
   await assertRejects(() => killEverywhere(story, { kills: 3 as 2 }), RangeError, "kills must be 1 or 2");
   await assertRejects(() => killEverywhere(story, { maxPoints: NaN }), RangeError, "maxPoints");
 });
+
+test("killEverywhere lets no idempotency key expire before a later process repeats its message", async () => {
+  interface Add extends Message<number> {
+    readonly type: "add";
+  }
+  const Carts: Workflow<void, void, Add> = workflow<void, void, Add>("cart");
+  await killEverywhere({
+    run: async (entities) => {
+      entities.host(Carts, async (_, { receive, reply, sleep }) => {
+        await reply(await receive("add"), 1);
+        await sleep(YEAR);
+      });
+      await entities.at(Carts, "a").start();
+      assertEquals(await entities.at(Carts, "a", { idempotencyKey: "once" }).ask({ type: "add" }), 1);
+    },
+    after: () => {},
+  });
+});
