@@ -198,7 +198,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     this.#isStale = false;
     if (migrated === undefined) return;
     this.#timers!.apply(migrated);
-    this.#settle(migrated, NOTHING, undefined);
+    this.#replyWhenStored(migrated, NOTHING, undefined);
   }
 
   /** The turn that stores the timers which a migration changes, if there are any. */
@@ -226,7 +226,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
         const known = this.#answered?.get(origin.id);
         if (known === undefined && this.#answered?.isInDoubt(origin.id)) return this.#lookUp(delivery, origin.id);
         if (known === undefined || known.until <= this.#host.now()) break;
-        return this.#settle(undefined, answerAgain(known, message, origin), delivery);
+        return this.#replyWhenStored(undefined, answerAgain(known, message, origin), delivery);
       }
     }
     return this.#handle(message, origin, delivery);
@@ -235,7 +235,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #deliverTimer(delivery: Delivery, origin: Extract<Origin, { kind: "timer" }>): unknown {
     const timer = this.#timers?.get(origin.timer.name);
     // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
-    if (timer?.dueAt !== origin.timer.dueAt) return this.#settle(undefined, NOTHING, delivery);
+    if (timer?.dueAt !== origin.timer.dueAt) return this.#replyWhenStored(undefined, NOTHING, delivery);
     if (origin.isGivenUp) return this.#discard(delivery);
     const answer = this.#handle(JSON.parse(timer.text), origin, delivery);
     this.#timers?.pass(timer);
@@ -252,7 +252,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     const id = idOf(origin.id);
     (this.#lastTells ??= new Map()).set(origin.id.shard, id);
     // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
-    if (this.#handling?.has(id)) return this.#settle(undefined, NOTHING, delivery);
+    if (this.#handling?.has(id)) return this.#replyWhenStored(undefined, NOTHING, delivery);
     return message === undefined || origin.isGivenUp
       ? this.#discard(delivery)
       : this.#handle(message, origin, delivery);
@@ -260,7 +260,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   /** Deletes the row of a timer or a tell without handling it. */
   #discard(delivery: Delivery): unknown {
-    return this.#settle(this.#finishedTurn(this.#newContext(delivery.origin)), NOTHING, delivery);
+    return this.#replyWhenStored(this.#finishedTurn(this.#newContext(delivery.origin)), NOTHING, delivery);
   }
 
   /** Asks the store whether a message was answered before the actor was in memory, and then handles it. */
@@ -301,7 +301,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     const { turn, answer, isTimerLeft } = this.#run(message, { kind: "timer", timer });
     if ("failure" in answer || isTimerLeft) return;
     if (answer.kind === "rejection") this.#host.dropped(this.#stream, "timer", message, answer.error);
-    this.#settle(turn, answer, undefined);
+    this.#replyWhenStored(turn, answer, undefined);
   }
 
   /** Puts a message off until the tells before `timer` are handled. They come through the mailbox, which must go on. */
@@ -337,7 +337,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
     if (!this.#actor.handles(message)) return this.#unhandled(message, received);
     const { turn, answer } = this.#run(message, origin);
-    if (!("failure" in answer)) return this.#settle(turn, answer, received);
+    if (!("failure" in answer)) return this.#replyWhenStored(turn, answer, received);
     const failed = this.#fail(answer.failure, received);
     if (origin?.kind !== "key") return failed;
     return failed.catch((failure) => this.#failUnlessAnswered(failure, origin, received));
@@ -400,7 +400,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   // ---------------------------------------------------------------------------------------------- the answer
 
   /** Replies once all changes that the reply may reveal are stored; immediately if none are pending. */
-  #settle(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
+  #replyWhenStored(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
     if (isFree && answer.kind === "reply") return answer.value;
@@ -455,7 +455,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       return this.#answerError(this.#recoveryError(cause, received), received);
     }
     if (known === undefined || known.until <= this.#host.now()) throw failure;
-    return this.#settle(undefined, answerAgain(known, (received as Delivery).message, origin), received);
+    return this.#replyWhenStored(undefined, answerAgain(known, (received as Delivery).message, origin), received);
   }
 
   /** Rejects or redelivers a message whose turn was not stored. */

@@ -204,6 +204,7 @@ export class StateWriter {
   #rowOf(state: object, { text, links }: EncodedState, as: { isBase: boolean } & Pick<Notes, "isLoose">): StateRow {
     const { initial, releases, version } = this.#kind;
     const seq = this.#seq;
+    // The column keeps its name of format 1, where the only notes were the missing fields.
     const missing = encodeNotes({
       deleted: this.#deleted = initial.deletedFrom(state, this.#deleted),
       release: releases.id,

@@ -235,6 +235,7 @@ export class Gate {
     if (this.#lost !== undefined) return void (this.#queue = [...waiting, ...this.#queue]);
     if ("error" in commit && (commit.kind !== "unknown" || !this.#isShared)) this.#listener.failed(commit);
     this.#queue = [...waiting, ...this.#queue];
+    // The store cannot write at all, so every turn is refused. If it has `refused` the batch, one turn is at fault.
     if (commit.kind === "failed") {
       const streams = new Set(waiting.map(({ stream }) => stream));
       // Callers of `idle` keep their place, because turns of other actors may still be ahead of them.

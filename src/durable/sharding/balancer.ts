@@ -16,9 +16,9 @@ import { shardOf } from "../store/shard_of.ts";
 import type { Claim } from "../store/store.ts";
 import type { Stored } from "./claims.ts";
 import { InMemoryShard } from "./in_memory_shard.ts";
-import { shardsToGiveUp, shardsToTake } from "./moves.ts";
 import type { LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
+import { shardsToGiveUp, shardsToTake } from "./placement.ts";
 import type { ShardedKind } from "./sharded_kind.ts";
 
 /** What a {@linkcode Balancer} needs. */

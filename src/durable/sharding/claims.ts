@@ -18,9 +18,9 @@ import type { SharedShard, SharedStore } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import { InMemoryShard, type Tenure } from "./in_memory_shard.ts";
-import type { Orphan } from "./moves.ts";
 import type { Elsewhere, LocalShard } from "./own_shards.ts";
 import type { Peers } from "./peers.ts";
+import type { Orphan } from "./placement.ts";
 import type { ShardedKind } from "./sharded_kind.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
 

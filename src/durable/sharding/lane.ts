@@ -86,8 +86,8 @@ export class Lane<in out T> {
     this.#locator = locator;
   }
 
-  /** Where a message would go now; undefined if it would have to wait. */
-  get place(): T | undefined {
+  /** Where a message would go now; undefined if it would have to wait. May start a claim, or ask a node. */
+  locate(): T | undefined {
     const to = this.#line.length === 0 ? this.#locator.find() : undefined;
     return to !== undefined && this.#changeTo(to) ? to : undefined;
   }
@@ -101,7 +101,7 @@ export class Lane<in out T> {
   send(outgoing: Outgoing<T>): void {
     if (this.#isClosed) return outgoing.close();
     const item = { outgoing, number: ++this.#last, isBehind: false };
-    const to = this.place;
+    const to = this.locate();
     if (to !== undefined) return this.#deliver(item, to);
     this.#line.push(item);
     if (this.#line.length >= this.#pruneAt) this.#prune();

@@ -19,15 +19,15 @@ import { shardOf } from "../store/shard_of.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 import { keyOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/client.ts";
-import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
+import { errorOf, type PeerResponse, responseOf } from "./peer_response.ts";
 import type { Call, PeerRequest, Peers } from "./peers.ts";
 import { placesByVersion } from "./placement.ts";
 import { Sending, Undelivered } from "./sending.ts";
 
-/** Where a shard is: in this process, or on the node of this name. */
-type Place = LocalShard | string;
+/** Where a shard is now: in this process, or on the node of this name. `places` are where shards should be. */
+type Location = LocalShard | string;
 
 /** Send options with a required time-out. */
 type TimedOptions = SendOptions & { readonly timeout: number };
@@ -65,9 +65,9 @@ export interface ShardedKindOptions {
 export class ShardedKind implements Mailboxes {
   readonly own: OwnShards;
   readonly #options: ShardedKindOptions;
-  readonly #lanes: Map<number, Lane<Place>> = new Map();
+  readonly #lanes: Map<number, Lane<Location>> = new Map();
   /** The lanes for what lost shards pass on. They go first: see {@linkcode OwnShards.forwarding}. */
-  readonly #forwardLanes: Map<number, Lane<Place>> = new Map();
+  readonly #forwardLanes: Map<number, Lane<Location>> = new Map();
   /** The version of each shard, as far as this node knows. */
   readonly #versions: number[];
   /** The owner of each shard, as last reported by the store or another node. */
@@ -83,7 +83,7 @@ export class ShardedKind implements Mailboxes {
   /** How many messages of other nodes this one has sent back, by shard. */
   readonly #bounces: Map<number, number> = new Map();
   /** The same count of the node that a lane leads to, when that node confirmed that it has the shard. */
-  readonly #bouncesThere: Map<Lane<Place>, number | undefined> = new Map();
+  readonly #bouncesThere: Map<Lane<Location>, number | undefined> = new Map();
   readonly #closed: AbortController = new AbortController();
   /** The nodes that can have shards, with the versions of their code. */
   #hosts: ReadonlyMap<string, number> = new Map();
@@ -166,7 +166,7 @@ export class ShardedKind implements Mailboxes {
   trySend(stream: string, message: AnyMessage): TrySendResult {
     if (this.#closed.signal.aborted) return "closed";
     const lane = this.#laneOf(stream);
-    const to = lane.place;
+    const to = lane.locate();
     if (typeof to === "object") return to.actors.trySend(stream, message);
     const index = this.#indexOf(stream);
     let tried = this.#tried.get(index);
@@ -264,7 +264,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Queues a task. With `keptIn`, it has no time-out, and waits in that lane for as long as an owner is in sight. */
-  #post(task: ShardTask, options: SendOptions, keptIn?: Lane<Place>): Promise<unknown> {
+  #post(task: ShardTask, options: SendOptions, keptIn?: Lane<Location>): Promise<unknown> {
     const lane = keptIn ?? this.#laneOf(task.stream);
     const { stream, messageType, isTell } = task;
     if (keptIn === undefined && lane.length >= LANE_LENGTH_MAX) {
@@ -272,14 +272,14 @@ export class ShardedKind implements Mailboxes {
         `Cannot send "${messageType}" to /${stream}: ${lane.length} messages are already waiting for its shard`;
       return Promise.reject(new MailboxFullError(text, { target: `/${stream}`, messageType }));
     }
-    const run = (to: Place, timed: TimedOptions) => {
+    const run = (to: Location, timed: TimedOptions) => {
       if (typeof to !== "string") return doHere(to, task.request, timed);
       return this.#ask(to, { ...task, request: { ...task.request, bounces: this.#bouncesThere.get(lane) } }, timed);
     };
     const isKept = keptIn && (() => this.#places.length > 0 && !this.#blocked.has(this.#indexOf(stream)));
     const obstacle = () => this.#obstacleTo(stream);
     const job = { target: `/${stream}`, messageType, isTell, isKept, run, obstacle, trouble: this.#options.trouble };
-    const sending = new Sending<Place>(job, this.#options.clock, options);
+    const sending = new Sending<Location>(job, this.#options.clock, options);
     lane.send(sending);
     sending.wait();
     return sending.result;
@@ -321,7 +321,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Whether a node has the shard of a stream. */
-  async #confirm(lane: Lane<Place>, node: string, stream: string): Promise<boolean> {
+  async #confirm(lane: Lane<Location>, node: string, stream: string): Promise<boolean> {
     const index = this.#indexOf(stream);
     if (!this.#unconfirmed.has(index)) this.#unconfirmed.set(index, new Error(`The node ${node} does not answer`));
     const timed = { timeout: LEASE_MS, signal: this.#closed.signal };
@@ -332,6 +332,7 @@ export class ShardedKind implements Mailboxes {
       messageType: "owns",
       request: { type: "owns", kind: this.#options.name, index },
     } as const;
+    // Only nodes from before shards had versions announce none, which counts as 0.
     const knowsOwns = (this.#hosts.get(node) ?? 0) > 0;
     const response = await this.#ask(node, knowsOwns ? owns : status, timed).catch((error) => error);
     if (response instanceof AskTimeoutError) return false;
@@ -350,7 +351,7 @@ export class ShardedKind implements Mailboxes {
   }
 
   /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes the lane later. */
-  #find(index: number): Place | undefined {
+  #find(index: number): Location | undefined {
     const open = this.own.get(index);
     if (open !== undefined || this.own.has(index) || this.#blocked.has(index)) return open;
     const node = this.#owners.get(index) ?? this.#places[index];
@@ -399,7 +400,7 @@ export class ShardedKind implements Mailboxes {
     this.#lanes.get(index)?.wake();
   }
 
-  #allLanes(): readonly Lane<Place>[] {
+  #allLanes(): readonly Lane<Location>[] {
     return [...this.#forwardLanes.values(), ...this.#lanes.values()];
   }
 
@@ -415,11 +416,11 @@ export class ShardedKind implements Mailboxes {
     else this.#owners.delete(index);
   }
 
-  #laneOf(stream: string, lanes = this.#lanes): Lane<Place> {
+  #laneOf(stream: string, lanes = this.#lanes): Lane<Location> {
     const index = this.#indexOf(stream);
     const known = lanes.get(index);
     if (known !== undefined) return known;
-    const lane: Lane<Place> = new Lane(this.#options.clock, {
+    const lane: Lane<Location> = new Lane(this.#options.clock, {
       find: () => lanes === this.#lanes && this.own.forwarding(index) !== undefined ? undefined : this.#find(index),
       isLocal: (place) => typeof place !== "string",
       confirm: (node) => this.#confirm(lane, node as string, stream),

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { STABLE_MS } from "../../../../src/durable/limits.ts";
-import { shardsToGiveUp, shardsToTake } from "../../../../src/durable/sharding/moves.ts";
+import { shardsToGiveUp, shardsToTake } from "../../../../src/durable/sharding/placement.ts";
 
 /** Twenty shards: the first half belongs to `a`, the other to `b`. */
 const places = Array.from({ length: 20 }, (_, index) => index < 10 ? "a" : "b");
