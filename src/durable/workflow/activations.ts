@@ -61,13 +61,16 @@ export class Activations {
     return this.#unhandled !== undefined;
   }
 
-  /** Calls `act`, which lets the code continue and must not throw. Resolves when the code has blocked again. */
-  run(act: () => void): Promise<void> {
+  /** Calls `act`, which lets the code continue and must not throw. Calls `after` when the code has blocked again. */
+  run(act: () => void, after: () => Promise<void> | undefined): Promise<void> {
     this.#clock.yield().then(() => {
       current = this;
       act();
     });
-    return this.#clock.yield().then(deactivate);
+    return this.#clock.yield().then(() => {
+      current = undefined;
+      return after();
+    });
   }
 
   /** Marks an error that the code is given, so that no promise that rejects with it ends the process. */
@@ -116,8 +119,4 @@ export class Activations {
     owners.set(error, this);
     this.#unhandled ??= new Map();
   }
-}
-
-function deactivate(): void {
-  current = undefined;
 }

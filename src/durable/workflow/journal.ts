@@ -170,13 +170,14 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
     this.#change(ctx, () => {
       if (replies.length > 0) this.#reply(replies, ctx);
-      const { kind, ...result } = verdict ?? {};
+      const kind = verdict?.kind;
+      const result = verdict && { value: verdict.value, refusal: verdict.refusal };
       if (kind === "again") {
         return this.persist({ type: "repeated", version: this.#host.version, input: verdict!.value });
       }
       this.#extendFor(entries);
       persistImmutable(this, "advanced", { entries, end: kind === "ended" ? result : undefined, now: ctx.now });
-      if (kind === "returned") this.persist({ type: "returned", result });
+      if (kind === "returned") this.persist({ type: "returned", result: result! });
       if (isClosed(this.#history)) return;
       this.#pause(paused);
       this.#giveMessage();

@@ -142,6 +142,12 @@ export class Replay implements CommandSink {
     return this.#failure;
   }
 
+  /** Whether the code goes on, and waits for commands that are all stored. */
+  get isOnlyWaiting(): boolean {
+    return this.#verdict === undefined && this.#failure === undefined && this.#fresh.length === 0 &&
+      this.#steps.size + this.#waits.size > 0;
+  }
+
   /** Whether a cancel was delivered before the code failed. */
   get hasSeenCancel(): boolean {
     return this.#hasSeenCancel;
@@ -362,12 +368,14 @@ export class Replay implements CommandSink {
 
   /** Runs an activation, and deals with the pending commands if the main function has ended in it. */
   #activate(act: () => void): Promise<void> {
-    return this.#activations.run(act).then(() => {
-      if (this.#verdict === undefined || this.#failure !== undefined) return undefined;
-      if (this.#verdict.refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind();
-      return void this.#drop(this.#waits);
-    });
+    return this.#activations.run(act, this.#afterActivation);
   }
+
+  readonly #afterActivation = (): Promise<void> | undefined => {
+    if (this.#verdict === undefined || this.#failure !== undefined) return undefined;
+    if (this.#verdict.refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind();
+    return void this.#drop(this.#waits);
+  };
 
   /** Rejects all pending commands, so that each branch of the code can clean up. */
   #unwind(): Promise<void> | undefined {

@@ -7,7 +7,7 @@ import { ignore } from "../../internal/ignore.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RESULT_LENGTH_MAX, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
-import { streamOf } from "../store/turn.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
 import type { Entry, Stimulus } from "./commands.ts";
 import { HeldError, MismatchError } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
@@ -240,7 +240,10 @@ export class Run implements StepRunnerOwner {
     const { isStarted, isOver, end } = this.#summary;
     this.#host.progressed(this.#key, this.#summary);
     if (!isStarted || isOver) return this.#hasUnread;
-    if (this.#hasCodeEnded ? this.#steps.hasEnded && await this.#settle() : await this.#resumeCode()) return true;
+    if (this.#hasCodeEnded && this.#steps.hasEnded) return await this.#settle();
+    if (!this.#hasCodeEnded && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
+      return true;
+    }
     if (this.#hasUnread) return true;
     const isUndoing = end?.refusal !== undefined;
     this.#isCancelling = false;
@@ -352,6 +355,11 @@ export class Run implements StepRunnerOwner {
     this.#hasUnread = true;
   }
 
+  /** Whether anything has happened that the code does not know. */
+  get #hasStimuli(): boolean {
+    return this.#undelivered.length + this.#expired.length > 0 || this.#steps.hasEnded;
+  }
+
   /**
    * Delivers what has happened to the code, and stores its reaction. Returns whether anything was stored.
    *
@@ -361,7 +369,7 @@ export class Run implements StepRunnerOwner {
     const replay = this.#replay!;
     const entries: Entry[] = [];
     const ended: Ended[] = [];
-    const hasStimuli = this.#undelivered.length + this.#expired.length > 0 || this.#steps.hasEnded;
+    const hasStimuli = this.#hasStimuli;
     replay.takeFresh(entries);
     if (hasStimuli) await this.#deliver(replay, entries, ended);
     if (replay.cancelledSteps !== undefined) dropCancelled(replay, entries);
@@ -386,7 +394,7 @@ export class Run implements StepRunnerOwner {
       entries,
       paused: replay.paused,
       replies: replay.takeReplies(),
-      spent: ended.flatMap(({ kept }) => kept),
+      spent: spentBy(ended),
       verdict,
     });
     this.#advanced(progress, entries, ended, verdict);
@@ -395,7 +403,8 @@ export class Run implements StepRunnerOwner {
 
   /** Delivers the stored stimuli, then the new outcomes. Adds the latter to `ended`, and the history to `entries`. */
   async #deliver(replay: Replay, entries: Entry[], ended: Ended[]): Promise<void> {
-    await this.#host.plan.replays.acquire();
+    const queued = this.#host.plan.replays.acquire();
+    if (queued !== undefined) await queued;
     try {
       for (const stimulus of this.#undelivered.splice(0)) {
         await replay.deliver(stimulus);
@@ -448,7 +457,7 @@ export class Run implements StepRunnerOwner {
     const ended = this.#steps.takeEnded();
     if (ended.length === 0) return false;
     const outcomes = ended.map(({ outcome }) => outcome);
-    await this.record({ type: "settle", round: this.#round, outcomes, spent: ended.flatMap(({ kept }) => kept) });
+    await this.record({ type: "settle", round: this.#round, outcomes, spent: spentBy(ended) });
     for (const { name } of outcomes) this.#steps.stored(name);
     this.#hasUnread = true;
     return true;
@@ -479,4 +488,11 @@ function tooLarge(entries: readonly Entry[]): HeldError | undefined {
     `its code asks for ${entries.filter((entry) => "asked" in entry).length} steps and waits at once, ` +
       `which take more than the limit of ${VALUE_LENGTH_MAX} characters: ask for them in batches`,
   );
+}
+
+/** The idempotency records that can be deleted once these outcomes are stored. */
+function spentBy(ended: readonly Ended[]): AnsweredId[] {
+  const spent: AnsweredId[] = [];
+  for (const { kept } of ended) for (const id of kept) spent.push(id);
+  return spent;
 }
