@@ -54,6 +54,8 @@ export class PlainRun implements Runtime {
   #queued: Command[] = [];
   readonly #inbox: { readonly type: Topic; readonly n: number }[] = [];
   readonly #unawaited: Set<{ rejectedAt: number; isBug: boolean; isSettled: boolean }> = new Set();
+  /** The first promise of each chain of `then`. */
+  readonly #origins: Map<Promise<unknown>, Promise<unknown>> = new Map();
   #sent = 0;
   #isOver = false;
   /** When steps last began while more was due at that instant. */
@@ -95,18 +97,27 @@ export class PlainRun implements Runtime {
     return () => void this.#unawaited.delete(state);
   }
 
+  derived(promise: Promise<unknown>, source: Promise<unknown>): void {
+    this.#origins.set(promise, this.#originOf(source));
+  }
+
   competing(promises: readonly Promise<unknown>[], how: "race" | "any"): void {
-    const commands = [...this.#open].filter(({ promise }) => promises.includes(promise));
+    const origins = promises.map((promise) => this.#originOf(promise));
+    const commands = [...this.#open].filter(({ promise }) => origins.includes(promise));
     let isDecided = false;
     for (const promise of promises) {
       const settled = (isFulfilled: boolean): void => {
         if (isDecided || (how === "any" && !isFulfilled)) return;
         isDecided = true;
-        const isDirect = how === "race" && commands.some((command) => command.promise === promise);
+        const isDirect = how === "race" && commands.some((command) => command.promise === this.#originOf(promise));
         for (const command of commands) command.takes = isDirect ? false : undefined;
       };
       promise.then(() => settled(true), () => settled(false));
     }
+  }
+
+  #originOf(promise: Promise<unknown>): Promise<unknown> {
+    return this.#origins.get(promise) ?? promise;
   }
 
   #ask(what: Pick<Command, "call" | "topics">, ms: number): Command {

@@ -73,6 +73,8 @@ export interface Runtime {
   receive(topics: readonly Topic[], timeout: number | undefined): Promise<unknown>;
   /** Tells the plain runtime of a promise that nothing awaits, until the result is called. */
   unawaited?(promise: Promise<unknown>): () => void;
+  /** Tells the plain runtime of a promise that `then` has made. */
+  derived?(promise: Promise<unknown>, source: Promise<unknown>): void;
   /** Tells the plain runtime of the promises of a `race` or an `any`. */
   competing?(promises: readonly Promise<unknown>[], how: "race" | "any"): void;
 }
@@ -113,8 +115,12 @@ export function run(program: Program, on: Runtime, scope: Scope = { name: "", id
       on.competing?.(promises, program.is);
       return program.is === "race" ? Promise.race(promises) : Promise.any(promises);
     }
-    case "then":
-      return part(program.body, 0).then((value) => [scope.id, value]);
+    case "then": {
+      const source = part(program.body, 0);
+      const derived = source.then((value) => [scope.id, value]);
+      on.derived?.(derived, source);
+      return derived;
+    }
     default:
       return runStatement(program, on, part);
   }
