@@ -66,7 +66,7 @@ export interface TestProbeOptions<in M extends AnyMessage> {
  *
  * await using system = new ActorSystem();
  * const probe = new TestProbe<Message>(system);
- * await assertRejects(() => probe.receive({ timeout: 10 }), Error, "no message came within 10 ms");
+ * await assertRejects(() => probe.receive({ timeout: 10 }), Error, "no message arrived within 10 ms");
  * ```
  */
 export interface ReceiveOptions {
