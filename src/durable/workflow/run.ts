@@ -6,9 +6,9 @@
 import { ignore } from "../../internal/ignore.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
-import { KEPT_ENTRIES_MIN, RESULT_LENGTH_MAX, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
+import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import type { Entry, Stimulus } from "./commands.ts";
+import { type Entry, ENTRY_LENGTH, lengthOf, type Stimulus } from "./commands.ts";
 import { HeldError, MismatchError } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { never, Replay } from "./replay.ts";
@@ -27,9 +27,6 @@ export interface RunHost extends StepRunnerHost {
 
 /** The history length from which the test store replays the code less often; see `Run.#advanced`. */
 const RERUNS_MIN = 100;
-
-/** The number of new entries from which their length is checked before they are stored. */
-const MANY_ENTRIES = 1_000;
 
 /** The work of this process on one workflow. It lasts while steps are pending, or the workflow is held. */
 export class Run implements StepRunnerOwner {
@@ -480,10 +477,12 @@ function dropCancelled(replay: Replay, entries: Entry[]): void {
 
 /** The error for code that issues more commands at once than one event can hold. */
 function tooLarge(entries: readonly Entry[]): HeldError | undefined {
-  // Results have a limit of their own, and the event needs room for one more.
-  if (entries.length < MANY_ENTRIES || JSON.stringify(entries).length < VALUE_LENGTH_MAX - RESULT_LENGTH_MAX) {
-    return undefined;
+  let length = 0;
+  for (const entry of entries) {
+    length += ENTRY_LENGTH +
+      ("asked" in entry ? entry.asked.name.length : "settled" in entry ? lengthOf(entry.settled) : 0);
   }
+  if (length <= VALUE_LENGTH_MAX) return undefined;
   return new HeldError(
     `its code asks for ${entries.filter((entry) => "asked" in entry).length} steps and waits at once, ` +
       `which take more than the limit of ${VALUE_LENGTH_MAX} characters: ask for them in batches`,
