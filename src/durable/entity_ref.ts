@@ -9,7 +9,7 @@ import type { AnyMessage } from "../message.ts";
 import { MessageRefusedError } from "../message_errors.ts";
 import { textHash } from "./actor/answers.ts";
 import { Delivery } from "./actor/delivery.ts";
-import { encode } from "./actor/storable.ts";
+import { encode, flatCopyOf } from "./actor/storable.ts";
 import type { Routes } from "./host/routes.ts";
 import { typeIn } from "./kind.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "./limits.ts";
@@ -94,6 +94,8 @@ export class KeyedRef {
     let text: string;
     try {
       typeIn(msg);
+      const flat = this.#idempotencyKey === undefined ? flatCopyOf(msg) : undefined;
+      if (flat !== undefined) return flat;
       text = encode(msg, "the message")!;
     } catch (cause) {
       const messageType = String(msg?.type);

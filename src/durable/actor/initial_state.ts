@@ -153,6 +153,18 @@ export class InitialState {
     return watch;
   }
 
+  /**
+   * Watching leaves objects in V8's slow form, and one such object makes `JSON.stringify` half as slow again for a
+   * whole state. Enumerating an object that inherits from them restores the fast form, at a cost that only a large
+   * state repays.
+   */
+  speedUp(state: object): void {
+    for (const path of this.#records) {
+      const record = valueAt(state, path);
+      if (isFields(record)) { for (const name in Object.create(record)) if (name !== undefined) break; }
+    }
+  }
+
   #isDrawn(path: Path): boolean {
     return this.drawn.some((drawn) => isWithin(path, drawn));
   }

@@ -51,6 +51,8 @@ export class LoadedActor {
   #instance: AnyDurable | undefined;
   #isStarted = false;
   #seenParts: SeenParts | undefined;
+  /** The type of the last message that only read the initial state. Watching it again would triple its cost. */
+  #readType: string | undefined;
 
   constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
     const { forgets } = owner;
@@ -77,7 +79,7 @@ export class LoadedActor {
     writer.begin(this.#state, message.type);
     if (!this.#isStarted) this.#start();
     const events: PersistedEvent[] = [];
-    const result = !writer.isStored && this.#kind.watchesNewActors
+    const result = !writer.isStored && this.#kind.watchesNewActors && message.type !== this.#readType
       ? this.#callWatched(message, context, events)
       : this.#call(message, context, events);
     const { whole } = writer;
@@ -136,6 +138,7 @@ export class LoadedActor {
       // A field of the actor may hold a drawn value, and reveal it unnoticed.
       const isRevealed = watch.hasReadDrawn || (this.#seenParts !== undefined && initial.drawn.length > 0);
       if (isRevealed || (watch.hasAssigned && result.kind === "reply")) this.#writer.oweInitialState();
+      else if (result.kind === "reply" && initial.drawn.length === 0) this.#readType = message.type;
       return result;
     } finally {
       watch.end();

@@ -8,7 +8,7 @@ import { LEVELS_MAX } from "../../json_loss.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "./paths.ts";
-import { checkLength, type Fields, isFields, lossError, lossIn, membersOf } from "./storable.ts";
+import { checkLength, type Fields, isFields, isKept, lossError, lossIn, membersOf } from "./storable.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface Links {
@@ -235,10 +235,6 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   const key = Object.keys(array)[array.length];
   // The result of a regular expression has such fields, and means its items.
   return key === "index" && "input" in array ? undefined : key;
-}
-
-function isKept(value: unknown): boolean {
-  return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
 }
 
 /** Walks a state, checks it and finds its links. `lossIn` decides about all but the usual values. */

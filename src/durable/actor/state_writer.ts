@@ -131,10 +131,12 @@ export class StateWriter {
   }
 
   #writeWhole(context: TurnContext, state: object): void {
-    if (this.whole!.text.length <= SMALL_STATE_LENGTH) unshareParts(state);
+    const wasSmall = this.whole!.text.length <= SMALL_STATE_LENGTH;
+    if (wasSmall) unshareParts(state);
     this.#kind.initial.shape(state);
     const whole = encodeChange(state, this.whole!);
     if (whole === undefined) return;
+    if (wasSmall && whole.text.length > SMALL_STATE_LENGTH) this.#kind.initial.speedUp(state);
     context.open("change the state").state = this.#rowOf(state, whole, { isBase: true });
     this.whole = whole;
     this.isStored = true;

@@ -7,6 +7,9 @@
 import { jsonLoss } from "../../json_loss.ts";
 import { VALUE_LENGTH_MAX } from "../limits.ts";
 
+/** Characters of names and strings that stay far below `VALUE_LENGTH_MAX` however they are escaped. */
+const FLAT_LENGTH_MAX = 65_536;
+
 /** An object by its fields. */
 export type Fields = Record<string, unknown>;
 
@@ -59,6 +62,28 @@ export function copyOf<T>(value: T): T {
   const copy = { ...value } as Fields;
   for (const name in copy) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
   return copy as T;
+}
+
+/**
+ * A copy of a plain object that has only short strings, booleans and numbers that JSON keeps; undefined for any other
+ * value. Most messages are such, and their way through JSON would take a quarter of the time of a read.
+ */
+export function flatCopyOf<T extends object>(value: T): T | undefined {
+  if (Object.getPrototypeOf(value) !== Object.prototype || Object.getOwnPropertySymbols(value).length > 0) {
+    return undefined;
+  }
+  const copy = { ...value };
+  let length = 0;
+  for (const name of Object.keys(copy) as (keyof T & string)[]) {
+    if (!isKept(copy[name])) return undefined;
+    length += name.length + (typeof copy[name] === "string" ? copy[name].length : 0);
+  }
+  return length < FLAT_LENGTH_MAX ? copy : undefined;
+}
+
+/** Whether a value is a string, a boolean, or a number that JSON brings back unchanged. */
+export function isKept(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || (Number.isFinite(value) && !Object.is(value, -0));
 }
 
 /**
