@@ -1,6 +1,6 @@
 /**
- * New actors at a steady rate, each of which sets a timer, with the database 25 ms away. The latency of their replies is
- * given in round trips, which are measured through the same relay.
+ * New actors at a steady rate, each of which sets a timer, with the database 25 ms away. The latency of their replies
+ * is given in round trips, which are measured through the same relay.
  *
  * @module
  */

@@ -45,7 +45,7 @@ function compare(engine: EngineRun, plain: PlainRun): void {
   const { end, endedAt, unhandledAt, hasUnhandledBug, hasStuckBranch, cancelledAt } = plain;
   const effects = (all: Iterable<Effect>, before: number): string[] =>
     [...all].filter(({ at }) => at < before).map(({ id, input, at }) => `${id}(${input}) at ${at}`).sort();
-  const assertEffects = (before: number = Infinity): void =>
+  const assertEffects = (before = Infinity): void =>
     assertEquals(effects(served.values(), before), effects(plain.effects, before));
   const assertKind = (...kinds: string[]): void =>
     assert(kinds.includes(kind), `It is ${kind} (${error}), and should be ${kinds.join(" or ")}`);

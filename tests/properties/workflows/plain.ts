@@ -36,10 +36,10 @@ interface Command extends PromiseWithResolvers<unknown> {
 export class PlainRun implements Runtime {
   now: number = START;
   end: End | undefined;
-  endedAt: number = Infinity;
+  endedAt = Infinity as number;
   readonly effects: Effect[] = [];
   /** When the first of the rejections that nothing handles happened. */
-  unhandledAt: number = Infinity;
+  unhandledAt = Infinity as number;
   /** Whether one of them is a bug. */
   hasUnhandledBug = false;
   /** Whether a promise that nothing awaits never settles, or may follow a sleep that was dropped at the end. */
@@ -85,7 +85,7 @@ export class PlainRun implements Runtime {
     return this.sleep(Math.max(0, at - this.now));
   }
 
-  receive(topics: readonly Topic[], timeout: number = Infinity): Promise<unknown> {
+  receive(topics: readonly Topic[], timeout = Infinity as number): Promise<unknown> {
     return this.#ask({ topics }, timeout).promise;
   }
 

@@ -130,8 +130,9 @@ export class PostgresStore implements Store {
 
   /**
    * Streams a consistent snapshot of the store as JSON lines while the store is in use. Both this store and a
-   * `SqliteStore` can import it. The consumer sets the pace. Until the stream ends or is cancelled it keeps a connection
-   * and a transaction, which holds back the server's vacuum, so save it locally before you send it over a slow network.
+   * `SqliteStore` can import it. The consumer sets the pace. Until the stream ends or is cancelled it keeps a
+   * connection and a transaction, which holds back the server's vacuum, so save it locally before you send it over a
+   * slow network.
    *
    * @example
    * ```ts ignore
