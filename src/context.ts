@@ -85,7 +85,7 @@ export interface Context<in M extends AnyMessage> {
    *
    * await using system = new ActorSystem();
    * const loader = system.spawn(() => new Loader());
-   * const given = assertRejects(() => loader.send({ type: "load" }), HandlerAbandonedError, "gave up");
+   * const given = assertRejects(() => loader.send({ type: "load" }), HandlerAbandonedError, "its handler was aborted");
    * await requested.promise;
    * await system.stop(loader); // at once
    * await given;

@@ -17,7 +17,7 @@ import { brand } from "./internal/brand.ts";
  *
  * await using system = new ActorSystem();
  * system.spawn(() => new Idle(), { name: "idle" });
- * assertThrows(() => system.spawn(() => new Idle(), { name: "idle" }), CinemaError, "a living sibling has that name");
+ * assertThrows(() => system.spawn(() => new Idle(), { name: "idle" }), CinemaError, "a running sibling has that name");
  * ```
  */
 export class CinemaError extends Error {

@@ -6,9 +6,9 @@
  */
 
 import { migrateState, type Migration } from "./migration.ts";
-import { fieldsIn, isWithin, type Path, valueAt } from "./paths.ts";
+import { fieldsIn, isWithin, type Path, pathText, valueAt } from "./paths.ts";
 import { decodeFields, encodeSnapshot } from "./state_codec.ts";
-import { type Fields, isFields } from "./storable.ts";
+import { copyOf, type Fields, isFields } from "./storable.ts";
 
 /** A migration that has kept all of a state. */
 export interface Addition {
@@ -21,7 +21,7 @@ export interface Addition {
 
 /** The fields that a migration has added; undefined if it has also changed or removed something. */
 export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
-  if (!includes(after, before)) return undefined;
+  if (firstLoss(before, after, []) !== undefined) return undefined;
   const paths: Path[] = [];
   for (const [path] of fieldsIn(after)) {
     if (valueAt(before, path) === undefined && !paths.some((parent) => isWithin(path, parent))) paths.push(path);
@@ -29,27 +29,53 @@ export function addedPaths(before: Fields, after: Fields): Path[] | undefined {
   return paths;
 }
 
-/** The fields of `state` with the addition made anew; undefined if the migration does more than add to this state. */
+/**
+ * The fields of `state` with the addition made anew; undefined if the migration converts something in this state.
+ *
+ * @throws {Error} If it sets a field to which the events have given another value.
+ */
 export function addAgain(state: object, { migration, index, paths }: Addition): Fields | undefined {
   const encoded = encodeSnapshot(state);
   if (encoded === undefined) return undefined;
-  const withoutAddition = (): Fields => {
-    const fields = decodeFields(encoded.text, encoded.links);
-    for (const path of paths) Reflect.deleteProperty(valueAt(fields, path.slice(0, -1)) ?? {}, path.at(-1)!);
-    return fields;
-  };
+  const before = decodeFields(encoded.text, encoded.links);
+  const given = decodeFields(encoded.text, encoded.links);
+  for (const path of paths) {
+    for (const fields of [before, given]) {
+      Reflect.deleteProperty(valueAt(fields, path.slice(0, -1)) ?? {}, path.at(-1)!);
+    }
+  }
+  const after = attempt(migration, given, index);
+  if (after === undefined) return undefined;
+  const conflict = firstLoss(before, after, []);
+  if (conflict === undefined) return after;
+  // A conversion, such as a change of unit, removes the field or changes it each time. The events need none.
+  const value = valueAt(after, conflict);
+  const twice = valueAt(attempt(migration, copyOf(after), index), conflict);
+  if (value === undefined || JSON.stringify(twice) !== JSON.stringify(value)) return undefined;
+  throw new Error(
+    `migrations[${index}].state sets ${pathText(conflict)} to another value than today's methods do for the old ` +
+      "events: convert those too, with `events` in the same migration",
+  );
+}
+
+/** Undefined if it fails, as one does that converts the items of an array which today's events have made. */
+function attempt(migration: Migration, fields: Fields, index: number): Fields | undefined {
   try {
-    const after = migrateState(migration, withoutAddition(), index);
-    return includes(after, withoutAddition()) ? after : undefined;
+    return migrateState(migration, fields, index);
   } catch {
-    // It converts the items of an array, say, of which there were none at first. Those of the events are new already.
     return undefined;
   }
 }
 
-/** Whether `whole` has all of `part`, and at most some fields more. */
-function includes(whole: unknown, part: unknown): boolean {
-  if (isFields(part)) return isFields(whole) && Object.keys(part).every((name) => includes(whole[name], part[name]));
-  if (!Array.isArray(part)) return whole === part;
-  return Array.isArray(whole) && whole.length === part.length && part.every((item, at) => includes(whole[at], item));
+/** The first value of `before` that `after` does not have. It may have more fields. */
+function firstLoss(before: unknown, after: unknown, path: Path): Path | undefined {
+  const isAlike = Array.isArray(before)
+    ? Array.isArray(after) && after.length === before.length
+    : isFields(before) && isFields(after);
+  if (!isAlike) return before === after ? undefined : path;
+  for (const name of Array.isArray(before) ? before.keys() : Object.keys(before as Fields)) {
+    const loss = firstLoss(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
+    if (loss !== undefined) return loss;
+  }
+  return undefined;
 }

@@ -8,7 +8,7 @@ import { hash } from "../../internal/rendezvous.ts";
 import { AUDITED_LENGTH_MAX } from "../limits.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
-import { differences, pathText } from "./paths.ts";
+import { differences, type Path, pathText } from "./paths.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
 import { copyOf, lossIn } from "./storable.ts";
 
@@ -90,29 +90,36 @@ export class SeenParts {
   }
 }
 
-/** The objects that were seen at the top of a state: in which one, unless in several, and their content at first. */
+/**
+ * The objects that were seen in a state, outside arrays: in which one, unless in several, and their content at first.
+ */
 const parts: WeakMap<object, { state: object | undefined; readonly hash: number }> = new WeakMap();
 
 /**
- * Replaces each object at the top of a state that another state has had, such as a constant, by a copy.
+ * Replaces each object of a state that another state has had, such as a constant, by a copy. It looks at the top of the
+ * state, and into the objects that are new there.
  *
- * @throws {TypeError} If it has changed since, so that one actor would get the data of another.
+ * @throws {TypeError} If such an object has changed since, so that one actor would get the data of another.
  */
-export function unshareParts(state: object): void {
-  for (const name of Object.keys(state)) {
-    const part: unknown = Reflect.get(state, name);
+export function unshareParts(state: object, parent: object = state, path: Path = []): void {
+  for (const name of Object.keys(parent)) {
+    const part: unknown = Reflect.get(parent, name);
     if (typeof part !== "object" || part === null) continue;
     const known = parts.get(part);
-    if (known?.state === state || Object.getOwnPropertyDescriptor(state, name)?.value !== part) continue;
+    if (known?.state === state || Object.getOwnPropertyDescriptor(parent, name)?.value !== part) continue;
     if (lossIn(part) !== undefined) continue;
     const content = hash(JSON.stringify(part));
-    if (known === undefined) parts.set(part, { state, hash: content });
-    else if (known.hash === content) {
+    if (known === undefined) {
+      parts.set(part, { state, hash: content });
+      if (!Array.isArray(part)) unshareParts(state, part, [...path, name]);
+    } else if (known.hash === content) {
       known.state = undefined;
-      Reflect.set(state, name, copyOf(part));
+      Reflect.set(parent, name, copyOf(part));
     } else {
-      const remedy = "assign a copy, such as structuredClone(value)";
-      throw new TypeError(`Cannot store the state: ${name} is an object that actors share and have changed; ${remedy}`);
+      throw new TypeError(
+        `Cannot store the state: ${pathText([...path, name])} is an object that actors share and have changed; ` +
+          "assign a copy, such as structuredClone(value)",
+      );
     }
   }
 }

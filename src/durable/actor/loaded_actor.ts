@@ -93,7 +93,8 @@ export class LoadedActor {
     if (context.turn?.isDeleted) this.#delete(context, events);
     else writer.write(context, this.#state, events);
     this.hasOnlyRead = !hasEffects && events.length === 0 && writer.whole === whole;
-    if (this.#owner.forgets) this.#replaceState(this.#writer.whole ?? encodeSnapshot(this.#state));
+    // A whole state was made equal to its row. It keeps its objects, so that a test sees what they are shared with.
+    if (this.#owner.forgets) this.#replaceState(this.#writer.whole ? undefined : encodeSnapshot(this.#state));
     return result;
   }
 

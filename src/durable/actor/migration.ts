@@ -72,6 +72,24 @@ export function migrateState({ state }: Migration, fields: Fields, index: number
   return decodeFields(text, links);
 }
 
+/**
+ * Throws if a migration has lost a field without looking at it, as when `...rest` is missing. `names` are the fields
+ * that it has removed from `fields`, and that would get their defaults again.
+ */
+export function checkDropped({ state }: Migration, fields: Fields, names: readonly string[], index: number): void {
+  const unread = new Set(names);
+  const traced = copyOf(fields);
+  for (const name of names) {
+    const value = traced[name];
+    Object.defineProperty(traced, name, { get: () => (unread.delete(name), value), set: () => unread.delete(name) });
+  }
+  state!(traced);
+  const lost = [...unread].find((name) => Object.hasOwn(traced, name));
+  if (lost === undefined) return;
+  const remedy = `return the other fields with ...rest, or drop it by name: ({ ${lost}, ...rest }) => rest`;
+  throw new TypeError(`Cannot use the result of migrations[${index}].state: it lacks ${lost}; ${remedy}`);
+}
+
 /** Applies the migration with this index to an event, and checks the result. */
 export function migrateEvent({ events = {} }: Migration, event: MigratedEvent, index: number): MigratedEvent[] {
   const { type, ...fields } = event;

@@ -6,9 +6,9 @@
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import type { EventRow, StateRow } from "../store/turn.ts";
 import { addAgain } from "./additions.ts";
-import { type AnyDurable, stateOf } from "./durable_actor.ts";
+import { type AnyDurable, applyEvent, stateOf } from "./durable_actor.ts";
 import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
-import { type Path, setAt, valueAt } from "./paths.ts";
+import { type Path, pathText, setAt, valueAt } from "./paths.ts";
 import type { Upgraded } from "./releases.ts";
 import { copyOf } from "./storable.ts";
 import { type EncodedState, encodeSnapshot, encodeState, type Notes, notesOf } from "./state_codec.ts";
@@ -97,39 +97,42 @@ export async function recover(
   }
   if (start === undefined || (isRebuilt && isComplete)) start = fromBase(kind, base, own, start);
 
-  const { fields, row, deleted } = start;
-  if (start.renamed !== undefined && !kind.isBuiltIn) {
-    const { from, to } = start.renamed;
-    const text = `The code has dropped it, and "${to}" begins with its default. If that is a rename, add a migration`;
-    source.unreadable(stream, `its field "${from}"`, new Error(`${text}; a state with events also needs a rebuild`));
+  const { fields, row, deleted, renamed } = start;
+  if (renamed !== undefined && !kind.isBuiltIn) {
+    const text = `The code has dropped it, and ${pathText(renamed.to)} begins with its default. If that is a rename, ` +
+      "add a migration; a state with events also needs a rebuild";
+    source.unreadable(stream, `its field ${pathText(renamed.from)}`, new Error(text));
   }
-  let state = kind.initial.stateFrom(fields);
-  let isChanged = start.isChanged || isRebuilt;
   // A new field begins with its default, wherever the snapshot fell. So the replay must leave no trace in it.
   const defaults = start.added.map((path): [Path, unknown] => [path, copyOf(valueAt(fields, path))]);
+  let state = kind.initial.stateFrom(fields);
+  let isChanged = start.isChanged || isRebuilt;
   const since = { events: 0, length: 0 };
   let { seq } = row;
-  let events: readonly EventRow[] = row === last ? loaded.events : await source.store.eventsAfter(stream, seq);
   const additions = [...start.additions];
   const addUpTo = (version: number): void => {
     while (additions.length > 0 && additions[0]!.index < version) {
       const addition = additions.shift()!;
-      const again = since.events === 0 ? undefined : addAgain(state, addition);
+      const again = since.events === 0 ? undefined : held("its state", () => addAgain(state, addition));
       if (again !== undefined) [state, isChanged] = [kind.initial.stateFrom(again), true];
     }
   };
-  for (;;) {
-    for (const event of events) {
-      addUpTo(event.version);
-      replay(kind, state, event);
-      since.events++;
-      since.length += event.text.length;
-      seq = event.seq;
+  const history = { store: source.store, stream, after: seq, firstPage: row === last ? loaded.events : undefined };
+  await forEachEvent(history, (event) => {
+    addUpTo(event.version);
+    try {
+      kind.replay(state, event);
+    } catch (cause) {
+      throw new HeldBy(nameOf(event), cause);
     }
-    if (isLastPage(events)) break;
-    events = await source.store.eventsAfter(stream, seq);
-  }
+    since.events++;
+    since.length += event.text.length;
+    seq = event.seq;
+  });
   addUpTo(Infinity);
+  if (since.events > 0 && !kind.isBuiltIn && hasNaN(state)) {
+    await checkEventFields(kind, kind.initial.stateFrom(kind.releases.upgrade(row, start.notes, own).fields), history);
+  }
 
   let upgrade: StoredState["upgrade"];
   let isLoose = start.notes.isLoose;
@@ -163,18 +166,68 @@ function fromBase(kind: HostedKind, base: StateRow, own: object, latest: Start |
     const value = valueAt(latest?.fields, path);
     if (value !== undefined) setAt(own, path, value);
   }
-  try {
-    const notes = notesOf(base);
-    return { ...kind.releases.upgrade(base, notes, own), row: base, notes, added: [] };
-  } catch (cause) {
-    throw new HeldBy("its state", cause);
-  }
+  const notes = notesOf(base);
+  return { ...held("its state", () => kind.releases.upgrade(base, notes, own)), row: base, notes, added: [] };
 }
 
-function replay(kind: HostedKind, state: object, event: EventRow): void {
+/** The events of an actor after one of its whole states. */
+interface History {
+  readonly store: ShardStore;
+  readonly stream: string;
+  readonly after: number;
+  /** If it was read already. */
+  readonly firstPage: readonly EventRow[] | undefined;
+}
+
+async function forEachEvent(
+  { store, stream, after, firstPage }: History,
+  act: (event: EventRow) => void,
+): Promise<void> {
+  let page = firstPage ?? await store.eventsAfter(stream, after);
+  for (; !isLastPage(page); page = await store.eventsAfter(stream, page.at(-1)!.seq)) page.forEach(act);
+  page.forEach(act);
+}
+
+/**
+ * Replays the events once more, and throws at the first one that makes a number NaN because it lacks a field: the code
+ * has renamed that field, or added it. A NaN for any other reason is what the actor had before, and is left alone.
+ */
+async function checkEventFields(kind: HostedKind, state: object, history: History): Promise<void> {
+  const lacking: string[] = [];
+  const get = (base: object, name: string | symbol): unknown => {
+    if (typeof name === "string" && !(name in base)) lacking.push(name);
+    return Reflect.get(base, name);
+  };
+  // deno-lint-ignore cinema/plain-language -- Nothing else sees a read of an absent field, and this state is discarded.
+  const watcher = new Proxy({}, { get });
+  let isSettled = false;
+  await forEachEvent(history, (event) => {
+    if (isSettled) return;
+    for (const { type, ...fields } of kind.readEvent(event)) {
+      applyEvent(state, type, Object.setPrototypeOf(fields, watcher));
+    }
+    const [name] = lacking.splice(0);
+    isSettled = hasNaN(state);
+    if (!isSettled || name === undefined) return;
+    const remedy = "convert it with an `events` migration, or give the field a default in its method";
+    throw new HeldBy(nameOf(event), new Error(`It has no field ${name}, so a number becomes NaN: ${remedy}`));
+  });
+}
+
+function hasNaN(value: unknown, seen: Set<object> = new Set()): boolean {
+  if (typeof value !== "object" || value === null) return Number.isNaN(value);
+  if (seen.size === seen.add(value).size) return false;
+  return (Array.isArray(value) ? value : Object.values(value)).some((part) => hasNaN(part, seen));
+}
+
+function nameOf({ seq, name }: EventRow): string {
+  return `event ${seq} ("${name}")`;
+}
+
+function held<T>(what: string, read: () => T): T {
   try {
-    kind.replay(state, event);
+    return read();
   } catch (cause) {
-    throw new HeldBy(`event ${event.seq} ("${event.name}")`, cause);
+    throw new HeldBy(what, cause);
   }
 }

@@ -9,7 +9,7 @@ import type { ReleaseRow, ReleaseStore } from "../store/store.ts";
 import type { StateRow } from "../store/turn.ts";
 import { addedPaths, type Addition } from "./additions.ts";
 import type { InitialState } from "./initial_state.ts";
-import { checkVersion, migrateState, type Migration } from "./migration.ts";
+import { checkDropped, checkVersion, migrateState, type Migration } from "./migration.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "./paths.ts";
 import { copyOf, type Fields, isFields } from "./storable.ts";
 import { decodeFields, type Notes } from "./state_codec.ts";
@@ -35,8 +35,8 @@ export interface Upgraded {
   readonly added: readonly Path[];
   /** The migrations that have only added to it, oldest first. */
   readonly additions: readonly Addition[];
-  /** A field that the code has dropped and a new one of the same type, although there was no migration. */
-  readonly renamed?: { readonly from: string; readonly to: string } | undefined;
+  /** A field that the code has dropped and no migration has removed, and a field that has got its default. */
+  readonly renamed?: { readonly from: Path; readonly to: Path } | undefined;
 }
 
 /** Follows a field through a migration. No stored value equals it. */
@@ -109,7 +109,7 @@ export class Releases {
     let { version } = row;
     let isMigrated = false;
     let isChanged = false;
-    let renamed: Upgraded["renamed"];
+    let defaulted: Path | undefined;
     for (const release of this.#after(writer, version)) {
       for (; version < release.version; version++) {
         const migration = this.#migrations[version]!;
@@ -120,6 +120,8 @@ export class Releases {
         const before = copyOf(fields);
         fields = migrateState(migration, fields, version);
         isMigrated = true;
+        const reset = Object.keys(before).filter((name) => !Object.hasOwn(fields, name) && Object.hasOwn(own, name));
+        if (reset.length > 0) checkDropped(migration, before, reset, version);
         // Today's events keep only today's fields up to date, and the migration may read the others.
         const paths = dropped.length === 0 ? addedPaths(before, fields) : undefined;
         if (paths !== undefined) additions.push({ index: version, migration, paths });
@@ -127,13 +129,16 @@ export class Releases {
       for (const path of addDefaults(fields, release, { own, deleted, isLatest: version === this.#running.version })) {
         isChanged = true;
         if (writer !== undefined && !notes.isLoose && isInRecord(path, writer)) added.push(path);
-        if (row.version < this.#running.version || path.length > 1 || !Object.hasOwn(own, path[0]!)) continue;
-        const from = dropped.find((name) => typeOf(fields[name]) === typeOf(valueAt(fields, path)));
-        if (from !== undefined) renamed ??= { from, to: `${path[0]}` };
+        if (valueAt(own, path) !== undefined) defaulted ??= path;
       }
     }
     isChanged ||= isMigrated && JSON.stringify(fields) !== row.text;
-    return { fields, deleted, added, additions, isChanged, renamed };
+    const known = writer === undefined
+      ? dropped.map((name) => [name])
+      : [...fieldsIn(writer.defaults)].map(([path]) => path);
+    const from = defaulted &&
+      known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);
+    return { fields, deleted, added, additions, isChanged, renamed: from && { from, to: defaulted! } };
   }
 
   async #record(store: ReleaseStore): Promise<void> {

@@ -452,6 +452,53 @@ test("a migration that converts items is not applied to those that today's event
   assertEquals(await world.run(read, 1, { migrations: [{ state }] }), [{ price: 100 }, { price: 100 }]);
 });
 
+test("a migration that sets a field of items otherwise than today's events do holds the actor", async (world) => {
+  await world.run(actorWith(() => new Basket(), fill), 2);
+  class Dollars extends Basket {
+    override counted(fields?: any): void {
+      this.items.push({ currency: fields.currency ?? "USD" });
+    }
+  }
+  const state = ({ items }: any) => ({ items: items.map((item: any) => ({ ...item, currency: "EUR" })) });
+  const read = actorWith(() => new Dollars(), ({ items }) => items[1].currency);
+  await assertRejects(() => world.live(read, send, { migrations: [{ state }] }), ActorHeldError, "items[0].currency");
+  const events = { counted: () => ({ type: "counted", currency: "EUR" }) };
+  assertEquals(await world.run(read, 1, { migrations: [{ state, events }] }), "EUR");
+});
+
+test("an event that lacks a field and so makes NaN holds the actor; another NaN is left alone", async (world) => {
+  const making = (counted: (fields: any) => number) =>
+    actorWith(() =>
+      new (class extends Tally {
+        override counted(fields?: any): void {
+          this.n += counted(fields);
+        }
+      })(), (state) => `${state.n}`);
+  await world.run(actorWith(() => new Tally(), count), 2);
+  await assertRejects(() => world.live(making(({ by }) => by), send), ActorHeldError, "has no field by");
+  assertEquals(await world.run(making(() => 0 / 0)), "NaN");
+});
+
+test("a migration that forgets the other fields holds the actor; one that drops a field by name resets it", async (world) => {
+  const make = actorWith(() => ({ a: 0, b: 0 }), (state) => [++state.a, ++state.b]);
+  await world.run(make);
+  const forgetting = [{ state: ({ a }: any) => ({ a: a * 10 }) }];
+  await assertRejects(() => world.live(make, send, { migrations: forgetting }), ActorHeldError, "it lacks b");
+  assertEquals(await world.run(make, 1, { migrations: [{ state: ({ b: _, ...rest }: any) => rest }] }), [2, 1]);
+});
+
+test("a constant within a new object is not shared either", async (world) => {
+  const empty = { items: [] };
+  const make = actorWith(
+    () => ({}),
+    (state) => state.cart?.items.push("tea") ?? (state.cart = { ...empty }).items.length,
+  );
+  await world.live(make, async (entities) => {
+    assertEquals([await send(entities, "a"), await send(entities, "a")], [0, 1]);
+    assertStringIncludes(await send(entities, "b").catch(({ cause }) => cause.message), "cart.items is an object that");
+  });
+});
+
 test("a converter that changes an event and forgets to return it holds the actor", async (world) => {
   const make = actorWith(() => new Tally(), count);
   await world.run(make);
@@ -463,7 +510,7 @@ test("a rename without a migration is reported, and a withdrawn default of anoth
   await world.run(actorWith(() => ({ euros: 0 }), (state) => ++state.euros));
   await world.run(actorWith(() => ({ euros: 0, tags: "" }), () => {}), 0);
   assertEquals(await world.run(actorWith(() => ({ cents: 0, tags: [] }), (state) => state.tags)), []);
-  assertStringIncludes(world.failures.join(), 'its field "euros": The code has dropped it, and "cents" begins');
+  assertStringIncludes(world.failures.join(), "its field euros: The code has dropped it, and tags begins");
 });
 
 test("events of format 1 keep counting in a field that their base state lacks", async (world) => {
