@@ -406,7 +406,8 @@ export class Entities implements AsyncDisposable {
    *
    * @throws {RangeError} If the timeout is not a number >= 0.
    */
-  close({ timeout = 0 }: CloseOptions = {}): Promise<void> {
+  close(options: CloseOptions = {}): Promise<void> {
+    const { timeout = 0 } = options;
     checkNumber("timeout", timeout, { orInfinity: true });
     return this.#closing ??= this.#close(timeout);
   }
