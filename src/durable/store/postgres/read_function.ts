@@ -64,16 +64,21 @@ interface Read {
   readonly request: string;
   /** Selects the small columns of each row as a JSON array, and then its one text that may be large. */
   readonly query: string;
-  /** Which rows `q` count towards the length of a page, if not all. They come last. */
+  /** Which rows `q` count towards the length of a page, if the answer is one. They come last. */
   readonly paged?: string;
+}
+
+/** A JSON array of values that are JSON and never null. It takes half the time of `json_build_array`. */
+function array(values: string): string {
+  return `concat('[', ${values.replaceAll(", ", ", ',', ")}, ']')`;
 }
 
 /** A page of ordered rows. */
 function page(fields: string, from: string, order: string, text = "text"): string {
-  return `select json_build_array(${fields}), ${text} from ${from} order by ${order} limit ${PAGE_ROWS}`;
+  return `select ${array(fields)}, ${text} from ${from} order by ${order} limit ${PAGE_ROWS}`;
 }
 
-const EVENT = "seq, id, version, name, at";
+const EVENT = "seq, id, version, to_json(name), at";
 
 /** The reads, cheapest first. */
 const READS: Readonly<Record<ReadName, Read>> = {
@@ -115,19 +120,18 @@ const READS: Readonly<Record<ReadName, Read>> = {
   releases: {
     request: "kind text",
     query: "select json_build_array(id, version), text from cinema.release where kind = r.kind order by version, n, id",
-    paged: "false",
   },
   actor: {
     request: "stream text",
-    query: `select json_build_array('state', seq, version, missing), text, false as is_event from cinema.state
+    query: `select ${array(`'"state"', seq, version, to_json(missing)`)}, text, false as is_event from cinema.state
         where stream = r.stream
-      union all select json_build_array('snapshot', seq, version, missing), text, false from cinema.snapshot
+      union all select ${array(`'"snapshot"', seq, version, to_json(missing)`)}, text, false from cinema.snapshot
         where stream = r.stream
-      union all (select json_build_array('timer', name, due_at, version, tries), text, false from cinema.timer
-        where stream = r.stream order by name)
+      union all (select ${array(`'"timer"', to_json(name), due_at, version, tries`)}, text, false
+        from cinema.timer where stream = r.stream order by name)
       union all (${
       page(
-        `'event', ${EVENT}`,
+        `'"event"', ${EVENT}`,
         `cinema.event where stream = r.stream and seq > coalesce((select seq from cinema.snapshot
           where stream = r.stream), (select seq from cinema.state where stream = r.stream), 0)`,
         "seq",
@@ -139,34 +143,38 @@ const READS: Readonly<Record<ReadName, Read>> = {
   events: {
     request: "stream text, seq bigint",
     query: page(EVENT, "cinema.event where stream = r.stream and seq > r.seq", "seq"),
+    paged: "true",
   },
   dueTimers: {
     request: "shard text, now bigint, due_at bigint, stream text, name text",
     query: page(
-      "stream, name, due_at, version, tries",
+      "to_json(stream), to_json(name), due_at, version, tries",
       `cinema.timer where shard = r.shard and due_at <= r.now
         and (due_at, stream, name) > (r.due_at, r.stream, r.name)`,
       "due_at, stream, name",
     ),
+    paged: "true",
   },
   tells: {
     request: "shard text, position bigint, n int",
     query: page(
-      "position, n, target, at, version, tries",
+      "position, n, to_json(target), at, version, tries",
       "cinema.tell where shard = r.shard and (position, n) > (r.position, r.n)",
       "position, n",
     ),
+    paged: "true",
   },
   // A condition on the column `kind` would let the planner use the index over all shards.
   runs: {
     request: "shard text, kind text, status text, started_at bigint, stream text",
     query: page(
-      "stream, started_at",
+      "to_json(stream), started_at",
       `cinema.run where shard = r.shard and status = r.status and ended_at is null
         and starts_with(stream, r.kind || '/') and (started_at, stream) > (r.started_at, r.stream)`,
       "started_at, stream",
       "error",
     ),
+    paged: "true",
   },
   streams: {
     request: "first text, next text, beyond text, count int",
@@ -177,7 +185,8 @@ const READS: Readonly<Record<ReadName, Read>> = {
   },
   history: {
     request: "shard text, id bigint",
-    query: page(`stream, ${EVENT}`, "cinema.event where shard = r.shard and id > r.id", "id"),
+    query: page(`to_json(stream), ${EVENT}`, "cinema.event where shard = r.shard and id > r.id", "id"),
+    paged: "true",
   },
 };
 
@@ -199,18 +208,41 @@ function before(size: string, paged: string): string {
             over (rows between unbounded preceding and 1 preceding), 0)`;
 }
 
-/** Answers the requests of one sort. A `for` loop would fetch dozens of answers ahead, however large. */
-function loopOf([name, { request, query, paged = "true" }]: readonly [string, Read]): string {
-  return `  if requests ? '${name}' then
-    open answers no scroll for select r.request, answer.fields, answer.content
-      from jsonb_to_recordset(requests -> '${name}') as r(request int, ${request}),
-      lateral (select json_agg(fields)::text as fields, string_agg(content, chr(${SEPARATOR.charCodeAt(0)})) as content
-        from (select *, ${before("length", paged)} as characters_before
+/** Texts of at most so many bytes cannot fill a page. */
+const SHORT_BYTES = Math.floor(PAGE_LENGTH / PAGE_ROWS);
+
+/** Joins the rows `q` into the two columns of an answer. */
+function joined(content: string): string {
+  return `concat('[', string_agg(fields::text, ','), ']') as fields,
+        string_agg(${content}, chr(${SEPARATOR.charCodeAt(0)})) as content`;
+}
+
+/** Answers the request `again`, if there is one, with a page that ends where its texts fill it. */
+function measured({ request, query, paged }: Read): string {
+  if (paged === undefined) return "";
+  return `if again is not null then
+        select ${joined("content")} into fields, content from jsonb_to_record(again) as r(${request}),
+        lateral (select *, ${before("length", paged)} as characters_before
           from (select *, ${before("octet_length", paged)} as bytes_before from (${query}) as q(fields, content)) as q
           where bytes_before < ${PAGE_BYTES}) as q
-        where characters_before < ${PAGE_LENGTH} having count(*) > 0) as answer;
+        where characters_before < ${PAGE_LENGTH};
+      end if;`;
+}
+
+/**
+ * Answers the requests of one sort. A `for` loop would fetch dozens of answers ahead, however large. Measuring a page
+ * doubles its cost, so it is first read without its long texts, and again only if it has any.
+ */
+function loopOf([name, read]: readonly [string, Read]): string {
+  const { request, query, paged } = read;
+  const isLong = paged === undefined ? "false" : `${paged} and octet_length(content) > ${SHORT_BYTES}`;
+  return `  if requests ? '${name}' then
+    open answers no scroll for select r.request, answer.fields, answer.content, case when is_long then to_jsonb(r) end
+      from jsonb_to_recordset(requests -> '${name}') as r(request int, ${request}),
+      lateral (select ${joined(`case when ${isLong} then '' else content end`)}, bool_or(${isLong}) as is_long
+        from (${query}) as q(fields, content) having count(*) > 0) as answer;
     loop
-      fetch answers into request, fields, content;
+      fetch answers into request, fields, content, again;
       exit when not found;
       if bytes >= ${REPLY_BYTES} then
         fields := null; content := null;
@@ -218,6 +250,7 @@ function loopOf([name, { request, query, paged = "true" }]: readonly [string, Re
         close answers;
         return;
       end if;
+      ${measured(read)}
       bytes := bytes + octet_length(fields) + octet_length(content);
       return next;
     end loop;
@@ -235,6 +268,7 @@ as $read$
 #variable_conflict use_column
 declare
   answers refcursor;
+  again jsonb;
   bytes bigint := 0;
 begin
   -- A replica may lag, and what is read from it would be written back as the latest state.
