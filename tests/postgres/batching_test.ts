@@ -122,6 +122,31 @@ Deno.test("Large actors that are read at once arrive in several bounded replies"
     assertLessOrEqual(statements, 4);
   }));
 
+Deno.test("Every sort of page is whole with a long text in it, and ends where its texts fill it", () =>
+  inStore(async ({ engine, run, schema }) => {
+    const lengths = [5, 2_000, PAGE_LENGTH / 2, 5, PAGE_LENGTH / 2];
+    const name = 'a", \\b';
+    const from = `from (select n, repeat('é', length) as text, '${name}' as name
+      from unnest(array[${lengths}, 5]) with ordinality as l(length, n)) as l`;
+    await run(`insert into "${schema}".event select 'k/0', n, 'k/' || name, n, 0, name, 0, text ${from};
+      insert into "${schema}".timer select 'k/0', 'k/t' || n, name, n, text ${from};
+      insert into "${schema}".tell select 'k/0', n, 0, name, text ${from};
+      insert into "${schema}".run select 'k/' || name || n, 'k/0', 'k', 'held', '0', n, null, text ${from}`);
+    const shard = engine.shard("k", 0);
+    const pages = await Promise.all([
+      shard.load(`k/${name}`).then(({ events }) => events),
+      shard.eventsAfter(`k/${name}`, 0),
+      shard.history("k", 0).then(({ events }) => events),
+      shard.dueTimers(9, undefined),
+      shard.tells(undefined),
+      shard.runs("k", "held", undefined),
+    ]);
+    for (const page of pages) {
+      assertEquals(page.map(({ text }) => text.length), lengths);
+      assert(Object.values(page[0]!).some((field) => `${field}`.includes(name)));
+    }
+  }));
+
 Deno.test("An idempotency key with half of a surrogate pair finds its answer", () =>
   inStore(async ({ engine }) => {
     const { shard, claim, stream } = (await taken(engine, 1))[0]!;
