@@ -47,6 +47,8 @@ export class Batcher<Item, Result> {
   readonly #waiting: Queue<Call<Item, Result>> = new Queue();
   #running = 0;
   #isGathering = false;
+  /** Whether the latest batch had a single item. */
+  #wasAlone = false;
   /** When the latest batch began, and how long the last one to end took. */
   #startedAt = 0;
   #tookMs = 0;
@@ -88,10 +90,12 @@ export class Batcher<Item, Result> {
     const { act, clock } = this.#options;
     // Callers that were answered together usually come back together, so a brief wait saves every second round trip.
     this.#isGathering = true;
-    for (let yields = 0; yields < MACROTASKS_MAX && this.#waiting.length < expected; yields++) await clock.yield();
+    const most = this.#wasAlone ? 1 : MACROTASKS_MAX;
+    for (let yields = 0; yields < most && this.#waiting.length < expected; yields++) await clock.yield();
     this.#isGathering = false;
     const startedAt = this.#startedAt = clock.now();
     const calls = this.#next();
+    this.#wasAlone = calls.length === 1;
     const acting = act(calls);
     this.#start(0);
     try {

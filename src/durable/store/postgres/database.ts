@@ -165,7 +165,7 @@ export class Database {
 
   /** Detaches from the client without closing it. */
   leave(): void {
-    this.#options.client.leave();
+    this.#pool.leave();
   }
 
   async #retry(

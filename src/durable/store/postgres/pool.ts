@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../../clock.ts";
+import { Deadline, Deadlines } from "../../../internal/deadlines.ts";
 import { ignore } from "../../../internal/ignore.ts";
 import type { Client, Connection, Parameter, Row } from "./client.ts";
 import { connectFaultOf, type Fault, faultOf, isOutage } from "./store_error.ts";
@@ -39,11 +40,13 @@ export class Pool {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
+  readonly #deadlines: Deadlines;
 
   constructor(client: Client, clock: Clock, timeoutMs: number) {
     this.#client = client;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
+    this.#deadlines = new Deadlines(clock);
     this.silenceMs = timeoutMs * SILENCE;
   }
 
@@ -79,13 +82,33 @@ export class Pool {
     return answer;
   }
 
-  async #within<T>(ms: number, promise: Promise<T>, what: string): Promise<T> {
-    const late = Promise.withResolvers<never>();
-    const timer = this.#clock.schedule(ms, () => late.reject(new Error(`${what} within ${Math.round(ms)} ms`)));
-    try {
-      return await Promise.race([promise, late.promise]);
-    } finally {
-      timer.cancel();
-    }
+  /** Detaches from the client without closing it. */
+  leave(): void {
+    this.#deadlines.close();
+    this.#client.leave();
+  }
+
+  #within<T>(ms: number, promise: Promise<T>, what: string): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const limit = new TimeLimit(ms, () => reject(new Error(`${what} within ${Math.round(ms)} ms`)));
+      this.#deadlines.add(limit);
+      promise.then((value) => (limit.end(), resolve(value)), (error) => (limit.end(), reject(error)));
+    });
+  }
+}
+
+/** The time limit of a connect or a statement. A timer for each would take a tenth of the time of a statement. */
+class TimeLimit extends Deadline {
+  isDone = false;
+  readonly expire: () => void;
+
+  constructor(ms: number, expire: () => void) {
+    super(ms);
+    this.expire = expire;
+  }
+
+  end(): void {
+    this.isDone = true;
+    this.freshIn?.remove(this);
   }
 }
