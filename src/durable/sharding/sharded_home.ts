@@ -119,7 +119,8 @@ export class ShardedHome implements EntitiesHome {
       this.#projections.delete(projection);
       plan.closed();
     };
-    const projection = new ShardedProjection({ ...plan, closed }, this.#stored!.store, this.#context.clock);
+    const { clock, emit } = this.#context;
+    const projection = new ShardedProjection({ ...plan, closed }, this.#stored!.store, clock, emit);
     this.#projections.add(projection);
     const { own } = this.#kind(plan.kind);
     for (const index of own.open) {

@@ -5,9 +5,12 @@
 
 import type { Clock } from "../../clock.ts";
 import { type Backoff, backoffMs } from "../../internal/backoff.ts";
-import { Delay } from "../../internal/delay.ts";
+import { Delay, waitAtMost } from "../../internal/delay.ts";
+import { STOP_TIMEOUT_MS } from "../../limits.ts";
+import type { DurableEvent } from "../events.ts";
 import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";
 import type { Shard } from "../host/shard.ts";
+import { RETRY } from "../limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 
 /** The pauses between two looks at the cursor of a shard that is not on this node. */
@@ -21,12 +24,16 @@ export class ShardedProjection implements Projection {
   /** The parts that run or are stopping, with the indexes of their shards. */
   readonly #parts: Map<RunningProjection, number> = new Map();
   readonly #pauses: Set<Delay> = new Set();
+  readonly #registered: Promise<void>;
   #isClosed = false;
+  /** Whether closing is over. The projection may have been retired since, so nothing more is stored. */
+  #hasEnded = false;
 
-  constructor(plan: ProjectionPlan, store: SharedStore, clock: Clock) {
+  constructor(plan: ProjectionPlan, store: SharedStore, clock: Clock, emit: (event: DurableEvent) => void) {
     this.#store = store;
     this.#clock = clock;
     this.#plan = plan;
+    this.#registered = this.#register(emit);
   }
 
   get name(): string {
@@ -54,7 +61,7 @@ export class ShardedProjection implements Projection {
 
   /** Waits for all shards, also those that are on other nodes or have no owner yet. */
   async caughtUp(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#store.shards }, (_, index) => this.#caughtUpIn(index)));
+    await Promise.all([this.#registered, ...this.#indexes.map((index) => this.#caughtUpIn(index))]);
   }
 
   skip(id: number): boolean {
@@ -65,9 +72,32 @@ export class ShardedProjection implements Projection {
     const wasClosed = this.#isClosed;
     this.#isClosed = true;
     for (const pause of this.#pauses) pause.end();
-    await Promise.all([...this.#parts.keys()].map((part) => part[Symbol.asyncDispose]()));
+    const stopped = [...this.#parts.keys()].map((part) => part[Symbol.asyncDispose]());
+    await Promise.all([...stopped, waitAtMost(this.#clock, STOP_TIMEOUT_MS, this.#registered)]);
+    this.#hasEnded = true;
     // By a second call, the name may belong to another projection.
     if (!wasClosed) this.#plan.closed();
+  }
+
+  get #indexes(): readonly number[] {
+    return Array.from({ length: this.#store.shards }, (_, index) => index);
+  }
+
+  /** Gives every shard a cursor, open or not, because a shard keeps events only for projections that have one there. */
+  async #register(emit: (event: DurableEvent) => void): Promise<void> {
+    const { name, kind, start } = this.#plan;
+    const storeCursors = async (): Promise<void> => {
+      if (this.#hasEnded) return;
+      await Promise.all(this.#indexes.map((index) => this.#store.shard(kind, index).moveCursor(name, 0)));
+    };
+    for (let failures = 1; !this.#isClosed; failures++) {
+      try {
+        return await start.begin(storeCursors);
+      } catch (error) {
+        emit({ kind: "projection-failed", name, id: 0, error });
+        await this.#pause(backoffMs(failures, RETRY));
+      }
+    }
   }
 
   /** Follows a shard wherever it moves. The progress of another node shows in the cursor that it stores. */

@@ -1,0 +1,32 @@
+import { assertEquals } from "@std/assert";
+import { systemClock } from "@cinema/cinema";
+import type { ManualClock } from "../../src/testing/mod.ts";
+import { add, Balance, Kept, live } from "../src/durable/accounts.ts";
+import { inStore } from "./clients.ts";
+
+const KEYS = ["ada", "bob", "cy", "dan"];
+
+for (const isAwaited of [true, false]) {
+  Deno.test(`Shards that a projection has never seen open keep their events for it (caught up: ${isAwaited})`, () =>
+    inStore(async ({ store }) => {
+      const clock = systemClock as ManualClock;
+      await live(store, async (entities) => {
+        await using projection = entities.project("table", Kept, Balance, () => {});
+        if (isAwaited) await projection.caughtUp();
+      }, clock);
+      await live(store, async (entities) => {
+        for (const key of KEYS) await entities.at(Kept, key).send(add(1));
+        for (const key of KEYS) await entities.at(Kept, key).send({ type: "close", to: "heir" });
+      }, clock);
+      assertEquals((await store.compact()).heldBackBy, ["table"]);
+      await live(store, async (entities) => {
+        const keys: string[] = [];
+        await using projection = entities.project("table", Kept, Balance, (events) => {
+          for (const { key, event } of events) if (event.type === "~deleted") keys.push(key);
+        });
+        await Promise.all(KEYS.map((key) => entities.at(Kept, key).send({ type: "list" })));
+        await projection.caughtUp();
+        assertEquals(keys.sort(), KEYS);
+      }, clock);
+    }, { shards: 4 }));
+}
