@@ -5,7 +5,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities, type Store } from "@cinema/cinema/durable";
 import { durableStoresOf } from "../../src/durable/inspection.ts";
 import { trip, Trips } from "../src/durable/fixtures/actors.ts";
-import { inStore } from "./clients.ts";
+import { inStore, pgPool } from "./clients.ts";
 
 /** Hosts the trips until the process counts as many under way as expected. */
 async function live(store: Store, underWay: number, act: (entities: Entities) => Promise<unknown>): Promise<void> {
@@ -44,3 +44,8 @@ Deno.test("Rows of workflows that a node of format 1 has left missing or outdate
     );
     assertEquals(await runs(), before);
   }, { shards: 4 }));
+
+Deno.test("Workflows run on a server with array_nulls = off", () =>
+  inStore(({ store }) => live(store, 1, (entities) => entities.at(Trips, "a").start("a")), {
+    client: (url) => pgPool(url, { options: "-c array_nulls=off" }),
+  }));

@@ -7,7 +7,7 @@ import type { Batch, Writes } from "../batch.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
 import { elementOf } from "./arrays.ts";
-import { columnsOf, type ListName, LISTS } from "./commit_function.ts";
+import { columnsOf, type ListName, LISTS, NO_TIME } from "./commit_function.ts";
 
 /** Later timers are stored with this time, 285,000 years from now, because theirs may not fit into a `bigint`. */
 const DUE_AT_MAX = Number.MAX_SAFE_INTEGER;
@@ -28,7 +28,7 @@ export interface CommitArguments {
 /** The arguments of the function for these shards. */
 export function argumentsOf(commits: readonly ShardCommit[]): CommitArguments {
   const rows = new Rows();
-  for (const { shard, claim: { epoch, id, timeline = null }, batch } of commits) {
+  for (const { shard, claim: { epoch, id, timeline = "" }, batch } of commits) {
     rows.part++;
     rows.add("claims", shard, epoch, id, batch.before, batch.turns, timeline);
     for (const { shard: sender, position, n } of batch.handled) rows.add("handled", sender ?? shard, position, n);
@@ -55,7 +55,7 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
     rows.add("events", shard, id, stream, seq, version, name, text, at);
   }
   if (writes.run !== undefined) {
-    const { status, version, startedAt = null, endedAt = null, text } = writes.run;
+    const { status, version, startedAt = NO_TIME, endedAt = NO_TIME, text } = writes.run;
     rows.add("runs", shard, stream, status, version, startedAt, endedAt, text);
   }
   for (const { id, content, answer, at, until } of answered.values()) {
@@ -77,7 +77,7 @@ class Rows {
   /** The number of the shard whose rows are being added. */
   part = 0;
 
-  add(list: ListName, ...values: (string | number | null)[]): void {
+  add(list: ListName, ...values: (string | number)[]): void {
     values.push(this.part);
     const types = typesOf(list);
     const columns = this.#columns[list];
@@ -86,7 +86,7 @@ class Rows {
       return;
     }
     for (let at = 0; at < values.length; at++) {
-      const value = values[at] ?? null;
+      const value = values[at]!;
       columns[at] += types[at] === "json" ? `\n${value}` : `,${elementOf(value)}`;
     }
   }

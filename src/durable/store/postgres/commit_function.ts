@@ -5,6 +5,9 @@
 
 import { DURABLY, FIXED_PLANS, TIMELINE } from "./sql.ts";
 
+/** Stands for a time of a workflow that is to be looked up in its journal. */
+export const NO_TIME = -1;
+
 /** Why a shard's part was not stored: its claim no longer holds. */
 export const FENCED = "ZC001";
 /** Why a shard's part was not stored: a message or idempotency key was already handled. */
@@ -163,7 +166,7 @@ begin
   with claimed as (update cinema.shard as s set position = s.position + r.turns, indexed = s.indexed + r.turns
     from ${allRows("claims")}
     where s.shard = any (array[r.shard]) and s.epoch = r.epoch and s.claim = r.claim and s.position = r.position
-      and coalesce(r.timeline = this_timeline, true) returning r.part)
+      and r.timeline in (this_timeline, '') returning r.part)
   select coalesce(array_agg(part), '{}') into held from claimed;
   if cardinality(held) < high then
     for left_out in select unnest(claims_part) except select unnest(held) loop
@@ -217,9 +220,11 @@ begin
       end if;
       if runs_stream is not null then
         insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
-          coalesce(started_at, (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
+          coalesce(nullif(started_at, ${NO_TIME}),
+            (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
           case when status in ('done', 'undone') then
-            coalesce(ended_at, (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
+            coalesce(nullif(ended_at, ${NO_TIME}),
+              (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
           end, error from ${rows("runs")}
           on conflict (stream) do update
           set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error;
