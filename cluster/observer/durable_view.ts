@@ -25,6 +25,7 @@ const TROUBLES = [
   "held",
   "shard-lost",
   "store-silent",
+  "changes-lost",
   "strangers",
   "closed",
 ] as const;
@@ -134,6 +135,8 @@ function troubleOf(
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.error.message };
     case "shard-lost":
       return { kind, about: idText(`/${event.entity}`), error: `shard ${event.shard}: ${errorText(event.error)}` };
+    case "changes-lost":
+      return { kind, about: "", error: `the store has lost confirmed changes in ${event.shards.length} of its shards` };
     case "strangers":
       return { kind, about: "", error: `the store is used by nodes of another cluster: ${event.nodes.join(", ")}` };
     case "scan-failed":

@@ -247,6 +247,7 @@ export interface DurableTroubleState {
     | "held"
     | "shard-lost"
     | "store-silent"
+    | "changes-lost"
     | "strangers"
     | "closed";
   /** The actor, workflow or projection; empty where it is the store itself. */

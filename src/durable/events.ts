@@ -28,6 +28,8 @@
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
  *   whose turns were not stored go to the next owner;
+ * - `"changes-lost"`: the store no longer has changes that this node had answered in `shards`, as after a failover to
+ *   an asynchronous replica. The actors go on from what it has;
  * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each
  *   cluster needs its own schema;
  * - `"store-silent"`: a shared store does not respond; see `error`. Pending work keeps waiting;
@@ -81,6 +83,7 @@ export type DurableEvent =
     readonly to: string | undefined;
   }
   | { readonly kind: "shard-lost"; readonly entity: string; readonly shard: number; readonly error: unknown }
+  | { readonly kind: "changes-lost"; readonly shards: readonly { readonly entity: string; readonly shard: number }[] }
   | { readonly kind: "strangers"; readonly nodes: readonly string[] }
   | { readonly kind: "store-silent"; readonly error: unknown }
   | { readonly kind: "store-answers" }

@@ -96,6 +96,12 @@ function failureOf(event: DurableEvent): Failure | undefined {
       return { stream: `~store/${event.what}`, text: `The scan for ${event.what} failed`, cause: event.error };
     case "store-silent":
       return { stream: "~store/connection", text: "The store does not respond", cause: event.error };
+    case "changes-lost": {
+      const kinds = [...new Set(event.shards.map(({ entity }) => `"${entity}"`))].sort().join(", ");
+      const text = `The store has lost changes that it had confirmed, of ${kinds}. The actors go on from an earlier ` +
+        "state. A synchronous standby prevents this in a failover";
+      return { stream: "~store/connection", text, cause: undefined };
+    }
     case "strangers": {
       const text = `Nodes of another cluster use the store (${event.nodes.join(", ")}): give each cluster a schema`;
       return { stream: "~store/nodes", text, cause: undefined };

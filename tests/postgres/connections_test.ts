@@ -62,7 +62,9 @@ for (const [what, row] of Object.entries(BEHIND)) {
         proxy.lose('"n":100', "unsent");
         assertEquals(await ada.send(add(100)), 101);
         await entities.close();
-        assert((await events).some((event) => "error" in event && `${event.error}`.includes("has lost changes")));
+        assertEquals((await events).filter(({ kind }) => kind === "changes-lost"), [
+          { kind: "changes-lost", shards: [{ entity: "kept", shard: 0 }] },
+        ]);
       }, systemClock as ManualClock), { client: CLIENTS["npm:pg"]!, url: proxy.url, shards: 1 });
   });
 }

@@ -53,7 +53,7 @@ export interface GateListener {
 export class ShardLostError extends Error {
   /** The name of the class. */
   override name = "ShardLostError";
-  /** Whether the store has lost changes, which then concerns other shards too. */
+  /** Whether the store may have lost changes, which then concerns other shards too. */
   readonly isWentBack: boolean;
 
   /** Creates the error. */
@@ -62,6 +62,9 @@ export class ShardLostError extends Error {
     this.isWentBack = options.isWentBack ?? false;
   }
 }
+
+/** Why claims end with their timeline. Whether anything is gone is found out later: see `"changes-lost"`. */
+export const WENT_BACK = "The store has restarted or failed over, and may have lost changes";
 
 /** The part of a store that a gate uses. */
 export type Writer = Pick<ShardStore, "commit" | "settle">;
@@ -247,7 +250,7 @@ export class Gate {
       return this.#closeAsLost(`Another ${other}`);
     }
     if (commit.kind === "went-back") {
-      return this.#closeAsLost("The store has lost changes that it had confirmed", undefined, true);
+      return this.#closeAsLost(WENT_BACK, undefined, true);
     }
     // `#commit` has established that the batch was not stored, so it is retried.
     if (commit.kind === "unknown") return;

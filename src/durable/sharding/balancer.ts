@@ -7,7 +7,7 @@ import type { ClockTimer } from "../../clock.ts";
 import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
-import { ShardLostError } from "../host/gate.ts";
+import { ShardLostError, WENT_BACK } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import { type Hosting, Shard } from "../host/shard.ts";
@@ -179,9 +179,7 @@ export class Balancer {
       for (const index of own.open) {
         const shard = own.get(index);
         if (!(shard instanceof Shard && isAffected(shard.gate.claim))) continue;
-        shard.gate.lose(
-          error ??= new ShardLostError("The store has restarted or failed over, and may have lost changes"),
-        );
+        shard.gate.lose(error ??= new ShardLostError(WENT_BACK));
       }
     }
   }

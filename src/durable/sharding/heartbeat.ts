@@ -24,6 +24,7 @@ export class Heartbeat {
   #timeline = "";
   readonly #pastTimelines: Set<string | undefined> = new Set();
   #beating: Promise<void> | undefined;
+  #reportingLoss: Promise<void> | undefined;
   /** Set from a failed call to the store until the next heartbeat succeeds. */
   #outage: { readonly error: unknown } | undefined;
   /** The releases that the store has not confirmed, by the id of the shard. */
@@ -115,7 +116,16 @@ export class Heartbeat {
 
   /** The node ends: others can take its shards at once. */
   async end(): Promise<void> {
-    await this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
+    const ended = this.#store.endLease(this.#node).catch(ignore("The lease expires anyway"));
+    await Promise.all([ended, this.#reportLoss()]);
+  }
+
+  /** Reports the confirmed changes of this node that the store no longer has, if any. */
+  #reportLoss(): Promise<void> | undefined {
+    return this.#reportingLoss ??= this.#store.lostChanges?.().then((lost) => {
+      const shards = lost.map(({ kind, index }) => ({ entity: kind, shard: index }));
+      if (shards.length > 0) this.#emit({ kind: "changes-lost", shards });
+    }, ignore("The next heartbeat asks again")).finally(() => this.#reportingLoss = undefined);
   }
 
   #beatOnce(): Promise<void> {
@@ -129,6 +139,7 @@ export class Heartbeat {
       // So a read has to succeed first.
       if (this.isLeaseExpired) await this.#store.owned([]);
       this.#renewed(await this.#store.renewLease(this.#node), startedAt);
+      this.#reportLoss();
       if (this.#outage === undefined) return;
       this.#outage = undefined;
       this.#emit({ kind: "store-answers" });

@@ -25,6 +25,8 @@ export interface SharedStore extends ProjectionStore, ReleaseStore {
   endLease(node: string): Promise<void>;
   /** Why calls are waiting or have just failed, if they are. It explains the time-outs of their callers. */
   trouble?(): Error | undefined;
+  /** The shards that lack commits which were confirmed to this process. Each loss is returned once. */
+  lostChanges?(): Promise<readonly ShardName[]>;
   /** The shards of some kinds that were ever taken, and who has them. */
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
   /** The next page of the keys of a kind over all of its shards, in their order. */
@@ -44,10 +46,14 @@ export interface Lease {
   readonly timeline: string;
 }
 
-/** A shard of which the store knows. */
-export interface OwnedShard {
+/** Identifies a shard. */
+export interface ShardName {
   readonly kind: string;
   readonly index: number;
+}
+
+/** A shard of which the store knows. */
+export interface OwnedShard extends ShardName {
   readonly epoch: number;
   /** The owner, alive or not; undefined if the shard was released. */
   readonly owner: string | undefined;
@@ -63,7 +69,7 @@ export interface OwnedShard {
  * - A batch may handle messages that actors of other shards have sent: `TellId.shard` says which. Their rows go in the
  *   same commit.
  * - A commit under a claim of an earlier timeline is `went-back`. `settle` keeps the timeline of the claim.
- * - So is every commit after a read from another timeline, if the shard was taken, read and written through one handle.
+ * - Once a later timeline has answered, the store uses no answer of an earlier one, and sends no commit to it.
  */
 export interface SharedShard extends ShardStore {
   /** Unique within the store. Used as `TellId.shard` for the messages that this shard's actors send. */

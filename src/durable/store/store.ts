@@ -73,7 +73,7 @@ export function newClaimId(): string {
  * - `duplicate`: nothing was stored, because one of its messages is a duplicate: a tell whose row is gone, or an
  *   idempotency key that has an answer;
  * - `fenced`: nothing was stored, because another owner has the shard;
- * - `went-back`: nothing was stored, because the store has lost confirmed turns, as after a failover to a stale copy;
+ * - `went-back`: nothing was stored, because the store may have lost confirmed turns, as after a restart or failover;
  * - `unknown`: nobody knows; {@linkcode ExclusiveStore.settle} finds out.
  */
 export type Commit =

@@ -130,28 +130,3 @@ Deno.test("The client's query_timeout cancels no commit (npm:postgres)", () =>
       assertEquals(Number(await primary.value(`select count(*) ${WAITING}`)), 1);
     }, { client: (url) => postgresJs(url, { "query_timeout": 2 }), url: primary.url })
   ));
-
-Deno.test("What is read from a former primary that still runs is not written to the new one", async () => {
-  await using former = await PostgresServer.start();
-  await using promoted = await former.replica();
-  await using address = new Relay(former.url);
-  const leadTo = ({ url }: PostgresServer): void => {
-    address.target = url;
-    address.disconnect();
-  };
-  await inStore(async ({ engine }) => {
-    await former.replayedBy(promoted);
-    await promoted.promote();
-    leadTo(promoted);
-    const writer = await Writer.of(engineIn(engine));
-    await writer.write(change(1));
-    leadTo(former);
-    assertEquals((await writer.engine.load("k/a")).state, undefined);
-    for (const scan of [() => writer.engine.history("k", 0), () => writer.engine.nextTimerAt(0)]) {
-      await assertRejects(scan, StoreError, "restarted or was replaced");
-    }
-    leadTo(promoted);
-    assertEquals(await writer.write(change(1)), "went-back");
-    assertEquals(await (await Writer.of(writer.engine)).write(change(2)), "stored");
-  }, { url: address.url });
-});

@@ -49,7 +49,7 @@ const CLIENTS_AT_A_TIME = 20;
 for (const [name, client] of Object.entries(CLIENTS)) {
   for (const how of ["in order", "crash"] as const) {
     Deno.test(`What was answered is stored once while the server is started anew: ${how} (${name})`, () =>
-      onServer(async ({ server, entities }) => {
+      onServer(async ({ server, entities, events }) => {
         const answered = Array.from({ length: CLIENTS_AT_A_TIME }, () => 0);
         const uncertain = answered.slice();
         let isOver = false;
@@ -78,6 +78,8 @@ for (const [name, client] of Object.entries(CLIENTS)) {
           const total = (await entities.at(Kept, `${who}`).send({ type: "list" })).length;
           assert(total >= count && total <= count + uncertain[who]!, `${who}: ${count} answered, ${total} stored`);
         }
+        await entities.close();
+        assertEquals(events.filter(({ kind }) => kind === "changes-lost"), []);
       }, { client }));
   }
 }
@@ -139,7 +141,7 @@ Deno.test("A store that has forgotten what it had confirmed is not written by tw
     await server.restore();
     await server.run();
     await retried(() => account.send(add(0)));
-    assert(events.some((event) => "error" in event && `${event.error}`.includes("lost changes that it had confirmed")));
+    await retried(() => assertEquals(events.filter(({ kind }) => kind === "changes-lost").length, 1));
     const before = await account.send(add(0));
     assertEquals([await account.send(add(1)), (await account.send({ type: "list" })).length], [before + 1, before + 1]);
   }));

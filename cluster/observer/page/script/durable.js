@@ -161,6 +161,7 @@ function whatText({ kind, about }) {
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",
+    "changes-lost": "changes lost",
     "strangers": "two clusters",
     "closed": "store lost",
   };

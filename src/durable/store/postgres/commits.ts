@@ -9,6 +9,7 @@ import type { Commit } from "../store.ts";
 import { Batcher, type Call, inHalves } from "./batcher.ts";
 import { argumentsOf, type CommitArguments, type ShardCommit } from "./commit_arguments.ts";
 import { FENCED, HANDLED } from "./commit_function.ts";
+import { Confirmations, hasReached } from "./confirmations.ts";
 import { type Database, LANES } from "./database.ts";
 import type { Answer } from "./pool.ts";
 import { byShard, type Requests } from "./requests.ts";
@@ -16,14 +17,12 @@ import * as sql from "./statements.ts";
 import { type Fault, faultOf, storeError } from "./store_error.ts";
 import { inSchema } from "./tables.ts";
 
-/** How many past epochs of a shard are kept, because a former owner may still ask where its epoch ended. */
-export const EPOCHS_KEPT = 1_000;
-
 /** Shards per statement. */
 const SHARDS_MAX = 1_000;
 
 /** Batches the commits of a node. */
 export class Commits {
+  readonly confirmations: Confirmations;
   readonly #database: Database;
   readonly #requests: Requests;
   readonly #schema: string;
@@ -35,6 +34,7 @@ export class Commits {
     this.#database = database;
     this.#requests = requests;
     this.#schema = schema;
+    this.confirmations = new Confirmations(requests, database.timelines);
     this.#batcher = new Batcher({
       clock,
       width: LANES.commits,
@@ -45,8 +45,12 @@ export class Commits {
 
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
   async commit(commit: ShardCommit): Promise<Commit> {
-    if (commit.batch.turns === 0) return await this.#check(commit).catch((error) => ({ kind: "failed", error }));
+    const { shard, claim, batch } = commit;
+    // A former primary would still accept it.
+    if (this.#database.timelines.hasLeft(claim.timeline)) return { kind: "went-back" };
+    if (batch.turns === 0) return await this.#check(commit).catch((error) => ({ kind: "failed", error }));
     const result = await this.#batcher.add(commit);
+    if (result.kind === "stored") this.confirmations.add(shard, claim, batch.before + batch.turns);
     if (result.kind !== "fenced") return result;
     // If the cause stays unknown, the claim is still certainly lost.
     const why = await this.#check(commit).catch(() => result);
@@ -95,12 +99,11 @@ export class Commits {
       shard,
       epoch: claim.epoch,
     });
-    if (row === undefined || timeline !== (claim.timeline ?? timeline)) return { kind: "went-back" };
-    const [epoch, id, position, ended] = row.fields;
-    const isOurs = epoch === claim.epoch && id === claim.id;
-    if (isOurs && position === claim.position) return { kind: "stored" };
-    const reached = isOurs ? position : epoch > claim.epoch && ended?.[0] === claim.id ? ended[1] : -1;
-    const isForgotten = epoch > claim.epoch + EPOCHS_KEPT;
-    return { kind: reached >= claim.position || isForgotten ? "fenced" : "went-back" };
+    if (row === undefined || timeline !== (claim.timeline ?? timeline) || !hasReached(row.fields, claim)) {
+      this.confirmations.doubt(claim.timeline);
+      return { kind: "went-back" };
+    }
+    const [epoch, id, position] = row.fields;
+    return { kind: epoch === claim.epoch && id === claim.id && position === claim.position ? "stored" : "fenced" };
   }
 }

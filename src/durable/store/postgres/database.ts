@@ -12,6 +12,7 @@ import type { Client, Parameter, Row } from "./client.ts";
 import { Monitor } from "./monitor.ts";
 import { type Answer, type Attempt, type Failed, Pool } from "./pool.ts";
 import { type Fault, isOutage, type StatementOutcome, storeError } from "./store_error.ts";
+import { Timelines } from "./timelines.ts";
 
 /**
  * How many statements of each sort run at a time, so that none waits behind those of another. A statement keeps its
@@ -52,6 +53,8 @@ export interface RunOptions {
   readonly lane?: Lane;
   /** When its callers began to wait, if that was before now. The time-out counts from then. */
   readonly since?: number;
+  /** Finds the server's timeline in its answer. The statement is repeated elsewhere if the store has left that one. */
+  readonly timelineOf?: (rows: readonly Row[]) => unknown;
 }
 
 /** A connection on which the caller runs a transaction. */
@@ -66,6 +69,7 @@ export interface Session {
 export class Database {
   /** The name for error messages. */
   name = "PostgreSQL";
+  readonly timelines: Timelines = new Timelines();
   readonly #options: DatabaseOptions;
   readonly #pool: Pool;
   readonly #monitor: Monitor;
@@ -73,7 +77,7 @@ export class Database {
   readonly #permits: ReadonlyMap<string, readonly Semaphore[]>;
   /** Whether to prepare statements. PgBouncer before 1.21 loses them in transaction pooling mode. */
   #isPrepared = true;
-  /** How many read-only connections were closed since a time. */
+  /** How many misdirected connections were closed since a time. */
   #misdirected = { count: 0, since: -Infinity };
   /** The latest statement that failed for a cause other than its data. */
   #failure: { readonly fault: Fault; readonly at: number } | undefined;
@@ -172,16 +176,18 @@ export class Database {
     repeated: readonly StatementOutcome[],
     text: string,
     parameters: readonly Parameter[],
-    { lane = "chores", since }: RunOptions,
+    { lane = "chores", since, timelineOf }: RunOptions,
   ): Promise<Answer> {
     const { clock } = this.#options;
     const end = (since ?? clock.now()) + this.#options.timeoutMs;
     const uploadMs = parameters.reduce((length, value) => length + (value?.length ?? 0), 0) / UPLOAD_RATE_MIN;
+    const check = timelineOf && ((rows: readonly Row[]) => this.timelines.follow(timelineOf(rows) as string));
     for (let timeoutMs = this.#pool.silenceMs + uploadMs;;) {
       const { outage } = this.#monitor;
       if (outage !== undefined) await this.#waitFor(outage.over, end - clock.now());
       const isPrepared = this.#isPrepared && lane !== "chores";
-      const answer = this.#unreachable ?? await this.#inLane(lane, end, { text, parameters, isPrepared, timeoutMs });
+      const attempt = { text, parameters, isPrepared, timeoutMs, check };
+      const answer = this.#unreachable ?? await this.#inLane(lane, end, attempt);
       if (answer.rows !== undefined) return answer;
       const { outcome } = answer.fault;
       if (outcome === "failed" || outcome === "misdirected") this.#failure = { fault: answer.fault, at: clock.now() };

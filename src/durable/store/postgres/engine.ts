@@ -5,14 +5,14 @@
 
 import type { Clock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
-import type { Lease, OwnedShard, SharedShard, SharedStore } from "../shared_store.ts";
-import type { Commit, KeyRange, ReleaseRow, StoredProjection } from "../store.ts";
+import type { Lease, OwnedShard, ShardName, SharedShard, SharedStore } from "../shared_store.ts";
+import type { Claim, Commit, KeyRange, ReleaseRow, StoredProjection } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
 import { Batcher } from "./batcher.ts";
 import type { Row } from "./client.ts";
 import type { ShardCommit } from "./commit_arguments.ts";
 import { Commits } from "./commits.ts";
-import type { Database, Lane, Session } from "./database.ts";
+import type { Database, RunOptions, Session } from "./database.ts";
 import { tidy } from "./housekeeping.ts";
 import type { Answer } from "./pool.ts";
 import type { ReadFields, ReadName, ReadRequests } from "./read_function.ts";
@@ -84,16 +84,22 @@ export class PostgresEngine implements SharedStore {
   }
 
   async renewLease(node: string): Promise<Lease> {
-    const rows = await this.#ask("heartbeat", "renew the lease", sql.RENEW_LEASE, [node]);
+    const options = { lane: "heartbeat", timelineOf: (rows: readonly Row[]) => rows[0]?.[2] } as const;
+    const rows = await this.#ask(options, "renew the lease", sql.RENEW_LEASE, [node]);
     return { now: Number(rows[0]![0]), nodes: rows.map(([, name]) => `${name}`), timeline: `${rows[0]![2]}` };
   }
 
   async endLease(node: string): Promise<void> {
-    await this.#ask("heartbeat", "end the lease", sql.END_LEASE, [node]);
+    await this.#ask({ lane: "heartbeat" }, "end the lease", sql.END_LEASE, [node]);
   }
 
   trouble(): Error | undefined {
     return this.#database.trouble;
+  }
+
+  async lostChanges(): Promise<readonly ShardName[]> {
+    const shards = await this.#track(() => this.#commits.confirmations.lost());
+    return shards.map((shard) => ({ kind: kindOf(shard), index: Number(keyOf(shard)) }));
   }
 
   async owned(kinds: readonly string[]): Promise<readonly OwnedShard[]> {
@@ -150,6 +156,11 @@ export class PostgresEngine implements SharedStore {
     return this.#track(() => this.#commits.commit(commit));
   }
 
+  /** Notes that a settlement has confirmed the turns of a shard up to `position`. */
+  confirmed(shard: string, claim: Claim, position: number): void {
+    this.#commits.confirmations.add(shard, claim, position);
+  }
+
   /** Reads together with other callers; `action` says what for, as in "read the keys". */
   read<Name extends ReadName>(
     action: string,
@@ -176,7 +187,7 @@ export class PostgresEngine implements SharedStore {
 
   /** Runs a statement of its own, which may be done twice. */
   ask(action: string, text: string, ...values: readonly Value[]): Promise<readonly Row[]> {
-    return this.#ask("chores", action, text, values);
+    return this.#ask({ lane: "chores" }, action, text, values);
   }
 
   /** Runs a statement that takes long, and must not be done twice. */
@@ -217,8 +228,8 @@ export class PostgresEngine implements SharedStore {
     }
   }
 
-  #ask(lane: Lane, action: string, text: string, values: readonly Value[]): Promise<readonly Row[]> {
+  #ask(options: RunOptions, action: string, text: string, values: readonly Value[]): Promise<readonly Row[]> {
     const parameters = values.map((value) => value === null ? null : `${value}`);
-    return this.#track(() => this.#database.ask(action, inSchema(text, this.#schema), parameters, { lane }));
+    return this.#track(() => this.#database.ask(action, inSchema(text, this.#schema), parameters, options));
   }
 }

@@ -8,7 +8,7 @@ import { shardOf } from "../shard_of.ts";
 import { keyOf, kindOf } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Row } from "./client.ts";
-import { EPOCHS_KEPT } from "./commits.ts";
+import { EPOCHS_KEPT } from "./confirmations.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
 

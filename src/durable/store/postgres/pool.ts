@@ -25,6 +25,8 @@ export interface Attempt {
   readonly isPrepared: boolean;
   /** Ms after which its connection is given up. */
   readonly timeoutMs: number;
+  /** Why its rows must not be used, if so. */
+  readonly check?: ((rows: readonly Row[]) => Fault | undefined) | undefined;
 }
 
 /** A connection that is silent for this fraction of the store's time-out is given up. */
@@ -64,10 +66,12 @@ export class Pool {
   }
 
   /** Runs a statement, and keeps the connection. */
-  async run(connection: Connection, { text, parameters, isPrepared, timeoutMs }: Attempt): Promise<Answer> {
+  async run(connection: Connection, { text, parameters, isPrepared, timeoutMs, check }: Attempt): Promise<Answer> {
     const ms = Math.min(timeoutMs, BEFORE_CANCEL * this.#client.cancelsAfterMs);
     try {
-      return { rows: await this.#within(ms, connection.run(text, parameters, isPrepared), "no answer came") };
+      const rows = await this.#within(ms, connection.run(text, parameters, isPrepared), "no answer came");
+      const fault = check?.(rows);
+      return fault === undefined ? { rows } : { fault };
     } catch (error) {
       return { fault: faultOf(error) };
     }

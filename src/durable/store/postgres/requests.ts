@@ -6,6 +6,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import { Batcher, type Call, inHalves } from "./batcher.ts";
+import type { Row } from "./client.ts";
 import { type Database, type Lane, LANES } from "./database.ts";
 import { READ_NAMES, type ReadFields, type ReadName, type ReadRequests, SEPARATOR } from "./read_function.ts";
 import type { ShardChanges } from "./shard_function.ts";
@@ -97,7 +98,7 @@ export class Requests {
   /** Returns the calls for which the reply had no room. */
   async #send(target: Target, calls: readonly Pending[], since: number): Promise<readonly Pending[]> {
     const { text, lane, argumentOf } = target;
-    const { rows, fault } = await this.#database.query(text, [jsonOf(argumentOf(calls))], { lane, since });
+    const { rows, fault } = await this.#database.query(text, [jsonOf(argumentOf(calls))], { lane, since, timelineOf });
     if (rows === undefined) {
       if (isOfData(fault) && calls.length > 1) {
         return (await inHalves(calls, (half) => this.#send(target, half, since))).flat();
@@ -125,6 +126,10 @@ export interface OfShard {
 /** The order in which every statement locks the rows of shards, so that no two deadlock. */
 export function byShard({ shard: a }: OfShard, { shard: b }: OfShard): number {
   return a < b ? -1 : a > b ? 1 : 0;
+}
+
+function timelineOf(rows: readonly Row[]): unknown {
+  return rows.findLast(([request]) => request === null)?.[2];
 }
 
 function rowsOf(fields: string, content = ""): Found<unknown>[] {

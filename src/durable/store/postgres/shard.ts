@@ -50,8 +50,6 @@ export class PostgresShard implements SharedShard {
   readonly #engine: PostgresEngine;
   /** The timeline on which the shard was last taken through this handle. */
   #timeline: string | undefined;
-  /** Whether a server of another timeline has answered a read since then. */
-  #hasReadElsewhere = false;
   /** The claim that follows each unsettled one. A later try reuses it, because an earlier one may have arrived. */
   readonly #successors: WeakMap<Claim, string> = new WeakMap();
 
@@ -69,7 +67,6 @@ export class PostgresShard implements SharedShard {
     const [epoch, id, position, timeline, owner, newest] = answer as [...ClaimFields, string, string | null, number];
     if (id !== next) return { owner: owner ?? undefined, epoch, version: newest };
     this.#timeline = timeline;
-    this.#hasReadElsewhere = false;
     return { claim: { epoch, id, position, timeline }, version: newest };
   }
 
@@ -78,7 +75,6 @@ export class PostgresShard implements SharedShard {
   }
 
   commit(claim: Claim, batch: Batch): Promise<Commit> {
-    if (this.#hasReadElsewhere) return Promise.resolve({ kind: "went-back" });
     return this.#engine.commit({ shard: this.id, claim, batch });
   }
 
@@ -94,6 +90,7 @@ export class PostgresShard implements SharedShard {
     // After a failover the store may lack confirmed turns, and a new claim would let the caller build on them. It keeps
     // the ended claim instead, so that its next commit stores nothing and reports `went-back`.
     if (endedAt < claim.position) return { endedAt, next: claim };
+    if (endedAt > claim.position) this.#engine.confirmed(this.id, claim, endedAt);
     return { endedAt, next: id === next ? { epoch, id, position, timeline: claim.timeline } : undefined };
   }
 
@@ -196,9 +193,8 @@ export class PostgresShard implements SharedShard {
   }
 
   /**
-   * After a failover the pool may lead to the former primary as well as the new one, and what is read from one must
-   * not be written to the other. So an answer from another timeline ends the claim. An actor still gets it, because its
-   * turns then go to the shard's next owner. A scan does not, because it would deliver or miss rows without a commit.
+   * An answer from a later timeline ends the claim. An actor still gets it, because its turns then go to the shard's
+   * next owner. A scan does not, because it would deliver or miss rows without a commit.
    */
   async #read<Name extends ReadName>(
     action: string,
@@ -206,9 +202,7 @@ export class PostgresShard implements SharedShard {
     request: ReadRequests[Name],
   ): Promise<readonly Found<ReadFields[Name]>[]> {
     const { rows, timeline } = await this.#engine.read(action, name, request);
-    if (timeline === (this.#timeline ?? timeline)) return rows;
-    this.#hasReadElsewhere = true;
-    if (OF_ACTORS.includes(name)) return rows;
+    if (timeline === (this.#timeline ?? timeline) || OF_ACTORS.includes(name)) return rows;
     throw new StoreError("unreachable", `Cannot ${action} in ${this.name}: the server has restarted or was replaced`);
   }
 }

@@ -21,7 +21,10 @@ export function commitOf(lists: readonly ListName[]): string {
 export const READ: string = statement(
   `select request, fields, content from cinema.read_2($1::text::jsonb) union all select null, null, ${TIMELINE}`,
 );
-export const CHANGE_SHARDS = "select request, fields::text from cinema.change_shards_2($1::text::jsonb)";
+/** It has the same further row. */
+export const CHANGE_SHARDS: string = statement(
+  `select request, fields::text, '' from cinema.change_shards_2($1::text::jsonb) union all select null, null, ${TIMELINE}`,
+);
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const RENEW_LEASE: string = statement(

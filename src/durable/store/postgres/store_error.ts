@@ -14,7 +14,8 @@ import { EXISTS, INVALID, LOCKED } from "./import_function.ts";
  * - `unsent`: the server never had it;
  * - `again`: it had no effect, because it conflicted with another transaction; it can be retried at once;
  * - `unprepared`: it had no effect, because a pooler does not support prepared statements;
- * - `misdirected`: it had no effect, because its connection is read-only; another one may lead to the primary;
+ * - `misdirected`: it had no effect, because its connection is read-only or leads to a former primary; another one
+ *   may lead to the primary;
  * - `refused`: it had no effect, because its data was rejected;
  * - `failed`: it had no effect, because the store cannot run it now.
  */
@@ -55,6 +56,9 @@ const OUTCOMES: Readonly<Record<string, StatementOutcome>> = {
   QUEUE_TIMEOUT: "unsent",
 };
 
+/** The store's own code for an answer from a server that another one has replaced. */
+export const REPLACED = "REPLACED";
+
 /** The `StoreError` reason for each code or class, with a text if the server's is not clear enough. */
 const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?: string]>> = {
   "25006": ["read-only", "the server is read-only: it may be a replica, or the former primary after a failover"],
@@ -69,6 +73,7 @@ const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?
   [INVALID]: ["invalid"],
   [EXISTS]: ["exists"],
   [LOCKED]: ["locked"],
+  [REPLACED]: ["unreachable"],
 };
 
 /** The code for a missing privilege. */
