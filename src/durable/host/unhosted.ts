@@ -29,7 +29,9 @@ export class Unhosted {
     if (this.#isHosted(kind)) return true;
     if (this.#seen.has(`${source} ${kind}`)) return false;
     this.#seen.add(`${source} ${kind}`);
-    const error = new Error(`"${kind}" is not hosted, so its ${source}s stay in the store until it is`);
+    const error = new Error(
+      `"${kind}" is not hosted by this process or a node of its cluster, so its ${source}s stay in the store until it is`,
+    );
     const event = deliveryFailed(stream, {
       source,
       messageType: JSON.parse(text).type,

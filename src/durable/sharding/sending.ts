@@ -132,14 +132,15 @@ export class Sending<in T> implements Outgoing<T> {
     this.#end();
     if (this.#job.isTell) return this.#resolve("timeout" satisfies SendResult);
     const { target, messageType } = this.#job;
-    const about = { target, messageType, timeoutMs: this.#timeout, cause: this.#job.obstacle() ?? this.#reason };
+    const obstacle = this.#job.obstacle();
+    const about = { target, messageType, timeoutMs: this.#timeout, cause: obstacle ?? this.#reason };
     const known = { started: undefined, queued: 1, busyMs: undefined, outcome: "not-delivered" } as const;
-    this.#fail(new AskTimeoutError({ ...about, ...known }));
+    this.#fail(new AskTimeoutError({ ...about, ...known }), obstacle);
   }
 
   /** If an earlier attempt may have been stored, reports that instead of the last attempt's "not-delivered". */
-  #fail(error: unknown): void {
-    if (error instanceof AskTimeoutError) explain(error, this.#job.trouble?.());
+  #fail(error: unknown, obstacle?: unknown): void {
+    if (error instanceof AskTimeoutError) explain(error, this.#job.trouble?.() ?? obstacle);
     const isUndelivered = error instanceof MessageError && error.outcome === "not-delivered";
     this.#reject(isUndelivered && !this.#job.isTell ? this.#ownerLost ?? error : error);
   }
@@ -156,9 +157,9 @@ export class Sending<in T> implements Outgoing<T> {
   }
 }
 
-/** Adds the store's trouble to a time-out, which by itself shows only a busy handler or a waiting message. */
-function explain(error: AskTimeoutError, trouble: Error | undefined): void {
-  if (trouble === undefined) return;
-  error.message += `. ${trouble.message}`;
-  error.cause = trouble;
+/** Adds the cause to a time-out, which by itself shows only a busy handler or a waiting message. */
+function explain(error: AskTimeoutError, cause: unknown): void {
+  if (!(cause instanceof Error)) return;
+  error.message += `. ${cause.message}`;
+  error.cause = cause;
 }

@@ -369,7 +369,11 @@ export class ShardedKind implements Mailboxes {
 
   /** Why an actor is unreachable now, for error messages. */
   #obstacleTo(stream: string): unknown {
-    if (this.#places.length === 0) return new Error(`No node hosts "${this.#options.name}"`);
+    const { name, peers } = this.#options;
+    if (peers.isAlone && peers.hosts(name).size === 0) {
+      return new Error(`This process does not host "${name}", and reaches no other process without a node`);
+    }
+    if (this.#places.length === 0) return new Error(`No node hosts "${name}"`);
     const index = this.#indexOf(stream);
     const silent = this.#blocked.get(index);
     return silent === undefined ? this.#unconfirmed.get(index) : new Error(silent.why);

@@ -113,7 +113,7 @@ Deno.test("tells to a kind that is not hosted are reported once, and delivered a
   for (const text of numbers(3)) await process.act("sender", (ctx) => ctx.tell(Others, "a", note(text)));
   await process.clock.advance(HOUR);
   assertEquals(process.failures, [
-    '/other/a: The tell "note" failed on try 1, and will be retried: "other" is not hosted, so its tells stay in the store until it is',
+    '/other/a: The tell "note" failed on try 1, and will be retried: "other" is not hosted by this process or a node of its cluster, so its tells stay in the store until it is',
   ]);
   process.entities.host(Others, () => new Scripted(), { migrations: [{ messages: { note: () => note("migrated") } }] });
   await process.clock.advance(1);

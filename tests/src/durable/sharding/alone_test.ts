@@ -1,7 +1,7 @@
 // Processes that use a shared store without a node. In virtual time.
 
 import { assertEquals, assertRejects } from "@std/assert";
-import { ActorSystem, MailboxClosedError, type Message } from "../../../../mod.ts";
+import { ActorSystem, AskTimeoutError, MailboxClosedError, type Message } from "../../../../mod.ts";
 import { DurableActor, Entities, entity, MemoryStore, StoreError } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { onlyShared, sharedStoreOf } from "../engines.ts";
@@ -109,4 +109,14 @@ Deno.test("a process is refused while a cluster uses the store, and leaves no le
   await world.shared.renewLease("shop-1");
   await assertRejects(() => world.open(), StoreError, "the nodes shop-1 use it");
   assertEquals((await world.shared.renewLease("shop-1")).nodes, ["shop-1"]);
+});
+
+Deno.test("a message for a kind that only another process hosts times out, and says why", async () => {
+  await using world = setUp();
+  const first = await world.start();
+  await first.add();
+  const sent = (await world.open()).at(Counters, "ada").send({ type: "add" }, { timeout: 100 });
+  const why = 'This process does not host "counter", and reaches no other process without a node';
+  await Promise.all([assertRejects(() => sent, AskTimeoutError, why), world.clock.advance(100)]);
+  assertEquals(await first.add(), 2);
 });
