@@ -49,7 +49,7 @@ export class Batcher<Item, Result> {
   #isGathering = false;
   /** Whether the latest batch had a single item. */
   #wasAlone = false;
-  /** When the latest batch began, and how long the last one to end took. */
+  /** When the latest batch began, and how long one usually takes. */
   #startedAt = 0;
   #tookMs = 0;
   #spacing: ClockTimer | undefined;
@@ -103,7 +103,8 @@ export class Batcher<Item, Result> {
     } catch (error) {
       for (const { reject } of calls) reject(error);
     }
-    this.#tookMs = clock.now() - startedAt;
+    // It rises slowly, or one pause of the process would also hold back the batches that make up for it.
+    this.#tookMs = Math.min(clock.now() - startedAt, 1.1 * this.#tookMs + 1);
     this.#running--;
     this.#start(calls.length + this.#waiting.length);
   }
