@@ -65,6 +65,12 @@ export const AUDITED_LENGTH_MAX = 65_536;
 /** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
 export const SCANNED_LENGTH_MAX = 1_024;
 
+/**
+ * Events between snapshots after a rollback. A snapshot would lose what earlier events did to the fields that only the
+ * withdrawn release knows, so it is put off for as long as loading stays quick.
+ */
+export const EVENTS_PER_SNAPSHOT_ROLLED_BACK = 10_000;
+
 /** Actors that `host` makes to learn which initial values vary. All show the same side of a coin once in 30,000. */
 export const SAMPLES = 16;
 

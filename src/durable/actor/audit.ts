@@ -37,6 +37,11 @@ export class EventAudit {
     this.#length = 0;
   }
 
+  /** An audit that has these events too; undefined if the earlier ones were too large to keep. */
+  with(events: readonly PersistedEvent[]): EventAudit | undefined {
+    return this.#replayed === undefined ? new EventAudit(this.#from, [...this.#events, ...events]) : undefined;
+  }
+
   #replay(state: object): object {
     for (const { name, text } of this.#events) applyEvent(state, name, JSON.parse(text));
     return state;

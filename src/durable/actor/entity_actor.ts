@@ -361,9 +361,9 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       this.#isStale = true;
       return { turn: undefined, answer: { failure } };
     }
+    this.#isStale ||= this.#actor.isSpoilt;
     if (result.kind === "rejection") {
       context.close();
-      this.#isStale ||= this.#actor.isSpoilt;
       this.#actor.writeRevealed(context = this.#newContext(origin));
     }
     const isRead = origin?.kind === "key" && origin.marksReads === true && this.#actor.hasOnlyRead;

@@ -39,7 +39,7 @@ export interface ActorOwner {
 
 /** Calls the handlers of one actor, so that each either changes the state and has that stored, or changes nothing. */
 export class LoadedActor {
-  /** Whether a rejected turn has applied events to the state, so that the actor must be loaded again. */
+  /** Whether the state may show events that were not stored, so that the actor must be loaded again. */
   isSpoilt = false;
   /** Whether the last handler that replied has changed nothing and sent nothing. */
   hasOnlyRead = false;
@@ -87,6 +87,11 @@ export class LoadedActor {
       if (events.length > 0 || hasFailedEvent(this.#instance!)) this.isSpoilt = true;
       else if (whole !== undefined && !isUnchanged(this.#state, whole)) this.#replaceState(whole);
       return result;
+    }
+    if (hasFailedEvent(this.#instance!)) {
+      // The handler has caught the error of an event, whose method may have changed the state before it threw.
+      writer.checkEvents(this.#state, events);
+      this.isSpoilt = true;
     }
     this.#seenParts?.check(this.#state);
     const hasEffects = context.turn !== undefined;

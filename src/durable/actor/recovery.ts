@@ -40,6 +40,8 @@ export interface StoredState {
   readonly length: number;
   /** Whether events come between its base and the state. */
   readonly hasEvents: boolean;
+  /** See {@linkcode Upgraded.isRolledBack}. */
+  readonly isRolledBack: boolean;
   /** How many events followed the last whole state, and their characters. */
   readonly since: { events: number; length: number };
   /** What an upgrade has made of it, to be stored with the next turn. */
@@ -152,7 +154,12 @@ export async function recover(
     }
   }
   const stored = { state, notes: { ...start.notes, deleted, isLoose }, length: row.text.length, since, upgrade };
-  return { fresh, seq, isComplete, stored: { ...stored, hasEvents: seq > base.seq } };
+  return {
+    fresh,
+    seq,
+    isComplete,
+    stored: { ...stored, hasEvents: seq > base.seq, isRolledBack: start.isRolledBack === true },
+  };
 }
 
 /** A row without the version that only keeps older nodes from reading it. */

@@ -35,6 +35,8 @@ export interface Upgraded {
   readonly added: readonly Path[];
   /** The migrations that have only added to it, oldest first. */
   readonly additions: readonly Addition[];
+  /** Whether a later release has stored it, with fields that the running one does not know. */
+  readonly isRolledBack?: boolean;
   /** A field that the code has dropped and no migration has removed, and a field that has got its default. */
   readonly renamed?: { readonly from: Path; readonly to: Path } | undefined;
 }
@@ -138,7 +140,8 @@ export class Releases {
       : [...fieldsIn(writer.defaults)].map(([path]) => path);
     const from = defaulted &&
       known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);
-    return { fields, deleted, added, additions, isChanged, renamed: from && { from, to: defaulted! } };
+    const isRolledBack = dropped.length > 0 && writer !== undefined && this.#isAfterRunning(writer);
+    return { fields, deleted, added, additions, isChanged, isRolledBack, renamed: from && { from, to: defaulted! } };
   }
 
   async #record(store: ReleaseStore): Promise<void> {
@@ -153,6 +156,10 @@ export class Releases {
 
   #find(id: string | undefined): Release | undefined {
     return this.#recorded?.find((release) => release.id === id);
+  }
+
+  #isAfterRunning(release: Release): boolean {
+    return this.#recorded!.indexOf(release) > this.#recorded!.findIndex(({ id }) => id === this.#running.id);
   }
 
   /** The releases that a state has yet to pass, ending with the running one. After a rollback it is the only one. */

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } from "../limits.ts";
+import { EVENTS_PER_SNAPSHOT_MIN, EVENTS_PER_SNAPSHOT_ROLLED_BACK, SMALL_STATE_LENGTH } from "../limits.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
 import { EventAudit, unshareParts } from "./audit.ts";
 import { type PersistedEvent, stateOf } from "./durable_actor.ts";
@@ -41,6 +41,7 @@ export class StateWriter {
   #eventsSince = 0;
   #lengthSince = 0;
   #snapshotLength = 0;
+  #eventsMin = EVENTS_PER_SNAPSHOT_MIN;
   /**
    * The fields of the last whole state. An event that adds another causes a snapshot, because a later release may give
    * that field a default, and must not take it for a new one. `"unknown"` for a row that names no release; `"loose"`
@@ -67,6 +68,7 @@ export class StateWriter {
     const { state, notes, length, hasEvents, since, upgrade } = stored;
     this.#deleted = notes.deleted;
     this.#snapshotLength = length;
+    if (stored.isRolledBack) this.#eventsMin = EVENTS_PER_SNAPSHOT_ROLLED_BACK;
     if (notes.isLoose) this.#names = "loose";
     else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
     if (hasEvents) this.#names ??= kind.initial.namesIn(state);
@@ -91,6 +93,12 @@ export class StateWriter {
     this.#auditedType = isAudited ? messageType : undefined;
     if (!isAudited || this.whole !== undefined) return;
     if (this.#audit === undefined || this.#auditsEveryTurn) this.#audit = auditFrom(encodeSnapshot(state));
+  }
+
+  /** Throws if the events so far, with those of this turn, are known not to lead to `state`. */
+  checkEvents(state: object, events: readonly PersistedEvent[]): void {
+    const audit = this.whole === undefined ? this.#audit?.with(events) : new EventAudit(this.whole, events);
+    audit?.check(textOfState(state), this.#kind.initial);
   }
 
   /** Has the initial state stored with the next turn, although it has not changed. */
@@ -164,7 +172,7 @@ export class StateWriter {
     for (const { text } of events) this.#lengthSince += text.length;
     // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.
     const isDue = turn.isCompacted || this.#names === "unknown" ||
-      (this.#eventsSince >= EVENTS_PER_SNAPSHOT_MIN && this.#lengthSince >= this.#snapshotLength);
+      (this.#eventsSince >= this.#eventsMin && this.#lengthSince >= this.#snapshotLength);
     const hasNewField = !isDue && typeof this.#names === "object" && initial.hasOtherNames(state, this.#names);
     if (isDue || hasNewField) this.#writeSnapshot(turn, state, hasNewField);
     return isDue || hasNewField;
@@ -177,6 +185,7 @@ export class StateWriter {
     this.#audit?.check(text, initial);
     this.#audit = isBuiltIn ? undefined : auditFrom(encoded);
     this.#eventsSince = this.#lengthSince = 0;
+    this.#eventsMin = EVENTS_PER_SNAPSHOT_MIN;
     this.#snapshotLength = text.length;
     const isSmall = text.length <= SMALL_STATE_LENGTH;
     if (encoded === undefined) {

@@ -221,6 +221,27 @@ test("a change outside an event is refused after a load, with a type's first mes
   );
 });
 
+test("an event whose error is caught fails the turn only if it has changed the state", async (world) => {
+  class Stock extends Tally {
+    taken({ isChecked }: any): void {
+      if (isChecked || --this.n < 0) throw new Error("Sold out");
+    }
+  }
+  const make = actorWith(() => new Stock(), (state, actor, { isChecked, fills }) => {
+    if (fills) actor.persist({ type: "counted" });
+    try {
+      actor.persist({ type: "taken", isChecked });
+    } catch { /* It replies all the same. */ }
+    return state.n;
+  });
+  await world.live(make, async (entities) => {
+    const failureOf = (reply: Promise<unknown>) => reply.catch(({ cause }) => cause.message);
+    assertStringIncludes(`${await failureOf(send(entities))}`, "n is not what its events lead to");
+    assertEquals([await send(entities, "a", { isChecked: true }), await send(entities, "a", { fills: true })], [0, 0]);
+    assertStringIncludes(`${await failureOf(send(entities))}`, "n is not what its events lead to");
+  });
+});
+
 test("an event that draws a random value is refused", async (world) => {
   class Lottery extends Tally {
     override counted(): void {
@@ -415,6 +436,20 @@ test("an actor whose first events are gone is not rebuilt, and that is reported;
     4,
     [],
   ]);
+});
+
+test("a rollback of a new field does not lose what was counted in it", async (world) => {
+  class Points extends Tally {
+    points = 0;
+    override counted(): void {
+      this.points++;
+    }
+  }
+  const [before, after] = [Tally, Points].map((State) =>
+    actorWith(() => new State(), (s, a) => (count(s, a, {}), s.points))
+  );
+  for (const [make, times] of [[before, 1], [after, 20], [before, 130]] as const) await world.run(make!, times);
+  assertEquals(await world.run(after!), 151);
 });
 
 class Basket {
