@@ -30,7 +30,8 @@ export class Unhosted {
     if (this.#seen.has(`${source} ${kind}`)) return false;
     this.#seen.add(`${source} ${kind}`);
     const error = new Error(
-      `"${kind}" is not hosted by this process or a node of its cluster, so its ${source}s stay in the store until it is`,
+      `"${kind}" is not hosted by this process or a node of its cluster, ` +
+        `so its ${source}s stay in the store until it is`,
     );
     const event = deliveryFailed(stream, {
       source,

@@ -23,7 +23,8 @@ export const READ: string = statement(
 );
 /** It has the same further row. */
 export const CHANGE_SHARDS: string = statement(
-  `select request, fields::text, '' from cinema.change_shards_2($1::text::jsonb) union all select null, null, ${TIMELINE}`,
+  `select request, fields::text, '' from cinema.change_shards_2($1::text::jsonb)
+  union all select null, null, ${TIMELINE}`,
 );
 
 // --------------------------------------------------------------------------------------------------- nodes
