@@ -14,6 +14,7 @@ import type { Routes } from "./host/routes.ts";
 import { typeIn } from "./kind.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "./limits.ts";
 import { keyOf } from "./store/turn.ts";
+import { failCall } from "./workflow/try_scope.ts";
 
 /**
  * The address of a durable actor. It is the same for as long as the store is kept, and costs nothing until something is
@@ -68,15 +69,27 @@ export class KeyedRef {
   }
 
   async send(msg: AnyMessage, options?: SendOptions): Promise<unknown> {
-    return await this.#routes.to(this.#stream).send(this.#stream, this.#copy(msg), options);
+    try {
+      return await this.#routes.to(this.#stream).send(this.#stream, this.#copy(msg), options);
+    } catch (error) {
+      failCall(error);
+    }
   }
 
   async doSend(msg: AnyMessage, options?: SendOptions): Promise<SendResult> {
-    return await this.#routes.to(this.#stream).doSend(this.#stream, this.#copy(msg), options);
+    try {
+      return await this.#routes.to(this.#stream).doSend(this.#stream, this.#copy(msg), options);
+    } catch (error) {
+      failCall(error);
+    }
   }
 
   trySend(msg: AnyMessage): TrySendResult {
-    return this.#routes.to(this.#stream).trySend(this.#stream, this.#copy(msg));
+    try {
+      return this.#routes.to(this.#stream).trySend(this.#stream, this.#copy(msg));
+    } catch (error) {
+      failCall(error);
+    }
   }
 
   writable(): WritableStream<AnyMessage> {

@@ -29,13 +29,14 @@ export function brand(type: { readonly prototype: object }, name: string): void 
 
 /**
  * Makes an instance of a branded class stand in for one of a subclass that this code cannot import, because only its
- * name was stored or sent. `classes` are the names of that class and of its parents.
+ * name was stored or sent. `classes` are the names of that class and of its parents. It gets the `prototype` of that
+ * class if that is known, and otherwise one of its own.
  */
-export function standInFor(value: object, classes: readonly string[]): void {
+export function standInFor(value: object, classes: readonly string[], prototype?: object): void {
   if (classes.length === 0) return;
   const constructor = Object.defineProperty(function () {}, "name", { value: classes[0] });
   const members = { constructor: { value: constructor } };
-  Object.setPrototypeOf(value, Object.create(Object.getPrototypeOf(value), members));
+  Object.setPrototypeOf(value, prototype ?? Object.create(Object.getPrototypeOf(value), members));
   Object.defineProperty(value, CLASSES, { value: classes });
 }
 

@@ -16,21 +16,32 @@ export interface ClassOfRejection {
   readonly fields: Fields;
 }
 
+/** The prototypes of the subclasses that this process has described; undefined for names that several have. */
+const prototypes: Map<string, object | undefined> = new Map();
+
 /** Describes the subclass of a rejection as storable data; undefined for a plain `Rejection`. */
 export function classOfRejection(error: Rejection<unknown>): ClassOfRejection | undefined {
-  const classes = classesStoodInFor(error) ?? subclassesOf(error);
+  const classes = classesStoodInFor(error) ?? learnClassOf(error);
   const { detail: _, ...fields } = fieldsOf(error);
   const isPlain = classes.length === 0 && error.name === "Rejection" && Object.keys(fields).length === 1;
   return isPlain ? undefined : { classes, fields };
 }
 
-/** The rejection that was described. It is an `instanceof` each class that has one of the described names. */
+/**
+ * The rejection that was described, with its class if this process has seen that. In any case it is an `instanceof`
+ * each class that has one of the described names.
+ */
 export function restoreRejection(message: string, detail: unknown, of?: ClassOfRejection): Rejection<unknown> {
   const error = new Rejection<unknown>(message, detail);
   if (of === undefined) return error;
   for (const [name, value] of Object.entries(of.fields)) setField(error, name, value);
-  standInFor(error, of.classes);
+  standInFor(error, of.classes, prototypes.get(of.classes.join()));
   return error;
+}
+
+/** Whether {@linkcode restoreRejection} has the class itself, and not only its name. */
+export function isKnownClass({ classes }: ClassOfRejection): boolean {
+  return classes.length === 0 || prototypes.get(classes.join()) !== undefined;
 }
 
 /**
@@ -39,17 +50,34 @@ export function restoreRejection(message: string, detail: unknown, of?: ClassOfR
  * @throws {TypeError} If one of them cannot be stored.
  */
 export function detachRejection(error: Rejection<unknown>, state: object): void {
+  if (classesStoodInFor(error) === undefined) learnClassOf(error);
   const copies = copyForSender(fieldsOf(error), `the rejection "${error.message}"`, state) as Fields;
   for (const [name, value] of Object.entries(copies)) setField(error, name, value);
 }
 
-function subclassesOf(error: Rejection<unknown>): string[] {
-  const classes: string[] = [];
+/** The names of the getters and methods that its classes below `Rejection` add. */
+export function membersOf(error: Rejection<unknown>): string[] {
+  const names = subclassesOf(error).flatMap((prototype) => Object.getOwnPropertyNames(prototype));
+  return [...new Set(names)].filter((name) => !(name in Rejection.prototype));
+}
+
+/** Remembers the class of a rejection, and returns the names that describe it. */
+function learnClassOf(error: Rejection<unknown>): string[] {
+  const chain = subclassesOf(error);
+  const classes = chain.map(({ constructor }) => constructor.name);
+  const key = classes.join();
+  prototypes.set(key, !prototypes.has(key) || prototypes.get(key) === chain[0] ? chain[0] : undefined);
+  return classes;
+}
+
+/** The prototypes of its classes below `Rejection`, its own first. */
+function subclassesOf(error: Rejection<unknown>): object[] {
+  const chain: object[] = [];
   let at: object = Object.getPrototypeOf(error);
   for (; Object.getPrototypeOf(at) instanceof Rejection; at = Object.getPrototypeOf(at)) {
-    classes.push(at.constructor.name);
+    chain.push(at);
   }
-  return classes;
+  return chain;
 }
 
 function fieldsOf(error: Rejection<unknown>): Fields {

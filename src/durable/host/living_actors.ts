@@ -19,6 +19,7 @@ import { RETRY } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
+import { Activations } from "../workflow/activations.ts";
 import type { Mailboxes } from "./routes.ts";
 
 /** Actors that are told to stop between two turns of the event loop. */
@@ -154,6 +155,11 @@ export class LivingActors implements Mailboxes {
 
 /** Durable actors by key. They answer after their turn, and must know whether anybody would hear of a failure. */
 export class DurableActors extends LivingActors {
+  /** A workflow that awaits this between its steps is held, whatever the store, and whether the actor is loaded. */
+  override send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    return Activations.defer(super.send(stream, message, options));
+  }
+
   override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
     return super.doSend(stream, markUnawaited(message), options);
   }

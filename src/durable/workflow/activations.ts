@@ -11,6 +11,7 @@ import type { Clock } from "../../clock.ts";
 import { onNewRejection } from "../../errors.ts";
 import { interceptRejections } from "../../internal/rejections.ts";
 import { causesOf } from "./errors.ts";
+import { watchRaces } from "./races.ts";
 
 /** Bun reports unhandled rejections only after a whole batch of macrotasks. */
 const REPORTS_LATE = "Bun" in globalThis;
@@ -22,7 +23,7 @@ let suspect: Activations | undefined;
 /** Whose code an error was made for, or a promise was left unhandled by. */
 const owners: WeakMap<object, Activations> = new WeakMap();
 
-let isCryptoDeferred = false;
+let isPlatformPrepared = false;
 
 /** The activations of one execution of the code. */
 export class Activations {
@@ -48,7 +49,17 @@ export class Activations {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    if (!isCryptoDeferred) Activations.#deferCrypto();
+    if (isPlatformPrepared) return;
+    isPlatformPrepared = true;
+    watchRaces(() => current !== undefined);
+    Activations.#deferCrypto();
+  }
+
+  /** Keeps the promise of a call from settling within the activation that made it, however quick the call is. */
+  static defer<T>(promise: Promise<T>): Promise<T> {
+    if (current === undefined) return promise;
+    const later = current.#clock.yield();
+    return promise.finally(() => later);
   }
 
   /** Whether the code may run now. */
@@ -101,16 +112,13 @@ export class Activations {
    * luck. Within an activation it therefore takes a macrotask, as it always does on other runtimes.
    */
   static #deferCrypto(): void {
-    isCryptoDeferred = true;
     if (!("Deno" in globalThis)) return;
     const prototype: object = Object.getPrototypeOf(crypto.subtle);
     for (const [name, { value: method }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (typeof method !== "function" || name === "constructor") continue;
       Reflect.set(prototype, name, function (this: unknown, ...args: unknown[]): unknown {
         const result: unknown = method.apply(this, args);
-        if (current === undefined || !(result instanceof Promise)) return result;
-        const later = current.#clock.yield();
-        return result.finally(() => later);
+        return result instanceof Promise ? Activations.defer(result) : result;
       });
     }
   }

@@ -2,7 +2,8 @@
  * Tells whether a command has lost a `Promise.race`, so that no message goes to a `receive` that nothing waits for.
  *
  * `race` and `any` give the same resolving function to the `then` of each of their promises, and `all` the same
- * rejecting one. Once one promise has called it, the others call it in vain.
+ * rejecting one. Once one promise has called it, the others call it in vain. A race within a race needs more: the
+ * promise that those functions settle; see `watchRaces`.
  * @module
  */
 
@@ -15,6 +16,9 @@ interface Reaction {
 
 /** The handlers of the promises that can lose, and whether any promise has called them. */
 const called: WeakMap<object, boolean> = new WeakMap();
+
+/** The promise of the race that a handler decides. */
+const races: WeakMap<object, CommandPromise<unknown>> = new WeakMap();
 
 /** Whether `then` is looking up the class of the promise that it returns. */
 let isDeriving = false;
@@ -75,6 +79,42 @@ export class CommandPromise<T> extends Promise<T> {
   }
 }
 
+/**
+ * Lets `Promise.race` and `any` return a promise that can lose in turn, while `isInWorkflow`. Nothing else leads from
+ * the promises of a race to its result. The platform still does the work, in the same microtasks.
+ */
+export function watchRaces(isInWorkflow: () => boolean): void {
+  for (const name of ["race", "any"] as const) {
+    const combine: (values: Iterable<unknown>) => unknown = Promise[name];
+    Reflect.set(Promise, name, function (this: unknown, values: Iterable<unknown>): unknown {
+      return combine.call(this === Promise && isInWorkflow() ? Race : this, values);
+    });
+  }
+}
+
+/** As much of a promise class as `race` and `any` use. */
+class Race {
+  constructor(start: (resolve: Handler, reject: Handler) => void) {
+    const { promise, resolve, reject } = CommandPromise.pending(true);
+    start(deciding(promise, resolve), deciding(promise, reject));
+    return promise;
+  }
+
+  static resolve(value: unknown): Promise<unknown> {
+    return Promise.resolve(value);
+  }
+}
+
+/** A resolving function of a race that notes its call, whatever kind of promise makes it. */
+function deciding(race: CommandPromise<unknown>, settle: (value: unknown) => void): Handler {
+  const handler = (value: unknown): void => {
+    called.set(handler, true);
+    settle(value);
+  };
+  races.set(handler, race);
+  return handler;
+}
+
 function noting<V, R>(handler: ((value: V) => R) | null | undefined): typeof handler {
   if (typeof handler !== "function") return handler;
   return (value) => {
@@ -83,13 +123,14 @@ function noting<V, R>(handler: ((value: V) => R) | null | undefined): typeof han
   };
 }
 
-/** Whether the platform has made the handler. Only those are known to work once. */
+/** Whether the platform or a race has made the handler. Only those are known to work once. */
 function isBuiltIn(handler: Handler): boolean {
+  if (races.has(handler!)) return true;
   return typeof handler === "function" && handler.name === "" &&
     (called.has(handler) || Function.prototype.toString.call(handler).includes("[native code]"));
 }
 
 /** Whether calling the handler has no effect any more. */
 function isSpent(handler: Handler): boolean {
-  return called.get(handler!) === true;
+  return called.get(handler!) === true || races.get(handler!)?.hasLost === true;
 }

@@ -17,6 +17,7 @@ import type { EarlyOptions, WorkflowRef } from "./kind.ts";
 import { rejectionFrom } from "./refusal.ts";
 import { hasResult } from "./status.ts";
 import { Try } from "./try.ts";
+import { failCall } from "./try_scope.ts";
 import { checkSize, decodeValue, encodeValue } from "./values.ts";
 
 /** The workflow of a kind with a key. */
@@ -34,9 +35,7 @@ export function workflowRef(
     const early = options?.early || undefined;
     return client.send(stream, { type, message, early }, options, idempotencyKey === undefined ? undefined : id);
   };
-  return {
-    id: `/${stream}`,
-    key,
+  const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key"> = {
     start: async (input, options) => {
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
       return await client.send(stream, message, options, idempotencyKey);
@@ -76,6 +75,11 @@ export function workflowRef(
       return await client.operate(stream, { name: "skip", step, result: encodeValue(result, "the result") });
     },
   };
+  const ref: Record<string, unknown> = { id: `/${stream}`, key };
+  for (const [name, call] of Object.entries<(...args: never[]) => Promise<unknown>>(calls)) {
+    ref[name] = (...args: never[]) => call(...args).catch(failCall);
+  }
+  return ref as typeof calls & { id: string; key: string };
 }
 
 const POLL_RESULT = {

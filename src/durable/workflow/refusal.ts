@@ -4,7 +4,13 @@
  */
 
 import { isRejection, Rejection } from "../../errors.ts";
-import { type ClassOfRejection, classOfRejection, restoreRejection } from "../actor/rejections.ts";
+import {
+  type ClassOfRejection,
+  classOfRejection,
+  isKnownClass,
+  membersOf,
+  restoreRejection,
+} from "../actor/rejections.ts";
 import { RESULT_LENGTH_MAX } from "../limits.ts";
 import { lengthOf } from "./commands.ts";
 import { describe, StepGivenUpError } from "./errors.ts";
@@ -25,7 +31,14 @@ export interface Refusal {
 /** A subclass, and why each of its fields that is missing could not be stored. */
 interface Subclass extends ClassOfRejection {
   readonly lost?: Readonly<Record<string, string>> | undefined;
+  /** The names of its getters and methods. */
+  readonly members?: readonly string[] | undefined;
 }
+
+/** Code that handles any error looks for these. */
+const PROBED_MEMBERS = ["toJSON", "cause", "stack"];
+
+const UNKNOWN_CLASS = "Only the name of its class is known here: test the rejection with instanceof first";
 
 /** The `lost` of restored rejections, which may be stored again. */
 const lostFields: WeakMap<object, Subclass["lost"]> = new WeakMap();
@@ -67,11 +80,16 @@ export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refu
   const of = decodeValue(subclass) as Subclass | undefined;
   const error = isGivenUp ? new StepGivenUpError(text) : restoreRejection(text, decodeValue(detail), of);
   if (of?.lost !== undefined) lostFields.set(error, of.lost);
-  for (const [name, why] of Object.entries(of?.lost ?? {})) {
+  const refuseToRead = (holder: object, name: string, why: string) => {
     const get = () => {
       throw new TypeError(`Cannot read "${name}" of the rejection "${text}". ${why}`);
     };
-    Object.defineProperty(error, name, { get, configurable: true });
+    Object.defineProperty(holder, name, { get, configurable: true });
+  };
+  for (const [name, why] of Object.entries(of?.lost ?? {})) refuseToRead(error, name, why);
+  // They go with the prototype when `instanceof` finds the class.
+  if (of?.members !== undefined && !isKnownClass(of)) {
+    for (const name of of.members) refuseToRead(Object.getPrototypeOf(error), name, UNKNOWN_CLASS);
   }
   if (cause !== undefined) error.cause = new Error(cause);
   return error;
@@ -115,5 +133,9 @@ function encodeSubclass(error: Rejection<unknown>): string | undefined {
   const fields = Object.fromEntries(
     Object.entries(subclass.fields).filter(([name]) => !Object.hasOwn(lost ?? {}, name)),
   );
-  return encodeValue({ ...subclass, fields, lost }, "the fields of a rejection");
+  const members = membersOf(error).filter((name) => !PROBED_MEMBERS.includes(name));
+  return encodeValue(
+    { ...subclass, fields, lost, members: members.length > 0 ? members : undefined },
+    "the fields of a rejection",
+  );
 }

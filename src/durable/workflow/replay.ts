@@ -42,11 +42,14 @@ export interface ReplayOptions {
   readonly misplaced: (error: HeldError) => void;
 }
 
+/** A `sleep` or a `receive`. */
+type Wait = Exclude<Command, { kind: "step" }>;
+
 /** A command whose promise the code has. */
 type Pending = ReturnType<typeof CommandPromise.pending> & {
   readonly kind: Command["kind"];
-  /** For a sleep: how long the code wants it, and how long the history has it. */
-  sleep?: { readonly wanted: Deadline; readonly stored: Deadline };
+  /** For a wait with a deadline: how long the code wants it, and how long the history has it. */
+  timed?: { readonly wanted: Wait; readonly stored: Deadline };
 };
 
 /** A promise that never settles. Code that awaits it is garbage-collected with it. */
@@ -218,8 +221,9 @@ export class Replay implements CommandSink {
       if (command.kind === "step") {
         const { run, undo, tries, timeout } = body!;
         this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout });
+      } else if (!isEndless(command)) {
+        pending.timed = { wanted: make(name) as Wait, stored: command };
       }
-      if (command.kind === "sleep") pending.sleep = { wanted: make(name) as Deadline, stored: command };
       (delaysEnd ? this.#steps : this.#waits).set(name, pending);
     }
     return pending.promise as unknown as Promise<never>;
@@ -329,7 +333,13 @@ export class Replay implements CommandSink {
       return this.#dropped?.has(name) ? undefined : this.#fail(`its code does not ask for "${name}" any more`);
     }
     if (!this.#steps.delete(name)) this.#waits.delete(name);
-    if (pending.sleep !== undefined && this.#prolong(name, pending, isNew)) return undefined;
+    if (pending.timed !== undefined && value === undefined) {
+      if (this.#prolong(name, pending, isNew)) return undefined;
+      // The code does not expect `undefined`, and it is too late to wait on.
+      if (isEndless(pending.timed.wanted)) {
+        return this.#fail(`its code has no timeout for "${name}", which has timed out`);
+      }
+    }
     if (refusal !== undefined) {
       const error = rejectionFrom(refusal);
       (this.#refused ??= new WeakMap()).set(error, name);
@@ -343,17 +353,20 @@ export class Replay implements CommandSink {
   }
 
   /**
-   * Continues a sleep that has ended earlier than the code wants, and returns whether it did. Sleeps are told apart
-   * only by their order, so a deployment that removes a short one gives its deadline to the next.
+   * Continues a wait that has ended earlier than the code wants, and returns whether it did. A deployment may extend or
+   * remove a timeout. And sleeps are told apart only by their order, so removing one gives its deadline to the next.
    */
   #prolong(name: string, pending: Pending, isNew: boolean): boolean {
-    const { wanted, stored } = pending.sleep!;
+    const { wanted, stored } = pending.timed!;
     const next = `${name}+`;
     const rest = restOf(wanted, stored);
-    if (this.#known[this.#at]?.name !== next && (!isNew || rest === undefined)) return false;
-    const command = this.#match("sleep", next, () => ({ kind: "sleep", name: next, ...rest })) as Deadline | undefined;
+    const known = this.#known[this.#at];
+    // The name alone could be that of a receive for a type that ends in "+".
+    const wasProlonged = known?.name === next && isEqual((known as Selector).type, (wanted as Selector).type);
+    if (!wasProlonged && (!isNew || rest === undefined)) return false;
+    const command = this.#match(wanted.kind, next, () => ({ ...wanted, name: next, ...rest })) as Deadline | undefined;
     const total = command?.ms === undefined ? command ?? stored : { ms: (stored.ms ?? 0) + command.ms };
-    this.#waits.set(next, { ...pending, sleep: { wanted, stored: total } });
+    this.#waits.set(next, { ...pending, timed: { wanted, stored: total } });
     return true;
   }
 
@@ -447,8 +460,13 @@ export class Replay implements CommandSink {
   }
 }
 
-/** What is left of the sleep that the code wants when the stored one has ended; undefined if nothing is. */
+function isEndless({ ms, until }: Deadline): boolean {
+  return ms === undefined && until === undefined;
+}
+
+/** What is left of the wait that the code wants when the stored one has ended; undefined if nothing is. */
 function restOf({ ms, until }: Deadline, stored: Deadline): Deadline | undefined {
+  if (isEndless({ ms, until })) return {};
   if (until !== undefined) return until > (stored.until ?? -Infinity) ? { until } : undefined;
   // Whole ms, so that sums of fractions come to an end.
   return ms! - (stored.ms ?? 0) >= 1 ? { ms: ms! - (stored.ms ?? 0) } : undefined;

@@ -26,8 +26,10 @@ export interface Sender {
   note(tries: Tries): Promise<unknown>;
   /** Keeps the error of a message from ending the process if the step awaits it late, or never. */
   mayGoUnheard(error: unknown): void;
-  /** Remembers an idempotency record, to delete it when the task has ended. */
-  keep(id: AnsweredId): void;
+  /** A message with this idempotency record is on its way. */
+  sending(id: AnsweredId): void;
+  /** The message has its answer, so its record can be deleted when the task has ended. */
+  answered(id: AnsweredId): void;
 }
 
 /** The sends of one try. */
@@ -57,6 +59,11 @@ export class Sends implements Mailboxes {
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M> {
     const stream = streamOf(kind.name, checkKey(key));
     return KeyedRef.of<M>({ to: () => this }, stream, (type) => this.#idOf(type, stream));
+  }
+
+  /** Resolves when the messages so far have left; undefined if none had to wait. Never settles if the run stops. */
+  get flushed(): Promise<unknown> | undefined {
+    return this.#noting;
   }
 
   /** Refuses further sends, because the step's idempotency records may be deleted from now on. */
@@ -112,16 +119,17 @@ export class Sends implements Mailboxes {
     const { message: content, origin } = message as Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
     const noting = this.#beforeSend();
     if (noting !== undefined) await noting;
-    this.#checkOpen(stream);
-    const read = () =>
-      this.#reads.push({ name: this.#names.get(`${origin.id} ${stream}`)!, id: { stream, id: origin.id } });
+    const id = { stream, id: origin.id };
+    const read = () => this.#reads.push({ name: this.#names.get(`${origin.id} ${stream}`)!, id });
     try {
       const delivery = new Delivery(content, { ...origin, marksReads: true });
       const { isRead, reply } = unwrapRead(await this.#routes.to(stream).send(stream, delivery, options));
+      this.#answered(id);
       if (isRead) read();
       else this.#hasChanged = true;
       return reply;
     } catch (error) {
+      if (isRejection(error)) this.#answered(id);
       if (isKeyConflict(error)) this.#spoil(conflictError(this.#sender.step, `"${content.type}" to /${stream}`));
       else if (isRejection(error)) read();
       this.#sender.mayGoUnheard(error);
@@ -132,7 +140,6 @@ export class Sends implements Mailboxes {
   async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
     const noting = this.#beforeSend();
     if (noting !== undefined) await noting;
-    this.#checkOpen(stream);
     return await this.#routes.to(stream).doSend(stream, message, options);
   }
 
@@ -162,12 +169,20 @@ export class Sends implements Mailboxes {
     const renewals = this.#sender.tries.renewals?.[name];
     const id = `${type} ${this.#sender.idempotencyKey} ${count}${renewals === undefined ? "" : `.${renewals}`}`;
     this.#names.set(`${id} ${stream}`, name);
-    this.#sender.keep({ stream, id });
+    this.#sender.sending({ stream, id });
     return id;
   }
 
+  #answered(id: AnsweredId): void {
+    // A later try may have sent the message again.
+    if (!this.#isOver) this.#sender.answered(id);
+  }
+
   #checkOpen(stream: string): void {
-    if (this.#isOver) throw new TypeError(`Cannot send to /${stream}: this try of "${this.#sender.step}" is over`);
+    if (!this.#isOver) return;
+    const error = new TypeError(`Cannot send to /${stream}: this try of "${this.#sender.step}" is over`);
+    this.#sender.mayGoUnheard(error);
+    throw error;
   }
 }
 

@@ -16,7 +16,7 @@ import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, type Settlement, type StepResult } from "./commands.ts";
-import type { HeldError } from "./errors.ts";
+import { HeldError } from "./errors.ts";
 import { taskKey, type Tries } from "./history.ts";
 import type { WorkflowPlan } from "./plan.ts";
 import { never, type Step } from "./replay.ts";
@@ -340,8 +340,8 @@ export class StepRunner implements TaskHost {
       if (this.#tasks.get(name)?.isUntried && this.#steps!.get(name)!.order < count) this.#settle(name, NOT_BEGUN);
     }
     for (const [name, { message }] of this.#heldSteps ?? []) {
-      const { order, undo } = this.#steps!.get(name)!;
-      if (order < count && undo === undefined) this.#settle(name, { refusal: { text: message } });
+      const step = this.#steps!.get(name)!;
+      if (step.order < count && !this.#hasUndo(step)) this.#settle(name, { refusal: { text: message } });
     }
   }
 
@@ -353,7 +353,7 @@ export class StepRunner implements TaskHost {
 
   /** Runs a step until it has a result, or is out of tries. */
   async #doStep(step: Step): Promise<void> {
-    const { command: { name, id }, order, run, undo, tries: triesMax, timeout } = step;
+    const { command: { name, id }, order, run, tries: triesMax, timeout } = step;
     const kept: AnsweredId[] = [];
     const isResumed = order < this.#resumedSteps;
     let tries = this.#storedTries(name, false);
@@ -379,7 +379,7 @@ export class StepRunner implements TaskHost {
     if (result === undefined) {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
-      if (undo !== undefined) await this.#runUndo(step, undefined, isGivenUp, kept);
+      if (this.#hasUndo(step)) await this.#runUndo(step, undefined, isGivenUp, kept);
       result = {
         refusal: { text: `"${name}" got no answer after ${triesMax} tries`, cause: tries?.error, isGivenUp: true },
       };
@@ -388,9 +388,15 @@ export class StepRunner implements TaskHost {
     this.#owner.stepChanged();
   }
 
-  #needsUndo({ undo, command: { name } }: Step): boolean {
+  /** An undo that has begun must end, even if a deployment has removed its code. */
+  #hasUndo({ undo, command: { name } }: Step): boolean {
+    return undo !== undefined || this.#storedTries(name, true) !== undefined;
+  }
+
+  #needsUndo(step: Step): boolean {
+    const { name } = step.command;
     const outcome = this.#settled?.get(name);
-    return undo !== undefined && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name);
+    return this.#hasUndo(step) && outcome !== undefined && outcome.refusal === undefined && !this.#undone?.has(name);
   }
 
   async #undo(step: Step): Promise<void> {
@@ -414,7 +420,7 @@ export class StepRunner implements TaskHost {
       step: name,
       isUndo: true,
       idempotencyKey: undoIdOf(id),
-      run: (ctx) => undo!(decodeValue(value), ctx),
+      run: (ctx) => undo === undefined ? Promise.reject(removedUndoError(name)) : undo(decodeValue(value), ctx),
       triesMax: Infinity,
       timeout,
       tries: this.#storedTries(name, true),
@@ -433,6 +439,12 @@ export class StepRunner implements TaskHost {
     this.#tasks.set(options.step, task);
     return task;
   }
+}
+
+function removedUndoError(step: string): HeldError {
+  return new HeldError(
+    `the undo of "${step}" has not succeeded, and its code has none any more: put it back, or undo it by hand and skip()`,
+  );
 }
 
 /** Derives the idempotency key of an undo, which must differ from the step's. */

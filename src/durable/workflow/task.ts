@@ -103,7 +103,7 @@ export class Task implements TryOwner {
     return this.#tries;
   }
 
-  /** The idempotency records that durable actors keep in case this task is retried. */
+  /** The idempotency records that durable actors need only until this task has ended. */
   get kept(): Iterable<AnsweredId> {
     return this.#kept?.values() ?? [];
   }
@@ -145,8 +145,15 @@ export class Task implements TryOwner {
     return this.#host.note(this, spent);
   }
 
-  /** See {@linkcode TryOwner.keep}. */
-  keep(id: AnsweredId): void {
+  /** See {@linkcode TryOwner.sending}. */
+  sending(id: AnsweredId): void {
+    // Only its record keeps a duplicate from being handled, and the step may end before the duplicate arrives.
+    if (this.#options.isResumed || this.#failures > 0) this.#kept?.delete(`${id.id} ${id.stream}`);
+    else this.answered(id);
+  }
+
+  /** See {@linkcode TryOwner.answered}. */
+  answered(id: AnsweredId): void {
     (this.#kept ??= new Map()).set(`${id.id} ${id.stream}`, id);
   }
 
@@ -180,6 +187,8 @@ export class Task implements TryOwner {
       const result = await (this.#running = this.#attempt(attempt));
       this.#try = undefined;
       this.#leaveQuarantine();
+      const flushed = attempt.sends?.flushed;
+      if (flushed !== undefined) await flushed;
       if (this.#isOver) return;
       if (!("error" in result)) return this.#finish(result);
       if (result.error instanceof HeldError) return this.#hold(result.error);
@@ -203,8 +212,8 @@ export class Task implements TryOwner {
   }
 
   #hold(error: HeldError): void {
-    // The process has survived it.
-    if (this.#tries.restarts !== undefined) this.note({ restarts: undefined, crashes: undefined });
+    // The process has survived it. The note also shows later code that an undo has begun.
+    if (this.#tries.restarts !== undefined || this.isUndo) this.note({ restarts: undefined, crashes: undefined });
     this.#host.holds(this, error);
   }
 
@@ -293,7 +302,7 @@ export class Task implements TryOwner {
 
   #noteFailure(error: unknown, attempt: Try): Promise<unknown> {
     const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
-    for (const { id, stream } of spent) this.#kept!.delete(`${id} ${stream}`);
+    for (const { id, stream } of spent) this.#kept?.delete(`${id} ${stream}`);
     const noted = this.note(
       { ...tries, failures: this.#failures + 1, error: describe(error), crashes: undefined },
       spent,

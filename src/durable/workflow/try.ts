@@ -6,27 +6,12 @@
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
+import { giveUpQuietly } from "../../internal/unheard.ts";
 import type { Routes } from "../host/routes.ts";
 import type { HeldError } from "./errors.ts";
 import type { StepContext } from "./kind.ts";
 import { type Sender, Sends } from "./sends.ts";
-
-/** As much of `AsyncLocalStorage` as is used here. */
-interface AsyncVariable<T> {
-  run<R>(value: T, act: () => R): R;
-  getStore(): T | undefined;
-}
-
-/** The web has no async context yet. Without one, a step keeps its permit while it waits for a workflow. */
-function newAsyncVariable<T>(): AsyncVariable<T> {
-  type Hooks = { readonly AsyncLocalStorage: new () => AsyncVariable<T> };
-  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
-  const hooks = process?.getBuiltinModule?.("node:async_hooks") as Hooks | undefined;
-  return hooks === undefined ? { run: (_, act) => act(), getStore: () => undefined } : new hooks.AsyncLocalStorage();
-}
-
-/** Made by the first try, so that programs without workflows do not load the module. */
-let running: AsyncVariable<Try> | undefined;
+import { enclosingTry, runInTry } from "./try_scope.ts";
 
 /** What a try needs. */
 export interface TryHost {
@@ -66,7 +51,7 @@ export class Try {
 
   /** The try whose code is running, if the runtime can tell. */
   static get current(): Try | undefined {
-    const found = running?.getStore();
+    const found = enclosingTry();
     return found === undefined || found.#isOver ? undefined : found;
   }
 
@@ -92,7 +77,7 @@ export class Try {
   /** Calls the step's code. If that returns a promise, so does this, which also rejects on `abort` or the timeout. */
   run(code: (ctx: StepContext) => unknown, timeoutMs: number): unknown {
     const context = new UserContext(this, this.#owner.idempotencyKey, (kind, key) => this.#sendsNow().at(kind, key));
-    const promise = (running ??= newAsyncVariable()).run(this, () => code(context)) as PromiseLike<unknown> | undefined;
+    const promise = runInTry(this, () => code(context)) as PromiseLike<unknown> | undefined;
     if (typeof promise?.then !== "function") return promise;
     return new Promise((resolve, reject) => {
       this.#reject = reject;
@@ -109,9 +94,16 @@ export class Try {
 
   /** Aborts the signal, and stops waiting for the code. */
   abort(reason: Error): void {
+    // The signal may reject calls that the code has not awaited yet.
+    giveUpQuietly(reason);
     this.#abortedBy = { reason };
     this.#controller?.abort(reason);
     this.#reject?.(reason);
+  }
+
+  /** See {@linkcode Sender.mayGoUnheard}. */
+  mayGoUnheard(error: unknown): void {
+    this.#owner.mayGoUnheard(error);
   }
 
   /** Makes this error the outcome, even if the code catches it. */
