@@ -443,7 +443,7 @@ export class StepRunner implements TaskHost {
 
 function removedUndoError(step: string): HeldError {
   return new HeldError(
-    `the undo of "${step}" has not succeeded, and its code has none any more: put it back, or undo it by hand and skip()`,
+    `the undo of "${step}" has not succeeded, and was removed: put it back, or undo the step by hand and skip() it`,
   );
 }
 

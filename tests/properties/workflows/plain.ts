@@ -189,7 +189,8 @@ export class PlainRun implements Runtime {
   #windUp(): void {
     this.#isOver = true;
     const isUndone = this.end?.is === "refused" || this.end?.is === "cancelled";
-    for (const command of this.#open) {
+    // Which branch cleans up first is not promised. The engine begins with those that are in a step.
+    for (const command of [...this.#open].sort((a, b) => Number(a.call === undefined) - Number(b.call === undefined))) {
       if (isUndone) command.reject(Object.assign(new Error("Cancelled"), { name: "CancelledError" }));
       if (command.call === undefined || (isUndone && command.dueAt === Infinity)) this.#drop(command);
     }

@@ -2,9 +2,13 @@
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
-import { MemoryStore, type StepContext } from "../../../../src/durable/mod.ts";
+import { MemoryStore, SqliteStore, type StepContext } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { needs } from "../../../support/permissions.ts";
+import { inFolder } from "../engines.ts";
 import { at, type Code, Counters, delay, type Job, live, newWorld, outcomeOf, test } from "./jobs.ts";
+
+needs("read", "write");
 
 const ADD = { type: "add", n: 1 } as const;
 const NOTE = { type: "note", text: "hello" } as const;
@@ -13,23 +17,26 @@ const fail = (): never => {
 };
 const start = (job: Job, clock: ManualClock) => job.start(1).then(() => clock.settle());
 
-test("a message that a retried step does not await is handled once, also after a restart", async () => {
-  for (const method of ["doSend", "trySend", "send"] as const) {
-    let tries = 0;
-    const code: Code = (_, { step }) =>
-      step("count", ({ at }) => {
-        at(Counters, "a")[method](ADD);
-        if (++tries === 1) fail();
-      });
-    const world = newWorld();
-    await live(code, start, world);
-    await live(code, async (job, clock, entities) => {
-      await clock.advance(60_000);
-      const total = await entities.at(Counters, "a").send({ type: "read" });
-      assertEquals([method, (await job.status()).kind, tries, total], [method, "done", 2, 1]);
-    }, world);
-  }
-});
+Deno.test("a message that a retried step does not await is handled once, also after a restart", () =>
+  inFolder(async (folder) => {
+    for (const method of ["doSend", "trySend", "send"] as const) {
+      let tries = 0;
+      const code: Code = (_, { step }) =>
+        step("count", ({ at }) => {
+          at(Counters, "a")[method](ADD);
+          if (++tries === 1) fail();
+        });
+      // Its reads take long enough for the step to end first.
+      await using store = await SqliteStore.open(`${folder}/${method}.db`, { durability: "crash" });
+      const world = { store, clock: new ManualClock() };
+      await live(code, start, world);
+      await live(code, async (job, clock, entities) => {
+        await clock.advance(60_000);
+        const total = await entities.at(Counters, "a").send({ type: "read" });
+        assertEquals([method, (await job.status()).kind, tries, total], [method, "done", 2, 1]);
+      }, world);
+    }
+  }));
 
 test("a message that follows a read is delivered, even if its try ends at once", async () => {
   for (const [method, failures] of [["send", 2], ["send", 0], ["doSend", 0]] as const) {
