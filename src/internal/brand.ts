@@ -11,6 +11,9 @@ const isInstance = Function.prototype[Symbol.hasInstance];
 /** The names of the classes that an object stands in for. */
 const CLASSES = Symbol.for("@cinema/cinema classes");
 
+/** The stand-ins whose class is known only by its name. The others must not match another class of that name. */
+const namedOnly: WeakSet<object> = new WeakSet();
+
 /** Minifiers give such short names to different classes in different builds, so they identify none. */
 const MINIFIED_LENGTH_MAX = 2;
 
@@ -38,6 +41,7 @@ export function standInFor(value: object, classes: readonly string[], prototype?
   const members = { constructor: { value: constructor } };
   Object.setPrototypeOf(value, prototype ?? Object.create(Object.getPrototypeOf(value), members));
   Object.defineProperty(value, CLASSES, { value: classes });
+  if (prototype === undefined) namedOnly.add(value);
 }
 
 /** The names that were given to {@linkcode standInFor}. */
@@ -48,5 +52,6 @@ export function classesStoodInFor(value: object): readonly string[] | undefined 
 /** A stand-in gets the methods of a class when `instanceof` finds that it is one, which is when code may call them. */
 function adopt(type: { readonly name: string; readonly prototype: object }, value: unknown): boolean {
   if (typeof value !== "object" || value === null || type.name.length <= MINIFIED_LENGTH_MAX) return false;
-  return classesStoodInFor(value)?.includes(type.name) === true && Reflect.setPrototypeOf(value, type.prototype);
+  return namedOnly.has(value) && classesStoodInFor(value)!.includes(type.name) &&
+    Reflect.setPrototypeOf(value, type.prototype);
 }

@@ -28,7 +28,7 @@ export function classOfRejection(error: Rejection<unknown>): ClassOfRejection | 
 }
 
 /**
- * The rejection that was described, with its class if this process has seen that. In any case it is an `instanceof`
+ * The rejection that was described, with its class if this process has seen that. Otherwise it is an `instanceof`
  * each class that has one of the described names.
  */
 export function restoreRejection(message: string, detail: unknown, of?: ClassOfRejection): Rejection<unknown> {

@@ -583,6 +583,18 @@ test("a duplicate gets a rejection of the same class, with its fields and method
   assertEquals(again.hint(), "Try room 8");
 });
 
+test("a duplicate's rejection is not an instance of another class of the same name", async (world) => {
+  const [Thrown, Other] = [1, 2].map(() => class Namesake extends Rejection {});
+  const make = actorWith(() => ({}), () => {
+    throw new Thrown!("No");
+  });
+  await world.live(make, async (entities) => {
+    await assertRejects(() => send(entities, "a", {}, "key"), Thrown!);
+    const again = await send(entities, "a", {}, "key").catch((error) => error);
+    assertEquals([again instanceof Other!, again instanceof Thrown!], [false, true]);
+  });
+});
+
 test("content is equal whatever the order of its fields, and an answer of format 1 still matches", async (world) => {
   const content = textHash('{"type":"run","b":1,"a":2}');
   assertEquals(content, "1ie2pgg11od3iz");
