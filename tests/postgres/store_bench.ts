@@ -10,6 +10,7 @@ import { ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { compare, expectHandled, times } from "../../bench/compare.ts";
 import { columnsOf, type ListName } from "../../src/durable/store/postgres/commit_function.ts";
+import { TIMELINE } from "../../src/durable/store/postgres/sql.ts";
 import { commitOf } from "../../src/durable/store/postgres/statements.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { PostgresServer } from "./server.ts";
@@ -53,6 +54,7 @@ entities.host(Kept, () => new KeptCounter(new Total()));
 
 await raw.unsafe(PostgresStore.script({ schema: "raw" }));
 await raw.unsafe("insert into raw.shard select 'plain/' || i, 1, 'c', 0, 'raw' from generate_series(0, 63) as i");
+const timeline = (await raw.unsafe(`select ${TIMELINE}`).values())[0]![0];
 let written = 0;
 const positions = new Map<number, number>();
 
@@ -68,7 +70,7 @@ async function writeRaw(isEvent: boolean, rows: number, each: number): Promise<v
     for (let shard = 0; shard < shards; shard++) {
       const turns = Math.floor(each / shards) + (shard < each % shards ? 1 : 0);
       const position = positions.get(shard) ?? 0;
-      add("claims", `plain/${shard}`, 1, "c", position, turns, null, shard + 1);
+      add("claims", `plain/${shard}`, 1, "c", position, turns, timeline, shard + 1);
       positions.set(shard, position + turns);
     }
     for (let i = 0; i < each; i++) {
@@ -84,7 +86,8 @@ async function writeRaw(isEvent: boolean, rows: number, each: number): Promise<v
         type === "json" ? lists[list]![at]!.join("\n") : lists[list]![at]
       )
     );
-    await raw.unsafe(inSchema(commitOf(used), "raw"), parameters as never, { prepare: true });
+    const leftOut = await raw.unsafe(inSchema(commitOf(used), "raw"), parameters as never, { prepare: true });
+    if (leftOut.length > 0) throw new Error(`The floor has not stored a commit: ${JSON.stringify(leftOut[0])}`);
   }
 }
 
