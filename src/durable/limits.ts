@@ -282,3 +282,6 @@ export const STRAGGLERS_MS = 1_000;
 
 /** Shards per in-memory kind. They cost nothing until they are used. */
 export const SHARDS_IN_MEMORY = 256;
+
+/** Batches of one projection that a node of a cluster handles at a time: few enough to leave room in a shared pool. */
+export const PROJECTION_BATCHES_MAX = 4;

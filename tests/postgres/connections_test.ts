@@ -17,6 +17,10 @@ async function claimIn(store: SharedStore): Promise<{ shard: ShardStore; claim: 
   return { shard, claim };
 }
 
+interface EventEmitter {
+  emit(event: string, value: unknown): boolean;
+}
+
 const FATES: readonly Fate[] = ["unsent", "unanswered", "late", "silent"];
 const isStored: Readonly<Record<Fate, boolean>> = { unsent: false, unanswered: true, late: false, silent: false };
 
@@ -68,3 +72,12 @@ for (const [what, row] of Object.entries(BEHIND)) {
       }, systemClock as ManualClock), { client: CLIENTS["npm:pg"]!, url: proxy.url, shards: 1 });
   });
 }
+
+Deno.test("An error of a connection of npm:pg, in the moment in which the store gets it, does not end the process", () =>
+  inStore(async ({ client, engine }) => {
+    let errors = 0;
+    const pool = client as unknown as { once(event: string, listener: (client: EventEmitter) => void): void };
+    pool.once("acquire", (taken) => queueMicrotask(() => errors += Number(taken.emit("error", new Error("Ended")))));
+    await claimIn(engine);
+    assertEquals(errors, 1);
+  }, { client: CLIENTS["npm:pg"]! }));

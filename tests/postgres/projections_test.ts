@@ -30,3 +30,17 @@ for (const isAwaited of [true, false]) {
       }, clock);
     }, { shards: 4 }));
 }
+
+Deno.test("Without a node, a projection gets one batch at a time, whatever shards they come from", () =>
+  inStore(({ store }) =>
+    live(store, async (entities) => {
+      await Promise.all(Array.from({ length: 20 }, (_, key) => entities.at(Kept, `${key}`).send(add(1))));
+      let total = 0;
+      await using projection = entities.project("total", Kept, Balance, async (events) => {
+        const before = total;
+        await systemClock.yield();
+        total = before + events.length;
+      });
+      await projection.caughtUp();
+      assertEquals(total, 20);
+    }, systemClock as ManualClock), { shards: 8 }));

@@ -120,7 +120,8 @@ export class ShardedHome implements EntitiesHome {
       plan.closed();
     };
     const { clock, emit } = this.#context;
-    const projection = new ShardedProjection({ ...plan, closed }, this.#stored!.store, clock, emit);
+    const options = { store: this.#stored!.store, clock, emit, isAlone: this.#peers.isAlone };
+    const projection = new ShardedProjection({ ...plan, closed }, options);
     this.#projections.add(projection);
     const { own } = this.#kind(plan.kind);
     for (const index of own.open) {

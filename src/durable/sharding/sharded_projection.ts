@@ -4,17 +4,28 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { onAbort } from "../../internal/abort_listeners.ts";
 import { type Backoff, backoffMs } from "../../internal/backoff.ts";
 import { Delay, waitAtMost } from "../../internal/delay.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
 import { STOP_TIMEOUT_MS } from "../../limits.ts";
 import type { DurableEvent } from "../events.ts";
 import type { Projection, ProjectionPlan, ProjectionStatus, RunningProjection } from "../host/projection.ts";
 import type { Shard } from "../host/shard.ts";
-import { RETRY } from "../limits.ts";
+import { PROJECTION_BATCHES_MAX, RETRY } from "../limits.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 
 /** The pauses between two looks at the cursor of a shard that is not on this node. */
 const POLL: Backoff = { minMs: 10, maxMs: 500 };
+
+/** What a {@linkcode ShardedProjection} needs. */
+export interface ShardedProjectionOptions {
+  readonly store: SharedStore;
+  readonly clock: Clock;
+  readonly emit: (event: DurableEvent) => void;
+  /** Whether this process has no cluster. Its consumer then gets one batch at a time, as on the other stores. */
+  readonly isAlone: boolean;
+}
 
 /** Combines the projections of this node's shards. */
 export class ShardedProjection implements Projection {
@@ -24,12 +35,14 @@ export class ShardedProjection implements Projection {
   /** The parts that run or are stopping, with the indexes of their shards. */
   readonly #parts: Map<RunningProjection, number> = new Map();
   readonly #pauses: Set<Delay> = new Set();
+  readonly #batches: Semaphore;
   readonly #registered: Promise<void>;
   #isClosed = false;
   /** Whether closing is over. The projection may have been retired since, so nothing more is stored. */
   #hasEnded = false;
 
-  constructor(plan: ProjectionPlan, store: SharedStore, clock: Clock, emit: (event: DurableEvent) => void) {
+  constructor(plan: ProjectionPlan, { store, clock, emit, isAlone }: ShardedProjectionOptions) {
+    this.#batches = new Semaphore(isAlone ? 1 : PROJECTION_BATCHES_MAX);
     this.#store = store;
     this.#clock = clock;
     this.#plan = plan;
@@ -55,7 +68,7 @@ export class ShardedProjection implements Projection {
   /** Also delivers the events of `shard`, for as long as this node owns it. */
   add(index: number, shard: Shard): void {
     if (this.#isClosed) return;
-    const part = shard.project({ ...this.#plan, closed: () => this.#parts.delete(part) });
+    const part = shard.project({ ...this.#plan, into: this.#into, closed: () => this.#parts.delete(part) });
     this.#parts.set(part, index);
   }
 
@@ -78,6 +91,21 @@ export class ShardedProjection implements Projection {
     // By a second call, the name may belong to another projection.
     if (!wasClosed) this.#plan.closed();
   }
+
+  /** Gives the batch of a shard to the consumer when it is its turn. One that is abandoned gives up its turn. */
+  readonly #into: ProjectionPlan["into"] = (events, context) =>
+    this.#batches.run(async () => {
+      const { signal } = context;
+      signal.throwIfAborted();
+      const stopped = Promise.withResolvers<void>();
+      const forget = onAbort(signal, () => stopped.resolve());
+      const batch = Promise.resolve().then(() => this.#plan.into(events, context)).finally(forget);
+      await Promise.race([batch, stopped.promise]);
+      if (!signal.aborted) return;
+      let isDone = false;
+      await waitAtMost(this.#clock, STOP_TIMEOUT_MS, batch.then(() => isDone = true));
+      if (!isDone) throw signal.reason;
+    });
 
   get #indexes(): readonly number[] {
     return Array.from({ length: this.#store.shards }, (_, index) => index);

@@ -17,7 +17,7 @@ import {
 /** What a real pool has. A program's wrapper may have only what `PgPool` asks for. */
 interface Pool extends PgPool {
   readonly options?: { readonly max?: number; readonly "query_timeout"?: number };
-  readonly connect?: () => Promise<PoolClient>;
+  readonly connect?: (callback?: (error: unknown, client?: PoolClient) => void) => Promise<PoolClient>;
   /** Private to the pool, which has no other way to reach a client that is connecting. */
   readonly _clients?: readonly PoolClient[];
 }
@@ -70,7 +70,7 @@ export class PgClient implements Client {
       return { run: (...statement) => this.#query(pool, ...statement), release() {}, destroy() {} };
     }
     for (;;) {
-      const client = await pool.connect();
+      const client = await this.#checkOut();
       if ((client.getTransactionStatus?.() ?? IDLE) === IDLE) return this.#connectionOf(client, isSession);
       // The program has released it without a commit or rollback, and nobody else can end that transaction.
       client.release(true);
@@ -90,6 +90,15 @@ export class PgClient implements Client {
     this.#pool.off("error", this.#onError);
   }
 
+  /** Listens for errors at once: the packet that completes a new connection may also end it, before any microtask. */
+  #checkOut(): Promise<PoolClient> {
+    const listening = (client: PoolClient): PoolClient => (client.on("error", this.#onError), client);
+    if (!this.isKnown) return this.#pool.connect!().then(listening);
+    return new Promise((resolve, reject) => {
+      this.#pool.connect!((error, client) => error ? reject(error) : resolve(listening(client!)));
+    });
+  }
+
   #connectionOf(client: PoolClient, isSession: boolean): Connection {
     let unconfirmed: string | undefined;
     const onNotice = (notice: unknown): void => {
@@ -98,7 +107,6 @@ export class PgClient implements Client {
     const onReady = ({ status }: { readonly status: string }): void => {
       if (status !== IDLE && !isSession) unconfirmed = UNCONFIRMED.transaction;
     };
-    client.on("error", this.#onError);
     client.on("notice", onNotice);
     client.connection?.on("readyForQuery", onReady);
     return {
