@@ -8,13 +8,13 @@ import { Account, Accounts, Balance, Diaries, Diary, type Note } from "../src/du
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
-const RELEASED = [1];
+const RELEASED = [1, 2];
 
 for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
 
   Deno.test(`The script for format ${format} is as it was released: a change needs a new format`, () => {
-    const released = fixture.slice(0, fixture.indexOf(`.store values (${format},`));
+    const released = fixture.slice(0, fixture.search(new RegExp(String.raw`\.store (values \(|select )${format},`)));
     assertEquals(PostgresStore.script().slice(0, released.length), released);
   });
 
