@@ -103,7 +103,8 @@ function failureOf(event: DurableEvent): Failure | undefined {
       return { stream: "~store/connection", text, cause: undefined };
     }
     case "strangers": {
-      const text = `Nodes of another cluster use the store (${event.nodes.join(", ")}): give each cluster a schema`;
+      const remedy = "join them to it, end a process that has no node, or give each cluster a schema";
+      const text = `Nodes outside this cluster use the store (${event.nodes.join(", ")}): ${remedy}`;
       return { stream: "~store/nodes", text, cause: undefined };
     }
     case "closed":

@@ -63,6 +63,8 @@ for (const [name, client] of Object.entries(CLIENTS)) {
       for (let n = 0; n < 30; n++) {
         // The program's own queries shuffle the pool, and replace one of its connections.
         if (n === 1) await run("select pg_terminate_backend(pg_backend_pid())").catch((error) => error);
+        // The store may never happen to get that one.
+        if (n === 20 && !replies.includes(2)) address.disconnect();
         await Promise.allSettled(Array.from({ length: 10 }, () => run("select pg_sleep(random() / 50)")));
         replies.push(await add());
       }

@@ -161,7 +161,9 @@ async function look(database: Database, schema: string): Promise<Found> {
   const [latest] = await database.ask(action, inSchema(LATEST, schema), []);
   const [format = 0, shards, hash] = latest ?? [];
   if (Number(format) < 1) {
-    const why = 'its table "store" names no format that a release of Cinema has written';
+    const why = latest === undefined
+      ? 'its table "store" names no format: it was emptied, or row-level security hides its rows from this role'
+      : 'its table "store" names no format that a release of Cinema has written';
     throw new StoreError("version", `Cannot open PostgreSQL ${name}.${schema}: ${why}`);
   }
   return { ...found, format: Number(format), shards: Number(shards), hash: `${hash}` };
