@@ -85,16 +85,21 @@ function wakeSleepers(): void {
 class Leaping implements Clock {
   readonly tickMs = systemClock.tickMs;
   #leapt = 0;
-  readonly #far: Set<{ readonly dueAt: number; readonly callback: () => void }> = new Set();
+  /** All timers, because a store also looks at its clock every few seconds. */
+  readonly #timers: Set<{ readonly dueAt: number; readonly fire: () => void }> = new Set();
 
   now(): number {
     return systemClock.now() + this.#leapt;
   }
   schedule(delayMs: number, callback: () => void): ClockTimer {
-    if (delayMs < MINUTE_MS) return systemClock.schedule(delayMs, callback);
-    const timer = { dueAt: this.now() + delayMs, callback };
-    this.#far.add(timer);
-    return { cancel: () => void this.#far.delete(timer) };
+    const cancel = () => {
+      real?.cancel();
+      return this.#timers.delete(timer);
+    };
+    const timer = { dueAt: this.now() + delayMs, fire: () => void (cancel() && callback()) };
+    const real = delayMs < MINUTE_MS ? systemClock.schedule(delayMs, timer.fire) : undefined;
+    this.#timers.add(timer);
+    return { cancel: () => void cancel() };
   }
   yield(): Promise<void> {
     return systemClock.yield();
@@ -102,7 +107,7 @@ class Leaping implements Clock {
   leap(ms: number): void {
     this.#leapt += ms;
     const now = this.now();
-    for (const timer of [...this.#far]) if (timer.dueAt <= now && this.#far.delete(timer)) timer.callback();
+    for (const timer of [...this.#timers]) if (timer.dueAt <= now) timer.fire();
   }
 }
 

@@ -170,8 +170,8 @@ export class InitialState {
   }
 }
 
-/** A quick test that `state` has deleted no field of `sample`. */
-function hasFieldsOf(sample: Fields, state: Fields): boolean {
+/** A quick test that `state` lacks no field of `sample`. */
+export function hasFieldsOf(sample: Fields, state: Fields): boolean {
   for (const name of Object.keys(sample)) {
     const [initial, value] = [sample[name], state[name]];
     if (value === undefined || typeof value === "function") return false;

@@ -8,7 +8,7 @@ import { hash } from "../../internal/rendezvous.ts";
 import type { ReleaseRow, ReleaseStore } from "../store/store.ts";
 import type { StateRow } from "../store/turn.ts";
 import { addedPaths, type Addition } from "./additions.ts";
-import type { InitialState } from "./initial_state.ts";
+import { hasFieldsOf, type InitialState } from "./initial_state.ts";
 import { checkDropped, checkVersion, migrateState, type Migration } from "./migration.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "./paths.ts";
 import { copyOf, type Fields, isFields } from "./storable.ts";
@@ -101,7 +101,11 @@ export class Releases {
     checkVersion(row.version, this.#migrations);
     let fields = decodeFields(row.text, notes);
     let { deleted } = notes;
-    if (notes.release === this.#running.id) return { fields, deleted, isChanged: false, added: [], additions: [] };
+    // The rows of a built-in kind name no release.
+    const isCurrent = this.#store === undefined
+      ? row.version === this.#running.version && hasFieldsOf(this.#running.defaults, fields)
+      : notes.release === this.#running.id;
+    if (isCurrent) return { fields, deleted, isChanged: false, added: [], additions: [] };
     const writer = this.#find(notes.release);
     const dropped = Object.keys(fields).filter((name) =>
       !Object.hasOwn(own, name) && Object.hasOwn(writer?.defaults ?? fields, name)
