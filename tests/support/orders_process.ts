@@ -2,11 +2,19 @@
 
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { delay } from "@std/async";
 import { type Ends, hostOrders, Orders, Shelves, type Shift } from "./orders.ts";
 
 const { path, service, orders, isLast }: Shift = JSON.parse(Deno.args[0]!);
 
-await using system = new ActorSystem();
+/** Kills in quick succession look like a step that kills its process, so an order may be held until it is retried. */
+const isCrashLoop = (error: unknown) => /the process has died \d+ times/.test(`${error}`);
+
+await using system = new ActorSystem({
+  // The service fails some calls on purpose.
+  onUnobservedFailure: ({ error }) =>
+    isCrashLoop(error) || /failed on try \d+: 50[03]: /.test(`${error}`) || console.error(error),
+});
 await using store = await SqliteStore.open(path);
 await using entities = await Entities.open(system, { store });
 hostOrders(entities, service);
@@ -15,6 +23,11 @@ const all = Array.from({ length: orders }, (_, order) => entities.at(Orders, `${
 // Those that have begun already go on by themselves.
 await Promise.all(all.map((order, n) => order.start(n, { timeout: Infinity })));
 const kinds = await Promise.all(all.map(async (order) => {
+  if (isLast) {
+    for (let status; !["done", "undone"].includes((status = await order.status()).kind); await delay(200)) {
+      if (status.kind === "held" && isCrashLoop(status.error)) await order.retry();
+    }
+  }
   await order.result().catch(isUndone);
   return (await order.status()).kind;
 }));

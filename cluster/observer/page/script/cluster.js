@@ -68,7 +68,7 @@ export class Cluster {
   #none = html(
     "p",
     { class: "empty" },
-    "This process is in no cluster. To see one here, pass its node: ",
+    "This process is not in a cluster. To see one here, pass its node: ",
     html("code", {}, "observer(system, { cluster: node })"),
   );
 
