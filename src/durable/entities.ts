@@ -14,6 +14,7 @@ import type { AnyMessage } from "../message.ts";
 import { type ActorSystem, runtimeOf } from "../system.ts";
 import type { AnyDurable, DurableHandlers } from "./actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
+import { BuiltIns } from "./built_ins.ts";
 import { type AtOptions, type EntityRef, KeyedRef } from "./entity_ref.ts";
 import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome, HomeContext } from "./host/home.ts";
@@ -150,6 +151,7 @@ export class Entities implements AsyncDisposable {
   readonly #recordings: Promise<void>[] = [];
   readonly #process: WorkflowProcess = new WorkflowProcess();
   readonly #workflows: WorkflowClient;
+  #builtIns!: BuiltIns;
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
 
@@ -179,6 +181,12 @@ export class Entities implements AsyncDisposable {
   static async open(system: ActorSystem, options: EntitiesOptions = {}): Promise<Entities> {
     const { store } = options;
     const entities = new Entities(system, options.node !== undefined);
+    entities.#builtIns = new BuiltIns((name) => entities.#hosted.has(name), (kind) => {
+      if (entities.#closing !== undefined) return;
+      const hosting = kind.host(context);
+      entities.#hosted.set(kind.name, hosting);
+      entities.#home.host(hosting);
+    });
     const context: HomeContext = {
       system,
       clock: system.clock,
@@ -186,6 +194,7 @@ export class Entities implements AsyncDisposable {
       probe: entities.#probe,
       messageVersion: (kind) => entities.#messageVersion(kind),
       recoveries: entities.#recoveries,
+      builtIns: entities.#builtIns,
     };
     entities.#home = await homeOf(context, options);
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);

@@ -179,7 +179,7 @@ export class EntitiesView implements DurableView {
   }
 
   get kinds(): readonly KindView[] {
-    return [...this.#parts.hosted.values()].map((hosting) => {
+    return [...this.#parts.hosted.values()].filter((hosting) => !isBuiltIn(hosting)).map((hosting) => {
       const { name } = hosting;
       if (!("codes" in hosting)) return { name, className: hosting.className, loaded: hosting.loaded, held: undefined };
       const runs = this.#shards.flatMap(({ workflows }) => workflows.get(name) ?? []);
@@ -214,6 +214,10 @@ export class EntitiesView implements DurableView {
   get #shards(): readonly Shard[] {
     return this.#parts.home().shards;
   }
+}
+
+function isBuiltIn(hosting: Hosting | KeyedKind): boolean {
+  return "isBuiltIn" in hosting && hosting.isBuiltIn;
 }
 
 function sumOf<T>(items: readonly T[], figure: (item: T) => number): number {

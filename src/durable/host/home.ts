@@ -8,6 +8,7 @@ import type { Clock } from "../../clock.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { ActorSystem } from "../../system.ts";
+import type { BuiltIns } from "../built_ins.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
@@ -28,6 +29,7 @@ export interface HomeContext {
   readonly messageVersion: (kind: string) => number;
   /** Limits how many actors are loaded concurrently. */
   readonly recoveries: Semaphore;
+  readonly builtIns: BuiltIns;
 }
 
 /** Runs the hosted kinds, and routes messages to their actors. */

@@ -15,6 +15,7 @@ import { type ActorSystem, runtimeOf } from "../../system.ts";
 import { Delivery, type TellOrigin } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
+import type { BuiltIns } from "../built_ins.ts";
 import type { DurableEvent } from "../events.ts";
 import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HANDOVER_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
@@ -75,6 +76,7 @@ export interface ShardOptions {
   readonly emit: (event: DurableEvent) => void;
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
+  readonly builtIns: BuiltIns;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
@@ -146,7 +148,13 @@ export class Shard implements EntityHost {
       },
     }, shared !== undefined);
     this.earlierTells = shared === undefined ? new EarlierTells() : shared.earlierTells;
-    this.#unhosted = new Unhosted(clock, shared?.isHosted ?? ((kind) => kinds.has(kind)), emit);
+    const isHosted = (kind: string): boolean => {
+      if (shared?.isHosted(kind) ?? kinds.has(kind)) return true;
+      // Hosting restarts the scan that is asking.
+      queueMicrotask(() => this.isOpen && options.builtIns.found(kind));
+      return false;
+    };
+    this.#unhosted = new Unhosted(clock, isHosted, emit);
     this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const delivering = { clock, timers: runtimeOf(options.system).timers, store, emit, probe };
     this.#tells = new Outbox({

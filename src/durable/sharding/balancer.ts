@@ -203,13 +203,16 @@ export class Balancer {
    * that nobody runs. A message would find out the same, but timers and workflows must go on without one.
    */
   async #reconcile(): Promise<void> {
-    const { peers, kinds, hosted, stored } = this.#options;
+    const { context: { builtIns }, peers, kinds, hosted, stored } = this.#options;
     const { store, heartbeat: { living } } = stored!;
     // The answer may be outdated for a shard that is taken or given up while the store is asked.
     const before = [...kinds].map(([name, kind]) => {
       return { name, kind, held: new Map(kind.own.held.map((index) => [index, kind.own.get(index)])) };
     });
-    const owned = Map.groupBy(await store.owned([...hosted.keys()]), ({ kind }) => kind);
+    // Built-in kinds serve workflows, and must go on when the node that first needed them has gone.
+    const missing = hosted.values().some((hosting) => "codes" in hosting) ? builtIns.missing : [];
+    const owned = Map.groupBy(await store.owned([...hosted.keys(), ...missing]), ({ kind }) => kind);
+    for (const name of missing) if (owned.has(name) && !this.#isLeaving) builtIns.found(name);
     const hasEnded = (node: string) => peers.hasEnded(node);
     for (const { name, kind, held } of before) {
       const rows = owned.get(name) ?? [];
