@@ -13,6 +13,9 @@ export {
   type ShardOwners,
   type WorkflowView,
 } from "./durable/inspection.ts";
+export type { Entities } from "./durable/entities.ts";
+export { entity } from "./durable/kind.ts";
+export { workflow } from "./durable/workflow/kind.ts";
 export { StoreError } from "./durable/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/events.ts";

@@ -145,6 +145,7 @@ function troubleOf(
     case "closed":
       return { kind, about: "", error: event.error };
     case "committed":
+    case "repaired":
     case "shard-taken":
     case "shard-given-up":
     case "store-answers":

@@ -161,6 +161,8 @@ export class Entities implements AsyncDisposable {
     this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered);
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
+      entities: this,
+      report: this.#emit,
       home: () => this.#home,
       recoveries: () => this.#recoveries.size,
       hosted: this.#hosted,

@@ -24,6 +24,8 @@
  *   that the step did not await;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
+ * - `"repaired"`: somebody has made a change through the observer. `action` names it as the observer's route does, and
+ *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
@@ -74,6 +76,13 @@ export type DurableEvent =
     readonly key: string;
     readonly step?: string;
     readonly error: Error;
+  }
+  | {
+    readonly kind: "repaired";
+    readonly action: string;
+    readonly entity: string;
+    readonly key: string;
+    readonly details: Readonly<Record<string, string | number>>;
   }
   | { readonly kind: "shard-taken"; readonly entity: string; readonly shard: number }
   | {

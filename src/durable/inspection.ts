@@ -4,6 +4,7 @@
  */
 
 import type { ActorSystem } from "../system.ts";
+import type { Entities } from "./entities.ts";
 import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome } from "./host/home.ts";
 import type { KeyedKind } from "./host/keyed_actors.ts";
@@ -51,6 +52,10 @@ export interface ShardOwners {
 
 /** The durable actors of one store. Each property returns a snapshot. */
 export interface DurableView {
+  /** The public calls, through which the observer reads the store and makes repairs. */
+  readonly entities: Entities;
+  /** Passes an event to the readers of `entities.events`. */
+  readonly report: (event: DurableEvent) => void;
   /** The display name of the store. */
   readonly store: string;
   /** Commits so far. */
@@ -124,7 +129,7 @@ export function durableStoresOf(system: ActorSystem): DurableStores {
 }
 
 /** The data sources of a view. */
-export interface EntitiesParts {
+export interface EntitiesParts extends Pick<DurableView, "entities" | "report"> {
   /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
   /** How many actors are being read from the store, or wait for that. */
@@ -135,6 +140,8 @@ export interface EntitiesParts {
 
 /** See {@linkcode DurableView}. */
 export class EntitiesView implements DurableView {
+  readonly entities: Entities;
+  readonly report: (event: DurableEvent) => void;
   readonly #parts: EntitiesParts;
   #commits = 0;
   #turns = 0;
@@ -142,6 +149,8 @@ export class EntitiesView implements DurableView {
   /** Reads the parts only on demand. */
   constructor(parts: EntitiesParts) {
     this.#parts = parts;
+    this.entities = parts.entities;
+    this.report = parts.report;
   }
 
   /** Counts a commit and its turns. */

@@ -113,6 +113,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
     case "not-stored":
     case "shard-lost":
     case "committed":
+    case "repaired":
     case "shard-taken":
     case "shard-given-up":
     case "store-answers":
