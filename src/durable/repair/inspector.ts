@@ -1,0 +1,140 @@
+/**
+ * A durable actor as an operator sees it.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+
+/**
+ * Reads what is stored of a durable actor, on any node, whether it is loaded, unloaded or held. Reading runs no handler
+ * and writes nothing.
+ */
+export interface Inspector {
+  /** The kind and key, as in `/cart/ada`. */
+  readonly id: string;
+  /** The key within its kind. */
+  readonly key: string;
+  /** The state, as the running code reads it. */
+  state(options?: StateOptions): Promise<InspectedState>;
+  /** The events that the store has, oldest first, as they were stored. `after` is the `seq` of an event. */
+  events(options?: PageOptions<number>): AsyncIterableIterator<InspectedEvent>;
+  /** The rows of a collection in the order of their keys, as they were stored. `after` is the key of a row. */
+  rows(collection: string, options?: PageOptions<string>): AsyncIterableIterator<InspectedRow>;
+  /**
+   * What has yet to be delivered: an event of the actor on which a projection is stuck, then its timers, then the tells
+   * that were sent to it.
+   */
+  pending(options?: Pick<PageOptions<never>, "limit">): AsyncIterableIterator<PendingDelivery>;
+  /** Starts the next try of a delivery now. Resolves with `false` if it is gone, or is a timer that is not due. */
+  retry(id: string): Promise<boolean>;
+  /**
+   * Removes a timer or a tell without handling it, or has a projection skip the event. Resolves with `false` if it is
+   * gone, or is a timer that is not due.
+   */
+  drop(id: string): Promise<boolean>;
+}
+
+/**
+ * Which part of a list is read.
+ *
+ * @typeParam C What identifies an item.
+ */
+export interface PageOptions<out C> {
+  /** Only the items after this one. */
+  readonly after?: C | undefined;
+  /**
+   * The maximum number of items.
+   *
+   * @default {Infinity}
+   */
+  readonly limit?: number | undefined;
+}
+
+/** Options of {@linkcode Inspector.state}. */
+export interface StateOptions {
+  /**
+   * The fields and indexes that lead to the part of the state to read.
+   *
+   * @default {[]}
+   */
+  readonly path?: readonly (string | number)[] | undefined;
+  /**
+   * How many items, fields or characters to leave out at the start of that part.
+   *
+   * @default {0}
+   */
+  readonly from?: number | undefined;
+  /**
+   * About how many characters of JSON to read. The rest is listed in `omitted`.
+   *
+   * @default {Infinity}
+   */
+  readonly maxLength?: number | undefined;
+}
+
+/** The state of a durable actor. */
+export interface InspectedState {
+  /** `"none"`: nothing is stored. `"held"`: the running code cannot read it, and `error` says why. */
+  readonly kind: "none" | "stored" | "held";
+  readonly error?: string;
+  /**
+   * The state as JSON has it, or its part at `path`. Of a held actor it is the last whole state as it was stored,
+   * without migrations and later events.
+   */
+  readonly value: unknown;
+  /** Where `value` is cut short: the part at `path` has `total` items, fields or characters, and goes on at `from`. */
+  readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
+  /** The number of its last event; 0 if it never had one. */
+  readonly seq: number;
+  /** The names of its collections. */
+  readonly collections: readonly string[];
+  /** Whether it is in memory. */
+  readonly isLoaded: boolean;
+}
+
+/** A stored event. */
+export interface InspectedEvent {
+  /** Its number among the events of its actor. */
+  readonly seq: number;
+  /** When it happened, in ms since 1970. */
+  readonly at: number;
+  readonly event: { readonly type: string; readonly [field: string]: unknown };
+}
+
+/** A stored row of a collection. */
+export interface InspectedRow {
+  readonly key: string;
+  readonly value: unknown;
+}
+
+/** A timer, a tell or an event that has yet to be handled. */
+export interface PendingDelivery {
+  /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}. */
+  readonly id: string;
+  readonly source: "timer" | "tell" | "projection";
+  /** The name of the projection. */
+  readonly projection?: string;
+  /** The message, or the event. */
+  readonly message: AnyMessage;
+  /** When the timer is due, the tell was sent or the event happened, in ms since 1970; absent if that is unknown. */
+  readonly at?: number;
+  /** How often it has failed since its shard was opened. */
+  readonly tries: number;
+  /** The latest failure, with its causes. */
+  readonly error?: string;
+}
+
+/** What keeps failing for an actor. */
+export interface Trouble {
+  /** The name of its kind. */
+  readonly entity: string;
+  readonly key: string;
+  /** `"state"`: the actor is held, because its data cannot be read. */
+  readonly source: PendingDelivery["source"] | "state";
+  /** See {@linkcode PendingDelivery}. The actor's state has none of these three. */
+  readonly id?: string;
+  readonly projection?: string;
+  readonly messageType?: string;
+  readonly tries: number;
+  readonly error: string;
+}
