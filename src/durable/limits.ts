@@ -157,6 +157,18 @@ export const RESULT_LENGTH_MAX = 1_048_576;
 /** Ms after which a try of a step is given up: a service that never answers must not hold a workflow up for ever. */
 export const STEP_TIMEOUT_MS = 3_600_000;
 
+/** Characters of what a workflow shows. Every status carries them. */
+export const SHOWN_LENGTH_MAX = 16_384;
+
+/** Tags of one workflow. Each is a row of an index. */
+export const TAGS_MAX = 32;
+
+/** Characters in the name of a tag. It shares an entry of an index with its value and the key of its workflow. */
+export const TAG_NAME_LENGTH_MAX = 64;
+
+/** Characters in the value of a tag: enough for an id or a mail address. */
+export const TAG_VALUE_LENGTH_MAX = 256;
+
 /** Workflows of a kind whose code runs between two yields to the event loop. Together they take about 1 ms. */
 export const REPLAYS_MAX = 32;
 

@@ -11,6 +11,7 @@ import { decode, encode } from "../actor/storable.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import type { Command, Selector, StepResult } from "./commands.ts";
 import type { StepContext, WorkflowContext } from "./kind.ts";
+import { type LabelChanges, showing, tagging } from "./labels.ts";
 import { refusalOf } from "./refusal.ts";
 import { checkSize, encodeValue } from "./values.ts";
 
@@ -27,6 +28,7 @@ export interface CommandSink {
   /** Issues a command. `make` gets its unique name, and describes what the code wants now. */
   issue(kind: Command["kind"], name: string, make: (name: string) => Command, body?: StepBody): Promise<never>;
   reply(message: object, result: StepResult): void;
+  label(call: string, changes: LabelChanges): void;
   again(input: string | undefined): Promise<never>;
 }
 
@@ -74,6 +76,8 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
         isRejection(value) ? { refusal: refusalOf(value) } : { value: encodeValue(value, "the reply") },
       );
     },
+    show: (value) => sink.label("show()", showing(value)),
+    tag: (tags) => sink.label("tag()", tagging(tags)),
     again: (input) => sink.again(encodeValue(input, "the input")),
   };
 }

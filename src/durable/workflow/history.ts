@@ -6,6 +6,7 @@
 import type { AnyMessage } from "../../message.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
 import { type Envelope, envelopeOf } from "./inbox.ts";
+import type { Labels, Tags } from "./labels.ts";
 import { addOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import type { Version } from "./versions.ts";
@@ -107,6 +108,9 @@ export class History {
   declare unanswered: number[] | undefined;
   /** The tickets whose replies are on their way to the table of answers. */
   declare filing: number[] | undefined;
+  /** What the code has last passed to `show`, as JSON, and its tags. Both outlive the entries, and `again`. */
+  declare shown: string | undefined;
+  declare tags: Tags | undefined;
 
   started({ input, version, trace, now }: Beginning & { trace?: string | undefined; now?: number }): void {
     this.isStarted = true;
@@ -213,6 +217,15 @@ export class History {
     (this.tries ??= {})[taskKey(name, isUndo)] = tries;
     this.failure = failureOf(name, tries) ?? this.failure;
   }
+  showed({ shown }: { shown?: string | undefined }): void {
+    this.isExtended = true;
+    this.shown = shown;
+  }
+  /** Replaces all tags. */
+  tagged({ tags }: { tags: Tags }): void {
+    this.isExtended = true;
+    this.tags = tags;
+  }
   wereAdmitted({ count }: { count?: number | undefined }): void {
     this.isExtended = true;
     this.admitted = count;
@@ -302,7 +315,7 @@ export function isClosed({ isOver, end, cancel, result }: History): boolean {
 }
 
 /** The current status of a workflow. Nodes send it to each other, so its fields keep their meaning. */
-export interface Summary {
+export interface Summary extends Labels {
   readonly isStarted: boolean;
   readonly isOver: boolean;
   /** The result, once the code has returned it, or the rejection for which the steps are undone. */
@@ -327,5 +340,21 @@ export function summaryOf(history: History): Summary {
   const { isStarted, isOver, done, step, open, refusal, version, cancel, held, failure, isTerminated } = history;
   const waits = withWaits(open).findLast(({ kind, isPaused }) => !COMMANDS[kind].runsHere && !isPaused)?.name.slice(1);
   const end = history.end ?? history.result;
-  return { isStarted, isOver, end, done, step, waits, refusal, version, cancel, held, failure, isTerminated };
+  const { shown, tags } = history;
+  return {
+    isStarted,
+    isOver,
+    end,
+    done,
+    step,
+    waits,
+    refusal,
+    version,
+    cancel,
+    held,
+    failure,
+    isTerminated,
+    shown,
+    tags,
+  };
 }

@@ -11,6 +11,7 @@ import type { AnsweredId } from "../store/turn.ts";
 import { COMMANDS, type Entry, ENTRY_LENGTH, lengthOf, type TicketReply } from "./commands.ts";
 import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
+import type { Labels } from "./labels.ts";
 import { isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
@@ -169,6 +170,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const { after, entries, paused, replies, verdict, spent } = request;
     if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
     this.#change(ctx, () => {
+      if (request.labels !== undefined) this.#label(request.labels);
       if (replies.length > 0) this.#reply(replies, ctx);
       const kind = verdict?.kind;
       const result = verdict && { value: verdict.value, refusal: verdict.refusal };
@@ -192,6 +194,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#extendFor(fresh.map((settled) => ({ settled })));
       this.persist({ type: "settled", outcomes: fresh, now: Math.floor(ctx.now) });
     }, spent);
+  }
+
+  label({ labels }: Request.Label, ctx: TurnContext): Summary {
+    if (!this.#history.isOver) this.#change(ctx, () => this.#label(labels));
+    return this.look();
   }
 
   dropCode(_: Request.DropCode, ctx: TurnContext): void {
@@ -281,6 +288,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const paused = new Set(names);
     const changed = withWaits(this.#history.open).filter(({ name, isPaused = false }) => isPaused !== paused.has(name));
     if (changed.length > 0) this.persist({ type: "toggled", names: changed.map(({ name }) => name) });
+  }
+
+  #label({ shown, tags }: Labels): void {
+    if (shown !== this.#history.shown) this.persist({ type: "showed", shown });
+    if (JSON.stringify(tags) !== JSON.stringify(this.#history.tags)) this.persist({ type: "tagged", tags: tags ?? {} });
   }
 
   #reply(replies: readonly TicketReply[], ctx: TurnContext): void {

@@ -98,6 +98,16 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    */
   readonly reply: <T extends M>(message: T, ...reply: ReplyArgs<Reply<T>>) => void;
   /**
+   * Shows the progress of the workflow as `status().shown`: JSON of at most 16,384 characters. It is stored with what
+   * the code asks for next. Calls may be added to, and removed from, the code of running workflows.
+   */
+  readonly show: <V>(value: V & JsonSafe<V>) => void;
+  /**
+   * Sets tags by which `list` finds the workflow; `undefined` removes one. Other tags stay, also through `again`. They
+   * are stored like the value of `show`. A workflow has at most 32, with names of 64 and values of 256 characters.
+   */
+  readonly tag: (tags: Readonly<Record<string, string | undefined>>) => void;
+  /**
    * Atomically restarts the workflow with a new input and an empty history. Use it for endless loops, whose history
    * would grow without bound. Earlier steps can no longer be undone. Unreceived messages are kept. Never returns.
    */
@@ -284,6 +294,10 @@ export interface WorkflowStatus {
   readonly version?: string;
   /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */
   readonly isTerminated?: boolean;
+  /** What its code has last passed to {@linkcode WorkflowContext.show}. */
+  readonly shown?: unknown;
+  /** What its code has set with {@linkcode WorkflowContext.tag}. */
+  readonly tags?: Readonly<Record<string, string>>;
 }
 
 /**

@@ -19,6 +19,7 @@ import {
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
 import { isEqual } from "./inbox.ts";
+import { combined, type LabelChanges } from "./labels.ts";
 import { CommandPromise } from "./races.ts";
 import { asRejection, refusalOf, rejectionFrom } from "./refusal.ts";
 import type { Verdict } from "./requests.ts";
@@ -85,6 +86,7 @@ export class Replay implements CommandSink {
   /** New commands and replies, which are not stored yet. */
   #fresh: Entry[] = [];
   #replies: TicketReply[] = [];
+  #labels: LabelChanges | undefined;
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
   /** The commands that the code waits for, by name. */
@@ -180,6 +182,13 @@ export class Replay implements CommandSink {
     return this.#replies.splice(0);
   }
 
+  /** What the code has shown and tagged since the last call. The first call includes what it did in the replay. */
+  takeLabels(): LabelChanges | undefined {
+    const labels = this.#labels;
+    this.#labels = undefined;
+    return labels;
+  }
+
   /** Delivers a new stimulus, and lets the code run until it waits again. */
   deliver(stimulus: Stimulus): Promise<void> | undefined {
     this.#log.push(stimulus);
@@ -237,6 +246,12 @@ export class Replay implements CommandSink {
     }
     const ticket = this.#tickets.get(message);
     if (ticket !== undefined) this.#replies.push({ ticket, ...result });
+  }
+
+  /** Notes a call of `show` or `tag`. */
+  label(call: string, changes: LabelChanges): void {
+    if (!this.#activations.isActive) throw this.#misplace(call);
+    this.#labels = combined(this.#labels, changes);
   }
 
   /** Ends the round. */

@@ -7,6 +7,7 @@ import type { AnyMessage, Message } from "../../message.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
 import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
+import type { Labels } from "./labels.ts";
 import type { Version } from "./versions.ts";
 
 /** The data that a `Run` needs to start a replay. The fields are those of `History`. */
@@ -101,6 +102,8 @@ export interface Advance extends Message<Progress> {
   readonly replies: readonly TicketReply[];
   /** Idempotency records of the completed steps, which can now be deleted. */
   readonly spent: readonly AnsweredId[];
+  /** Only if they have changed. */
+  readonly labels: Labels | undefined;
   readonly verdict: Verdict | undefined;
 }
 /** How the code has ended, or has returned while steps go on, or begins `again` with an input. */
@@ -111,6 +114,11 @@ export interface Settle extends Message {
   readonly round: number;
   readonly outcomes: readonly Settlement[];
   readonly spent: readonly AnsweredId[];
+}
+/** Stores what the code has shown and tagged before it failed. */
+export interface Label extends Message<Summary> {
+  readonly type: "label";
+  readonly labels: Labels;
 }
 /** The code fails before it gets to the cancel, so the steps are undone without it. */
 export interface DropCode extends Message {
@@ -174,7 +182,7 @@ export interface Forget extends Message {
 /** Everything that a journal is sent: by clients, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
-  | (Read | Advance | Settle | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
+  | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

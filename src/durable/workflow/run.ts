@@ -11,6 +11,7 @@ import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, type Stimulus } from "./commands.ts";
 import { HeldError, MismatchError } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
+import { changed, tooManyTags } from "./labels.ts";
 import { never, Replay } from "./replay.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { type Ended, NOT_BEGUN, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
@@ -372,8 +373,14 @@ export class Run implements StepRunnerOwner {
     if (replay.cancelledSteps !== undefined) dropCancelled(replay, entries);
     const concluding = replay.conclude(this.#summary.end === undefined);
     const verdict = concluding instanceof Promise ? await concluding : concluding;
-    const failure = replay.failure ?? this.#codeError ?? tooLarge(entries);
+    const labels = changed(this.#summary, replay.takeLabels());
+    const excess = tooManyTags(labels);
+    const failure = replay.failure ?? this.#codeError ?? tooLarge(entries) ?? excess;
     if (failure !== undefined) {
+      // A held workflow is what operators look for by its tags.
+      if (labels !== undefined && excess === undefined && this.#unconfirmed === undefined) {
+        this.#summary = await this.record<Summary>({ type: "label", labels });
+      }
       // The steps have completed, so their outcomes are stored even though the code has failed.
       this.#steps.putBack(ended.filter(({ outcome }) => this.#steps.has(outcome.name)));
       if (this.#summary.cancel === undefined || replay.hasSeenCancel) throw failure;
@@ -392,6 +399,7 @@ export class Run implements StepRunnerOwner {
       paused: replay.paused,
       replies: replay.takeReplies(),
       spent: spentBy(ended),
+      labels,
       verdict,
     });
     this.#advanced(progress, entries, ended, verdict);

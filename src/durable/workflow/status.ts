@@ -26,6 +26,8 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("tries", hold === undefined ? failure?.tries : undefined),
     ...optional("version", typeof version === "string" ? version : undefined),
     ...optional("isTerminated", isTerminated),
+    ...optional("shown", summary.shown && JSON.parse(summary.shown)),
+    ...optional("tags", summary.tags && { ...summary.tags }),
   };
 }
 
