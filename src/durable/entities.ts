@@ -24,7 +24,7 @@ import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./ho
 import { ProjectionStart } from "./host/projection_start.ts";
 import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
-import { checkKey, type Entity, type Kind } from "./kind.ts";
+import { checkKey, type Entity, isWorkflow, type Kind } from "./kind.ts";
 import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { Reporter } from "./reporter.ts";
 import { aloneNode } from "./sharding/alone.ts";
@@ -456,10 +456,6 @@ export class Entities implements AsyncDisposable {
   #check(action: string): void {
     if (this.#closing !== undefined) throw new CinemaError(`Cannot ${action}: the entities are closed`);
   }
-}
-
-function isWorkflow(kind: Kind): boolean {
-  return (kind as Partial<Workflow<unknown, unknown>>)["~workflow"] === true;
 }
 
 async function homeOf(context: HomeContext, options: EntitiesOptions): Promise<EntitiesHome> {

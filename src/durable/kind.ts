@@ -78,6 +78,11 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
   return Object.freeze({ name: checkKindName(name) });
 }
 
+/** Whether it is a kind of workflow, and not of actor. */
+export function isWorkflow(kind: Kind): boolean {
+  return (kind as { readonly "~workflow"?: true })["~workflow"] === true;
+}
+
 /** Returns the name of a kind, or throws if it is invalid. */
 export function checkKindName(name: unknown): string {
   const isFine = typeof name === "string" && name !== "" && name.length <= KIND_LENGTH_MAX && !/[/\0]/.test(name);

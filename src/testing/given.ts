@@ -164,7 +164,14 @@ function handle(
       reply,
       events: events.map(({ name, text }) => ({ type: name, ...JSON.parse(text) })) as never,
       state: after === undefined ? state : initial.decode(after),
-      tells: tells.map(({ target, text }) => ({ kind: kindOf(target), key: keyOf(target), message: JSON.parse(text) })),
+      tells: tells.map(({ target, text }) => {
+        const told = JSON.parse(text);
+        return {
+          kind: kindOf(target),
+          key: keyOf(target),
+          message: told.type === "deliverByTell" ? told.message : told,
+        };
+      }),
       timers: [...timers.values()].filter((timer) => timer !== undefined)
         .map(({ dueAt, text }) => ({ ms: dueAt - now, message: JSON.parse(text) })),
       isDeleted,

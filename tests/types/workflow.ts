@@ -122,7 +122,7 @@ types("the input and the result are those of the kind", (entities: Entities) => 
       ctx.start(Orders, "1", n);
       // @ts-expect-error: an actor is sent a message
       ctx.start(Counters, "1", n);
-      // @ts-expect-error: a workflow is started
+      // @ts-expect-error: it takes no such message
       ctx.tell(Orders, "1", { type: "add", n });
       return n;
     }

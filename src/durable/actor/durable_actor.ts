@@ -67,6 +67,11 @@ export interface DurableContext<in M extends AnyMessage> {
    */
   tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>, options?: TellOptions): void;
   /**
+   * Sends a message to a workflow, which its code takes with `receive`. If the workflow has not begun, the message is
+   * kept for a day. If it has ended, that is reported.
+   */
+  tell<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, msg: NoInfer<T>, options?: TellOptions): void;
+  /**
    * Starts a workflow once the turn is stored. Only the first start of a key has an effect. Derive the key from the
    * message or the state, so that it stays the same if the turn runs again.
    */

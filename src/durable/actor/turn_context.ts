@@ -4,11 +4,12 @@
  */
 
 import { currentInstrument } from "../../internal/instrument.ts";
-import type { AnyMessage, Message } from "../../message.ts";
-import { checkKey, type Entity, type Kind, typeIn } from "../kind.ts";
+import type { AnyMessage } from "../../message.ts";
+import { checkKey, isWorkflow, type Kind, typeIn } from "../kind.ts";
 import { TIMER_NAME_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
-import { encodeValue } from "../workflow/values.ts";
+import type { Start } from "../workflow/requests.ts";
+import { checkSize, encodeValue } from "../workflow/values.ts";
 import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
 import { encode } from "./storable.ts";
 
@@ -101,8 +102,9 @@ export class TurnContext implements DurableContext<AnyMessage> {
     (this.open("cancel a timer").timers ??= new Map()).set(timerName(type, checkName(name)), undefined);
   }
 
-  tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>, options?: TellOptions): void {
-    const text = encode(msg, `the message "${typeIn(msg)}"`)!;
+  tell<T extends AnyMessage>(kind: Kind, key: string, msg: NoInfer<T>, options?: TellOptions): void {
+    let text = encode(msg, `the message "${typeIn(msg)}"`)!;
+    if (isWorkflow(kind)) text = `{"type":"deliverByTell","message":${checkSize(text, "the message")}}`;
     const target = streamOf(kind.name, checkKey(key));
     const version = this.#host.messageVersion?.(kind.name) ?? 0;
     const tell = { target, text, version, tries: triesIn(options), at: Math.floor(this.now) };
@@ -113,7 +115,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     const text = encodeValue(input, "the input");
     // The message is delivered outside the current trace, so it carries the trace context.
     const trace = currentInstrument()?.traceparent() ?? "";
-    this.tell(kind as Entity<Message & { input?: string; trace?: string; sentAt: number }>, key, {
+    this.tell<Start>({ name: kind.name }, key, {
       type: "start",
       sentAt: this.now,
       ...text === undefined ? {} : { input: text },

@@ -10,6 +10,7 @@ import type { Labels, Tags } from "./labels.ts";
 import { addOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import type { Version } from "./versions.ts";
+import { type Watcher, watcherId } from "./watchers.ts";
 
 /** What must be known of the earlier tries of a step or an undo. Nothing is stored for a first try. */
 export interface Tries {
@@ -111,6 +112,8 @@ export class History {
   /** What the code has last passed to `show`, as JSON, and its tags. Both outlive the entries, and `again`. */
   declare shown: string | undefined;
   declare tags: Tags | undefined;
+  /** Who is told when the workflow is over, by `watcherId`. They outlast `again`. */
+  declare watchers: Record<string, Watcher> | undefined;
 
   started({ input, version, trace, now }: Beginning & { trace?: string | undefined; now?: number }): void {
     this.isStarted = true;
@@ -165,6 +168,7 @@ export class History {
   forgotten(): void {
     this.entries = [];
     this.heard = 0;
+    unset(this, "watchers");
   }
   /** Restarts with a new input and an empty history. */
   repeated({ input, version }: Beginning): void {
@@ -234,6 +238,10 @@ export class History {
   holdChanged({ hold }: { hold?: Hold | undefined }): void {
     this.isExtended = true;
     this.held = hold;
+  }
+  watched({ watcher }: { watcher: Watcher }): void {
+    this.isExtended = true;
+    (this.watchers ??= {})[watcherId(watcher)] = watcher;
   }
   /** The workflow gets another chance, with the code of this version. */
   retried({ version }: { version: Version }): void {

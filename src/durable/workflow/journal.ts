@@ -18,6 +18,7 @@ import { type Beginning, type JournalMessage, type Progress, replyIdOf } from ".
 import { runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
 import type { Version } from "./versions.ts";
+import { tellEnd } from "./watchers.ts";
 
 /** The journal's interface to the process that runs the workflow. */
 export interface JournalHost {
@@ -52,11 +53,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // ------------------------------------------------------------------------------------------------- from clients
 
   start({ input, trace: starter, sentAt = Infinity }: Request.Start, ctx: TurnContext): boolean {
-    const { isStarted, earlyCancel, inbox } = this.#history;
+    const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) return false;
     const { version } = this.#host;
     const trace = this.#host.began(ctx.key, starter);
-    if (earlyCancel !== undefined || inbox.length > 0) ctx.cancelLater("forget");
+    if (earlyCancel !== undefined || inbox.length > 0 || watchers !== undefined) ctx.cancelLater("forget");
     this.#change(ctx, () => {
       this.persist({ type: "started", version, input, trace, now: Math.floor(ctx.now) });
       if (earlyCancel === undefined || sentAt > (earlyCancel.until ?? Infinity)) return;
@@ -126,6 +127,26 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return true;
   }
 
+  // ---------------------------------------------------------------------------------------------- from other actors
+
+  watch({ watcher, start }: Request.Watch, ctx: TurnContext): void {
+    const { isStarted, isOver, end } = this.#history;
+    if (isOver) return tellEnd(ctx, this.#host.name, watcher, end!);
+    this.persist({ type: "watched", watcher });
+    if (start !== undefined) this.start({ type: "start", ...start }, ctx);
+    else if (!isStarted) ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
+  }
+
+  deliverByTell({ message }: Request.DeliverByTell, ctx: TurnContext): void {
+    // A tell that fails is tried again, but one that is rejected would be lost.
+    if (this.#history.inbox.length >= INBOX_MAX && !isClosed(this.#history)) throw new Error(NOT_TAKEN.full);
+    this.#accept({ message }, true, ctx);
+  }
+
+  cancelByTell({ reason }: Request.CancelByTell, ctx: TurnContext): void {
+    this.cancel({ type: "cancel", reason, early: true }, ctx);
+  }
+
   // ---------------------------------------------------------------------------------------------------- from itself
 
   wake(_: Request.Wake, ctx: TurnContext): void {
@@ -148,6 +169,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   forget(_: Request.Forget, ctx: TurnContext): void {
     if (!this.#history.isStarted) {
+      for (const watcher of Object.values(this.#history.watchers ?? {})) {
+        tellEnd(ctx, this.#host.name, watcher, { refusal: { text: "The workflow was never started" } });
+      }
       ctx.delete();
       return this.#host.answered(ctx.key);
     }
@@ -356,6 +380,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
       else ctx.runAtStart({ type: "resume" });
     }
     if (!isOver && history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
+    if (!isOver && history.isOver && history.watchers !== undefined) {
+      for (const watcher of Object.values(history.watchers)) tellEnd(ctx, this.#host.name, watcher, history.end!);
+    }
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
     if (status !== kindOf(history, history.held) || version !== history.version || held !== history.held) {

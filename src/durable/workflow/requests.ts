@@ -9,6 +9,7 @@ import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
 import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import type { Version } from "./versions.ts";
+import type { Watcher } from "./watchers.ts";
 
 /** The data that a `Run` needs to start a replay. The fields are those of `History`. */
 export interface Beginning {
@@ -80,6 +81,23 @@ export interface Retry extends Message {
 /** Ends the workflow as it is. The reply is `false` if it was not running. */
 export interface Terminate extends Message<boolean> {
   readonly type: "terminate";
+  readonly reason: string;
+}
+
+/** Adds a watcher. With `start`, starts the workflow unless it has begun. */
+export interface Watch extends Message {
+  readonly type: "watch";
+  readonly watcher: Watcher;
+  readonly start?: Omit<Start, "type"> | undefined;
+}
+/** A message for the inbox whose sender cannot repeat it. It is kept before the start, and waits for room. */
+export interface DeliverByTell extends Message {
+  readonly type: "deliverByTell";
+  readonly message: AnyMessage;
+}
+/** A cancel that is `early`. */
+export interface CancelByTell extends Message {
+  readonly type: "cancelByTell";
   readonly reason: string;
 }
 
@@ -179,10 +197,11 @@ export interface Forget extends Message {
   readonly type: "forget";
 }
 
-/** Everything that a journal is sent: by clients, by its `Run`, and by itself. */
+/** Everything that a journal is sent: by clients, by other durable actors, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
+  | (Watch | DeliverByTell | CancelByTell)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */
