@@ -14,6 +14,24 @@ export const KEY_LENGTH_MAX = 1_000;
 /** Characters of one state, event, message or reply as JSON. Put larger data in a file, and store its name. */
 export const VALUE_LENGTH_MAX = 16_777_216;
 
+/** Characters in the name of a collection. */
+export const COLLECTION_NAME_LENGTH_MAX = 50;
+
+/** Characters of the encoded key of a row. Each takes up to three bytes, and PostgreSQL indexes about 2,700. */
+export const ROW_KEY_LENGTH_MAX = 512;
+
+/** Characters of the value of a row as JSON. A read of many rows must stay small. */
+export const ROW_LENGTH_MAX = 1_048_576;
+
+/** Rows of one `range` or `getMany`. */
+export const ROWS_PER_READ_MAX = 10_000;
+
+/** Rows that one turn may write. Such a commit takes a second or two, and delays the others. */
+export const ROWS_PER_TURN_MAX = 100_000;
+
+/** Characters of keys and values that one turn may write, and that it may read. All of them are in memory at once. */
+export const ROWS_LENGTH_MAX = 33_554_432;
+
 /** Events that one turn may store. Their ids are made of the position of the turn and of their number within it. */
 export const EVENTS_PER_TURN_MAX = 1_000;
 

@@ -4,6 +4,7 @@
  */
 
 import { EVENT_ID_STEP } from "../limits.ts";
+import { mergeRows, type RowWrites } from "./rows.ts";
 import type { RunRow } from "./runs.ts";
 import {
   type AnsweredId,
@@ -31,6 +32,8 @@ export interface Writes {
   snapshot: StateRow | undefined;
   run: RunRow | undefined;
   readonly events: PlacedEvent[];
+  /** By name. */
+  collections: Map<string, RowWrites> | undefined;
   answered: Map<string, AnsweredRow>;
   timers: Map<string, TimerRow | undefined>;
 }
@@ -72,7 +75,11 @@ export class Batch {
     if (turn.isDeleted) {
       writes.isDeleted = true;
       writes.isCompacted = false;
-      writes.state = writes.snapshot = writes.run = undefined;
+      writes.state =
+        writes.snapshot =
+        writes.run =
+        writes.collections =
+          undefined;
       writes.timers = NO_TIMERS;
     }
     if (turn.isCompacted) {
@@ -87,6 +94,7 @@ export class Batch {
     if (state !== undefined) writes.state = state;
     if (snapshot !== undefined) writes.snapshot = snapshot;
     if (turn.run !== undefined) writes.run = turn.run;
+    if (turn.collections !== undefined) mergeRows(writes.collections ??= new Map(), turn.collections);
     if (events !== undefined) {
       let id = position * EVENT_ID_STEP;
       for (const { seq, version, name, text, at } of events) {
@@ -110,6 +118,7 @@ export class Batch {
         snapshot: undefined,
         run: undefined,
         events: [],
+        collections: undefined,
         answered: NO_ANSWERS,
         timers: NO_TIMERS,
       };

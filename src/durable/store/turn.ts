@@ -3,6 +3,7 @@
  * @module
  */
 
+import { lengthOfRows, type RowWrites } from "./rows.ts";
 import type { RunChange } from "./runs.ts";
 
 /**
@@ -116,6 +117,8 @@ export class Turn {
   /** The state after the events so far, which saves replaying them. */
   snapshot: StateRow | undefined;
   events: EventRow[] | undefined;
+  /** By name. A turn that deletes its actor has none, and an actor with rows has a state. */
+  collections: Map<string, RowWrites> | undefined;
   answered: AnsweredRow | undefined;
   /** Answers that nobody will ask for again. */
   spent: readonly AnsweredId[] | undefined;
@@ -126,7 +129,7 @@ export class Turn {
   handled: TellId | undefined;
   /** The row of a workflow, if the turn changes it. */
   run: RunChange | undefined;
-  /** Whether the turn deletes the actor's earlier state and timers. */
+  /** Whether the turn deletes the actor's earlier state, collections and timers. */
   isDeleted = false;
   /** Whether `state` replaces all events so far. */
   isCompacted = false;
@@ -143,7 +146,7 @@ export class Turn {
     if (this.events !== undefined) { for (const { text } of this.events) length += text.length; }
     if (this.tells !== undefined) { for (const { text } of this.tells) length += text.length; }
     this.timers?.forEach((timer) => length += timer?.text.length ?? 0);
-    return length;
+    return this.collections === undefined ? length : length + lengthOfRows(this.collections);
   }
 }
 

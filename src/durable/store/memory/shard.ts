@@ -6,6 +6,7 @@
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent, Writes } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
+import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 import { type JournalKey, type ListedRun, type RunCounts, UNFINISHED, type UnfinishedStatus } from "../runs.ts";
 import {
   type Claim,
@@ -31,6 +32,7 @@ import {
   type TellRow,
   type TimerRow,
 } from "../turn.ts";
+import { MemoryCollections } from "./collections.ts";
 import { MemoryRuns } from "./runs.ts";
 
 /** What the shards of a store have in common. */
@@ -62,6 +64,7 @@ export class MemoryShard implements ExclusiveStore {
   readonly #releases: Map<string, readonly ReleaseRow[]> = new Map();
   readonly #cursors: Map<string, number> = new Map();
   readonly #runs: MemoryRuns = new MemoryRuns();
+  readonly #collections: MemoryCollections = new MemoryCollections();
   readonly #endedAt: number[] = [];
   #owner: Claim = { epoch: 0, id: "", position: 0 };
 
@@ -111,6 +114,7 @@ export class MemoryShard implements ExclusiveStore {
     const happened: RecordedEvent[] = [];
     for (const [stream, writes] of batch.actors) {
       this.#write(this.#keptOf(stream), writes);
+      this.#collections.write(stream, writes);
       if (writes.isDeleted) this.#runs.delete(stream);
       if (writes.run !== undefined) this.#runs.put(stream, writes.run, this.#keptOf(stream).events);
       for (const event of writes.events) happened.push({ ...event, stream });
@@ -143,6 +147,18 @@ export class MemoryShard implements ExclusiveStore {
 
   eventsAfter(stream: string, after: number): Promise<readonly PlacedEvent[]> {
     return Promise.resolve(pageOf(this.#actors.get(stream)?.events ?? [], ({ seq }) => seq > after));
+  }
+
+  collections(stream: string): Promise<readonly StoredCollection[]> {
+    return Promise.resolve(this.#collections.list(stream));
+  }
+
+  rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): Promise<readonly CollectionRow[]> {
+    return Promise.resolve(this.#collections.rowsAt(stream, name, keys, lengthMax));
+  }
+
+  rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]> {
+    return Promise.resolve(this.#collections.rowsIn(stream, name, span, lengthMax));
   }
 
   answered(stream: string, id: string): Promise<AnsweredRow | undefined> {

@@ -1,0 +1,62 @@
+/**
+ * The collections of one shard in memory.
+ * @module
+ */
+
+import { SortedSet } from "../../../internal/sorted_set.ts";
+import type { Writes } from "../batch.ts";
+import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
+
+interface Rows {
+  readonly byKey: Map<string, CollectionRow>;
+  readonly keys: SortedSet;
+}
+
+/** Keeps rows by stream, collection and key. Its reads are those of `RowStore`. */
+export class MemoryCollections {
+  readonly #actors: Map<string, Map<string, Rows>> = new Map();
+
+  /** Applies the writes of a commit for one actor. */
+  write(stream: string, { isDeleted, collections }: Writes): void {
+    if (isDeleted) this.#actors.delete(stream);
+    if (collections === undefined) return;
+    const byName = this.#actors.get(stream) ?? new Map<string, Rows>();
+    this.#actors.set(stream, byName);
+    for (const [name, { isCleared, rows }] of collections) {
+      const kept = (isCleared ? undefined : byName.get(name)) ?? { byKey: new Map(), keys: new SortedSet() };
+      for (const [key, row] of rows) {
+        if (row === null) {
+          if (kept.byKey.delete(key)) kept.keys.delete(key);
+        } else {
+          if (!kept.byKey.has(key)) kept.keys.add(key);
+          kept.byKey.set(key, row);
+        }
+      }
+      if (kept.byKey.size > 0) byName.set(name, kept);
+      else byName.delete(name);
+    }
+  }
+
+  list(stream: string): StoredCollection[] {
+    return [...this.#actors.get(stream) ?? []].map(([name, { byKey }]) => ({ name, size: byKey.size }))
+      .sort((a, b) => a.name < b.name ? -1 : 1);
+  }
+
+  rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): CollectionRow[] {
+    const rows = this.#actors.get(stream)?.get(name)?.byKey;
+    const page: CollectionRow[] = [];
+    let length = 0;
+    for (const key of keys) {
+      const row = rows?.get(key);
+      if (row === undefined) continue;
+      page.push(row);
+      if ((length += row.text.length) >= lengthMax) break;
+    }
+    return page;
+  }
+
+  rowsIn(stream: string, name: string, { low, high, isReverse, limit }: Span, lengthMax: number): CollectionRow[] {
+    const keys = this.#actors.get(stream)?.get(name)?.keys.range(low, high, isReverse, limit) ?? [];
+    return this.rowsAt(stream, name, keys, lengthMax);
+  }
+}
