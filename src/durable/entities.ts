@@ -158,7 +158,7 @@ export class Entities implements AsyncDisposable {
   private constructor(system: ActorSystem, isClustered: boolean) {
     this.#isClustered = isClustered;
     this.#clock = system.clock;
-    this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered);
+    this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered, this.#emit);
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
       entities: this,

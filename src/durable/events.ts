@@ -24,7 +24,7 @@
  *   that the step did not await;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
- * - `"repaired"`: somebody has made a change through the observer. `action` names it as the observer's route does, and
+ * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
  *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;

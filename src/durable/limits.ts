@@ -205,6 +205,12 @@ export const INDEXED_COMMANDS_MIN = 32;
 /** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
 export const ERROR_LENGTH_MAX = 2_000;
 
+/** Different errors that a history keeps of a step, and of its undo. A step may fail for weeks. */
+export const FAILURES_KEPT_MAX = 5;
+
+/** The least `keep`, in ms. A caller that waits for the result must get to see it. */
+export const KEEP_MIN_MS = 1_000;
+
 /** Ms for which the history of a workflow that has ended is kept: 30 days. Its key and its result stay. */
 export const HISTORY_KEPT_MS = 2_592_000_000;
 

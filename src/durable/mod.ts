@@ -85,4 +85,11 @@ export {
   type WorkflowRef,
   type WorkflowStatus,
 } from "./workflow/kind.ts";
+export type {
+  HistoryEntry,
+  HistoryError,
+  HistoryFailure,
+  HistoryOptions,
+  WorkflowHistory,
+} from "./workflow/timeline.ts";
 export { CancelledError, StepGivenUpError } from "./workflow/errors.ts";

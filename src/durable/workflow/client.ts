@@ -9,10 +9,13 @@ import { onAbort } from "../../internal/abort_listeners.ts";
 import { backoffMs } from "../../internal/backoff.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import { KeyedRef } from "../entity_ref.ts";
+import type { DurableEvent } from "../events.ts";
 import type { Routes } from "../host/routes.ts";
 import { POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
 import { kindOf } from "../store/turn.ts";
+import type { ForkOrigin, ForkPage } from "./fork.ts";
 import type { JournalMessage } from "./requests.ts";
+import type { TimelineRange } from "./timeline_pages.ts";
 
 /** An operation that only the process running the workflow can perform. */
 export type Operation =
@@ -24,6 +27,10 @@ export type Operation =
   | { readonly name: "retry" }
   /** Like `retry`, with another version. Returns `true`, or why it cannot be done. */
   | { readonly name: "move"; readonly version: string }
+  | ({ readonly name: "history" } & TimelineRange)
+  | { readonly name: "pause" | "resume" | "delete" }
+  | { readonly name: "readFork"; readonly from: string | undefined; readonly after: number }
+  | { readonly name: "writeFork"; readonly origin: ForkOrigin; readonly page: ForkPage }
   | { readonly name: "terminate"; readonly reason: string }
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
 
@@ -36,6 +43,8 @@ export interface WorkflowHome extends Routes {
 /** The calls of one process to workflows. */
 export class WorkflowClient {
   readonly clock: Clock;
+  /** Reports what an operator has done. */
+  readonly emit: (event: DurableEvent) => void;
   readonly #home: () => WorkflowHome;
   /** Limits the requests to journals, by kind. */
   readonly #calls: Map<string, Semaphore> = new Map();
@@ -43,7 +52,8 @@ export class WorkflowClient {
   readonly #waits: Semaphore | undefined;
   readonly #polls: Semaphore = new Semaphore(POLLS_MAX);
 
-  constructor(home: () => WorkflowHome, clock: Clock, isClustered: boolean) {
+  constructor(home: () => WorkflowHome, clock: Clock, isClustered: boolean, emit: WorkflowClient["emit"]) {
+    this.emit = emit;
     this.#home = home;
     this.clock = clock;
     this.#waits = isClustered ? new Semaphore(REMOTE_WAITS_MAX) : undefined;

@@ -50,6 +50,16 @@ export function lengthOf({ value = "", refusal }: StepResult): number {
 export interface Settlement extends StepResult {
   readonly name: string;
   readonly ticket?: number | undefined;
+  /** Whether an operator has provided it. */
+  readonly isSkipped?: true | undefined;
+}
+
+/** The outcome of a step that the workflow no longer needs, and that never ran. */
+export const NOT_BEGUN: StepResult = { refusal: { text: "The step was cancelled before it began" } };
+
+/** Whether this is that outcome. */
+export function isNotBegun({ refusal }: StepResult): boolean {
+  return refusal?.text === NOT_BEGUN.refusal!.text;
 }
 
 /** The reply of the code to the message with this ticket. */
@@ -60,8 +70,8 @@ export interface TicketReply extends StepResult {
 /** What happens to the code: a command has completed, or the workflow was cancelled for a reason. */
 export type Stimulus = { readonly settled: Settlement } | { readonly cancelled: string };
 
-/** An entry of the history. */
-export type Entry = { readonly asked: Command } | Stimulus;
+/** An entry of the history. `at` is when it was stored, in ms since 1970, unless an earlier release has done that. */
+export type Entry = ({ readonly asked: Command } | Stimulus) & { readonly at?: number | undefined };
 
 /** The approximate length of an entry without its value. */
 export const ENTRY_LENGTH = 100;

@@ -106,3 +106,15 @@ export function describe(error: unknown): string {
   for (const part of causesOf(error).map(textOf)) if (!text.includes(part)) text += text === "" ? part : `: ${part}`;
   return keepStart(text, ERROR_LENGTH_MAX);
 }
+
+/** The stack of an error, or of what has caused a hold. */
+export function stackOf(error: unknown): string | undefined {
+  try {
+    const stack = causesOf(error).filter((one) => one instanceof Error).find((one) => !(one instanceof HeldError))
+      ?.stack;
+    return typeof stack === "string" ? keepStart(stack, ERROR_LENGTH_MAX) : undefined;
+  } catch {
+    // Anything may have been thrown, even an object that cannot be read.
+    return undefined;
+  }
+}

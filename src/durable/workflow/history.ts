@@ -5,10 +5,12 @@
 
 import type { AnyMessage } from "../../message.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
+import type { ForkCopy, ForkOrigin } from "./fork.ts";
 import { type Envelope, envelopeOf } from "./inbox.ts";
 import type { Labels, Tags } from "./labels.ts";
 import { addOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
+import { type TaskLog, withFailure } from "./task_log.ts";
 import type { Version } from "./versions.ts";
 import { type Watcher, watcherId } from "./watchers.ts";
 
@@ -18,6 +20,8 @@ export interface Tries {
   readonly failures?: number | undefined;
   /** Why the last one failed. */
   readonly error?: string | undefined;
+  /** The stack of that error, unless the try before has had the same one. */
+  readonly stack?: string | undefined;
   /** How often a process has resumed it after another had died. */
   readonly restarts?: number | undefined;
   /** How many processes in a row have died while it was the only suspect that ran. */
@@ -41,6 +45,7 @@ export interface StepFailure {
 export interface Hold {
   readonly error: string;
   readonly step?: string | undefined;
+  readonly stack?: string | undefined;
 }
 
 /** A cancel that came before the start. With `until`, it applies only to a start that an actor had sent by then. */
@@ -114,6 +119,13 @@ export class History {
   declare tags: Tags | undefined;
   /** Who is told when the workflow is over, by `watcherId`. They outlast `again`. */
   declare watchers: Record<string, Watcher> | undefined;
+  /** For readers of the history, by {@linkcode taskKey}. */
+  declare log: Record<string, TaskLog> | undefined;
+  declare pausedAt: number | undefined;
+  /** Where it was forked from, and before that, the pages that have arrived. */
+  declare origin: ForkOrigin | undefined;
+  declare copy: ForkCopy | undefined;
+  declare isForgotten: boolean | undefined;
 
   started({ input, version, trace, now }: Beginning & { trace?: string | undefined; now?: number }): void {
     this.isStarted = true;
@@ -121,7 +133,7 @@ export class History {
     this.version = version;
     this.trace = trace;
     this.startedAt = now;
-    unset(this, "earlyCancel");
+    unset(this, "copy", "earlyCancel");
   }
   /** The code has processed all earlier entries, and produced these. */
   advanced({ entries, end, now }: { entries: Entry[]; end?: StepResult | undefined; now: number }): void {
@@ -132,17 +144,17 @@ export class History {
   }
   /** Records outcomes that the code has not processed. */
   settled({ outcomes, now }: { outcomes: Settlement[]; now?: number }): void {
-    addEntries(this, outcomes.map((settled) => ({ settled })), 0);
+    addEntries(this, outcomes.map((settled) => ({ settled })), now);
     endWhereDone(this, now);
   }
   arrived({ message }: { message: AnyMessage }): void {
     this.inbox.push(message);
   }
   /** Messages from the inbox complete pending `receive` calls. */
-  taken({ places }: { places: { name: string; at: number }[] }): void {
+  taken({ places, now }: { places: { name: string; at: number }[]; now?: number }): void {
     for (const { name, at } of places) {
       const { message, ticket } = envelopeOf(this.inbox[at]!);
-      addEntries(this, [{ settled: { name, value: JSON.stringify(message), ticket } }], 0);
+      addEntries(this, [{ settled: { name, value: JSON.stringify(message), ticket } }], now);
       if (ticket !== undefined) (this.unanswered ??= []).push(ticket);
     }
     const gone = new Set(places.map(({ at }) => at));
@@ -156,7 +168,9 @@ export class History {
     this.end = { refusal: { text: reason } };
     unset(this, "held", "result");
   }
-  wasUndone({ name }: { name: string }): void {
+  wasUndone({ name, now }: { name: string; now?: number }): void {
+    const key = taskKey(name, true);
+    if (now !== undefined) (this.log ??= {})[key] = { ...this.log[key], endedAt: now };
     this.undone.push(name);
     forgetTries(this, name);
   }
@@ -168,6 +182,8 @@ export class History {
   forgotten(): void {
     this.entries = [];
     this.heard = 0;
+    this.isForgotten = true;
+    unset(this, "log");
     unset(this, "watchers");
   }
   /** Restarts with a new input and an empty history. */
@@ -176,17 +192,17 @@ export class History {
     // The names of waits start over.
     const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
-    unset(this, "held", "tries", "failure", "admitted", "unanswered");
+    unset(this, "held", "tries", "failure", "log", "admitted", "unanswered");
   }
 
   /** Precedes an event of format 1 whose new fields must not be ignored. */
   extended(): void {
     this.isExtended = true;
   }
-  cancelRequested({ reason }: { reason: string }): void {
+  cancelRequested({ reason, now }: { reason: string; now?: number }): void {
     this.isExtended = true;
     this.cancel = reason;
-    this.entries.push({ cancelled: reason });
+    this.entries.push({ cancelled: reason, at: now });
     unset(this, "held", "result");
   }
   cancelledEarly(cancel: EarlyCancel): void {
@@ -216,9 +232,12 @@ export class History {
   filed({ ticket }: { ticket: number }): void {
     this.filing = this.filing!.filter((other) => other !== ticket);
   }
-  tried({ name, isUndo, tries }: { name: string; isUndo: boolean; tries: Tries }): void {
+  tried({ name, isUndo, tries, now }: { name: string; isUndo: boolean; tries: Tries; now?: number }): void {
     this.isExtended = true;
-    (this.tries ??= {})[taskKey(name, isUndo)] = tries;
+    const key = taskKey(name, isUndo);
+    (this.tries ??= {})[key] = tries;
+    const log = withFailure(this.log?.[key], tries, now);
+    if (log !== undefined) (this.log ??= {})[key] = log;
     this.failure = failureOf(name, tries) ?? this.failure;
   }
   showed({ shown }: { shown?: string | undefined }): void {
@@ -242,6 +261,25 @@ export class History {
   watched({ watcher }: { watcher: Watcher }): void {
     this.isExtended = true;
     (this.watchers ??= {})[watcherId(watcher)] = watcher;
+  }
+  /** The workflow is paused, or goes on if there is no time. */
+  pauseChanged({ since }: { since?: number | undefined }): void {
+    this.isExtended = true;
+    this.pausedAt = since;
+  }
+  /** A page of another history has arrived. It replaces those of a fork that was not completed. */
+  copied({ id, entries }: { id: string; entries: Entry[] }): void {
+    this.isExtended = true;
+    if (this.copy?.id !== id) this.copy = { id, entries: [] };
+    for (const entry of entries) this.copy.entries.push(entry);
+  }
+  /** The pages become the history, with the times that they have. The start follows. */
+  forked({ origin, heard, now }: { origin: ForkOrigin; heard: number; now: number }): void {
+    addEntries(this, this.copy!.entries, now);
+    this.entries = this.copy!.entries;
+    this.heard = heard;
+    this.origin = origin;
+    unset(this, "copy");
   }
   /** The workflow gets another chance, with the code of this version. */
   retried({ version }: { version: Version }): void {
@@ -267,15 +305,16 @@ function unset(
   for (const field of fields) if (history[field] !== undefined) history[field] = undefined;
 }
 
-function addEntries(history: History, entries: readonly Entry[], now: number): void {
+function addEntries(history: History, entries: readonly Entry[], now: number | undefined): void {
+  const at = now && Math.floor(now);
   const givenUp = history.givenUp.length === 0 ? undefined : new Set(history.givenUp);
   for (const entry of entries) {
-    history.entries.push(entry);
+    history.entries.push(stamped(entry, at));
     if ("asked" in entry) {
       const { kind, name } = entry.asked;
       const { type, match, ms, until } = entry.asked as Deadline & Selector;
-      const dueAt = until ?? (ms === undefined ? undefined : Math.ceil(now + ms));
-      addOpen(history.open, { name, kind, type, match, dueAt });
+      const dueAt = until ?? (ms === undefined ? undefined : Math.ceil(now! + ms));
+      addOpen(history.open, { name, kind, type, match, dueAt, since: COMMANDS[kind].runsHere ? undefined : at });
       if (COMMANDS[kind].runsHere) history.step = name;
     } else if ("settled" in entry) {
       const { name, refusal } = entry.settled;
@@ -287,6 +326,12 @@ function addEntries(history: History, entries: readonly Entry[], now: number): v
     }
   }
   if (givenUp !== undefined) history.givenUp = [...givenUp];
+}
+
+/** The fields are listed, because spreading them is much slower. */
+function stamped(entry: Entry, at: number | undefined): Entry {
+  if ("asked" in entry) return { asked: entry.asked, at };
+  return "settled" in entry ? { settled: entry.settled, at } : { cancelled: entry.cancelled, at };
 }
 
 function forgetTries(history: History, name: string): void {
@@ -314,7 +359,7 @@ function finish(history: History, now: number | undefined): void {
   history.isOver = true;
   history.endedAt = now;
   history.inbox = [];
-  unset(history, "held", "result", "tries", "failure", "unanswered");
+  unset(history, "held", "result", "tries", "failure", "pausedAt", "unanswered");
 }
 
 /** Whether messages and deadlines no longer reach the code. */
@@ -334,6 +379,10 @@ export interface Summary extends Labels {
   readonly step?: string | undefined;
   /** The latest pending `sleep` or `receive`. */
   readonly waits?: string | undefined;
+  /** When that began, and its deadline. */
+  readonly since?: number | undefined;
+  readonly until?: number | undefined;
+  readonly pausedAt?: number | undefined;
   /** The text of the last refusal. */
   readonly refusal?: string | undefined;
   readonly version?: Version | undefined;
@@ -346,7 +395,9 @@ export interface Summary extends Labels {
 /** The summary of a history. */
 export function summaryOf(history: History): Summary {
   const { isStarted, isOver, done, step, open, refusal, version, cancel, held, failure, isTerminated } = history;
-  const waits = withWaits(open).findLast(({ kind, isPaused }) => !COMMANDS[kind].runsHere && !isPaused)?.name.slice(1);
+  const isPending = ({ kind, isPaused }: Open) =>
+    !COMMANDS[kind].runsHere && !isPaused && (COMMANDS[kind].delaysEnd || !isClosed(history));
+  const wait = withWaits(open).findLast(isPending);
   const end = history.end ?? history.result;
   const { shown, tags } = history;
   return {
@@ -355,7 +406,10 @@ export function summaryOf(history: History): Summary {
     end,
     done,
     step,
-    waits,
+    waits: wait?.name.slice(1),
+    since: wait?.since,
+    until: wait?.dueAt,
+    pausedAt: history.pausedAt,
     refusal,
     version,
     cancel,

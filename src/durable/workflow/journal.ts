@@ -4,19 +4,23 @@
  */
 
 import { Rejection } from "../../errors.ts";
+import { systemRandom } from "../../random.ts";
 import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import { COMMANDS, type Entry, ENTRY_LENGTH, lengthOf, type TicketReply } from "./commands.ts";
+import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
 import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
 import { isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
+import { deletionMark } from "./retention.ts";
 import { runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
+import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
 import { tellEnd } from "./watchers.ts";
 
@@ -26,6 +30,10 @@ export interface JournalHost {
   readonly name: string;
   /** The version of the current code. */
   readonly version: Version;
+  /** See `WorkflowOptions.keep`. */
+  readonly keep: number | undefined;
+  /** Reports that a workflow is being deleted. */
+  deleted(key: string): void;
   /**
    * Reports a change that did not come from the workflow's `Run`. `firstPage` returns the first page of the history,
    * whose latest entries may still be lost until the journal has answered its next message.
@@ -55,6 +63,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   start({ input, trace: starter, sentAt = Infinity }: Request.Start, ctx: TurnContext): boolean {
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) return false;
+    if (this.#history.copy !== undefined) ctx.cancelLater("forget");
     const { version } = this.#host;
     const trace = this.#host.began(ctx.key, starter);
     if (earlyCancel !== undefined || inbox.length > 0 || watchers !== undefined) ctx.cancelLater("forget");
@@ -76,7 +85,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   ask({ message, early }: Request.Ask, ctx: TurnContext): number {
-    const ticket = (this.#history.tickets ?? 0) + 1;
+    // The replies of a deleted workflow with this key may still be in the table of answers.
+    const ticket = (this.#history.tickets ?? Math.floor(systemRandom.next() * 2 ** 48)) + 1;
     this.#accept({ message, ticket }, early, ctx);
     return ticket;
   }
@@ -103,7 +113,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (held === undefined && cancel !== undefined) return true;
     // Code that has done nothing has nothing to clean up, and code that is held while it cleans up cannot.
     const type = entries.length === 0 || cancel !== undefined ? "cancelled" : "cancelRequested";
-    this.#change(ctx, () => this.persist({ type, reason: cancel ?? reason }));
+    this.#change(ctx, () => this.persist({ type, reason: cancel ?? reason, now: Math.floor(ctx.now) }));
     this.#happened(ctx);
     return true;
   }
@@ -113,7 +123,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!isStarted || isOver || (held === undefined && tries === undefined && version === current)) return;
     this.#change(ctx, () => {
       this.persist({ type: "retried", version });
-      this.#giveMessage();
+      this.#giveMessage(ctx);
     });
   }
 
@@ -125,6 +135,51 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.persist({ type: "finished", now: Math.floor(ctx.now), isTerminated: true });
     });
     return true;
+  }
+
+  setPaused({ isPaused }: Request.SetPaused, ctx: TurnContext): boolean {
+    const { isStarted, isOver, pausedAt } = this.#history;
+    if (!isStarted || isOver || isPaused === (pausedAt !== undefined)) return false;
+    this.#change(ctx, () => {
+      this.persist({ type: "pauseChanged", since: isPaused ? Math.floor(ctx.now) : undefined });
+      this.#giveMessage(ctx);
+    });
+    this.#happened(ctx);
+    return true;
+  }
+
+  remove(_: Request.Remove, ctx: TurnContext): boolean {
+    const { isStarted, isOver } = this.#history;
+    if (!isStarted) return false;
+    if (!isOver) throw new Rejection("Cannot delete the workflow: it has not ended. Cancel or terminate it first");
+    ctx.delete();
+    ctx.open("mark the deletion").answered = deletionMark(ctx.now);
+    this.#host.deleted(ctx.key);
+    return true;
+  }
+
+  readTimeline(range: Request.ReadTimeline): TimelinePage | null {
+    return timelinePage(this.#history, range);
+  }
+
+  readFork({ from, after }: Request.ReadFork): ForkPage {
+    return forkPage(this.#history, from, after);
+  }
+
+  writeFork({ origin, page }: Request.WriteFork, ctx: TurnContext): boolean {
+    const { after, total, entries, heard, input, labels } = page;
+    if (this.#history.isStarted) return this.#history.origin?.id === origin.id;
+    if (isNextPage(this.#history.copy, origin, page)) {
+      this.persist({ type: "copied", id: origin.id, entries: [...entries] });
+    }
+    ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
+    if (after + entries.length < total) return true;
+    this.#change(ctx, () => {
+      this.persist({ type: "forked", origin, heard, now: Math.floor(ctx.now) });
+      this.#label(labels);
+    });
+    ctx.cancelLater("forget");
+    return this.start({ type: "start", input }, ctx);
   }
 
   // ---------------------------------------------------------------------------------------------- from other actors
@@ -161,13 +216,14 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   fileReply({ ticket, value, refusal }: Request.FileReply, ctx: TurnContext): void {
-    this.persist({ type: "filed", ticket });
+    // The workflow may have been deleted meanwhile.
+    if (this.#history.filing?.includes(ticket)) this.persist({ type: "filed", ticket });
     const [answer, at] = [JSON.stringify({ value, refusal }), Math.floor(ctx.now)];
     ctx.open("reply").answered = { id: replyIdOf(ticket), content: "", answer, at, until: at + ANSWER_KEPT_MS };
     this.#host.answered(ctx.key, ticket);
   }
 
-  forget(_: Request.Forget, ctx: TurnContext): void {
+  forget({ endedAt: noted }: Request.Forget, ctx: TurnContext): void {
     if (!this.#history.isStarted) {
       for (const watcher of Object.values(this.#history.watchers ?? {})) {
         tellEnd(ctx, this.#host.name, watcher, { refusal: { text: "The workflow was never started" } });
@@ -175,6 +231,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
       ctx.delete();
       return this.#host.answered(ctx.key);
     }
+    // A deployment may have changed `keep` since the timer was set.
+    const { keep } = this.#host;
+    const endedAt = this.#history.endedAt ?? noted ?? ctx.now - HISTORY_KEPT_MS;
+    if (endedAt + (keep ?? HISTORY_KEPT_MS) > ctx.now) return this.#forgetLater(ctx, endedAt);
+    if (keep !== undefined) return void this.remove({ type: "remove" }, ctx);
     this.persist({ type: "forgotten" });
     ctx.compact();
   }
@@ -206,7 +267,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       if (kind === "returned") this.persist({ type: "returned", result: result! });
       if (isClosed(this.#history)) return;
       this.#pause(paused);
-      this.#giveMessage();
+      this.#giveMessage(ctx);
     }, spent);
     return this.#progress(ctx, verdict?.kind === "again" ? 0 : after + entries.length, true);
   }
@@ -235,7 +296,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const { open, end, undone, isOver } = this.#history;
     // The step may have been skipped meanwhile.
     const isPending = isOpen(open, name) || (isUndo && end?.refusal !== undefined && undone.at(-1) !== name);
-    if (isPending && !isOver) this.#change(ctx, () => this.persist({ type: "tried", name, isUndo, tries }), spent);
+    if (isPending && !isOver) {
+      this.#change(ctx, () => this.persist({ type: "tried", name, isUndo, tries, now: Math.floor(ctx.now) }), spent);
+    }
     return this.#history.failure;
   }
 
@@ -248,7 +311,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!isStarted || isOver) return this.look();
     this.#change(ctx, () => {
       this.persist({ type: "holdChanged", hold });
-      this.#giveMessage();
+      this.#giveMessage(ctx);
     });
     return this.look();
   }
@@ -260,7 +323,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   undo({ name, spent }: Request.Undo, ctx: TurnContext): void {
     // Steps are undone one at a time, so only the latest can be reported twice.
     if (this.#history.undone.at(-1) === name) return;
-    this.#change(ctx, () => this.persist({ type: "wasUndone", name }), spent);
+    this.#change(ctx, () => this.persist({ type: "wasUndone", name, now: Math.floor(ctx.now) }), spent);
   }
 
   finish(_: Request.Finish, ctx: TurnContext): void {
@@ -275,6 +338,13 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
   }
 
+  /** Looks again at least every 30 days, so that a shorter `keep` of a later deployment takes effect. */
+  #forgetLater(ctx: TurnContext, endedAt: number): void {
+    const leftMs = endedAt + (this.#host.keep ?? HISTORY_KEPT_MS) - ctx.now;
+    const message = { type: "forget", endedAt: this.#history.endedAt === undefined ? endedAt : undefined };
+    ctx.runLater(Math.min(leftMs, HISTORY_KEPT_MS), message);
+  }
+
   /** Puts a message into the inbox, or refuses it. */
   #accept({ message, ticket }: Envelope, isEarly: boolean | undefined, ctx: TurnContext): void {
     const { isStarted, inbox, open } = this.#history;
@@ -286,7 +356,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const isBare = isStarted && ticket === undefined && behind === undefined;
     this.#change(ctx, () => {
       this.persist(isBare ? { type: "arrived", message } : { type: "enqueued", message, ticket, behind });
-      if (this.#giveMessage()) this.#happened(ctx);
+      if (this.#giveMessage(ctx)) this.#happened(ctx);
     });
   }
 
@@ -294,10 +364,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
    * Completes a pending `receive` with the next message, and returns whether there was one. The code must have reacted
    * to everything before it, because that may end a race, and with it the need for the message.
    */
-  #giveMessage(): boolean {
+  #giveMessage(ctx: TurnContext): boolean {
     const { open, inbox, heard, entries } = this.#history;
     const place = heard === entries.length && isListening(this.#history) ? nextMatch(open, inbox) : undefined;
-    if (place !== undefined) this.persist({ type: "taken", places: [place] });
+    if (place !== undefined) this.persist({ type: "taken", places: [place], now: Math.floor(ctx.now) });
     return place !== undefined;
   }
 
@@ -354,6 +424,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #isUpToDate({ round, after, unconfirmed }: Request.Advance): boolean {
     const { isStarted, round: current, input, entries, heard, end } = this.#history;
     if (!isStarted || current !== round || entries.length !== after || end !== undefined) return false;
+    if (this.#history.pausedAt !== undefined) return false;
     if (unconfirmed === undefined) return true;
     // The store may have refused a start or a message, and then accepted another in the same position.
     return unconfirmed.beginning!.input === input && entries.slice(heard).every((entry, at) => {
@@ -365,7 +436,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
-    const { isOver, round, result, version, held } = history;
+    const { isOver, round, result, version, held, pausedAt } = history;
     const status = kindOf(history, held);
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
@@ -379,13 +450,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
       if (neededResume) ctx.cancelLater("resume");
       else ctx.runAtStart({ type: "resume" });
     }
-    if (!isOver && history.isOver) ctx.runLater(HISTORY_KEPT_MS, { type: "forget" });
+    if (!isOver && history.isOver) this.#forgetLater(ctx, ctx.now);
     if (!isOver && history.isOver && history.watchers !== undefined) {
       for (const watcher of Object.values(history.watchers)) tellEnd(ctx, this.#host.name, watcher, history.end!);
     }
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
-    if (status !== kindOf(history, history.held) || version !== history.version || held !== history.held) {
+    if (
+      status !== kindOf(history, history.held) || version !== history.version || held !== history.held ||
+      pausedAt !== history.pausedAt
+    ) {
       ctx.open("write its row").run = runRowOf(history, status);
     }
   }
@@ -407,7 +481,7 @@ function isExtension(entry: Entry): boolean {
 
 /** Whether messages and deadlines reach the code now. */
 function isListening(history: History): boolean {
-  return history.held === undefined && !isClosed(history);
+  return history.held === undefined && history.pausedAt === undefined && !isClosed(history);
 }
 
 /** The earliest deadline of the pending commands, in ms since 1970. */
@@ -421,7 +495,7 @@ function wakeAt(history: History): number {
 /** Whether the workflow has work other than waiting, so that the next process must resume it. */
 function needsResume(history: History): boolean {
   const { isStarted, isOver, heard, entries, open } = history;
-  if (!isStarted || isOver) return false;
+  if (!isStarted || isOver || history.pausedAt !== undefined) return false;
   // The next deployment may fix code that is held.
   if (!isListening(history) || heard < entries.length) return true;
   return open.length === 0 || open.some(({ kind }) => COMMANDS[kind].runsHere);

@@ -8,6 +8,7 @@ import type { Rejection } from "../../errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import type { EntityRef } from "../entity_ref.ts";
 import { checkKindName, type Entity, type JsonSafe, type Kind, type MessagesCheck } from "../kind.ts";
+import type { HistoryOptions, WorkflowHistory } from "./timeline.ts";
 
 /**
  * A kind of workflow: its stored name, and the types of its input, result and messages.
@@ -207,14 +208,15 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   /** The key within its kind. */
   readonly key: string;
   /**
-   * Starts the workflow. Once this resolves, the start is stored and the workflow survives a crash. A key can never be
-   * reused: `false` means that it was already started; see {@linkcode WorkflowRef.status}.
+   * Starts the workflow. Once this resolves, the start is stored and the workflow survives a crash. A key is used once,
+   * unless it is deleted: `false` means that it was already started; see {@linkcode WorkflowRef.status}.
    */
   start(input: I, options?: SendOptions): Promise<boolean>;
   /**
    * Waits for the result, indefinitely unless a `timeout` is given.
    *
    * @throws {Rejection} The rejection that ended the workflow, once its steps are undone.
+   * @throws {CinemaError} If the workflow was deleted within the last day, and not started again.
    */
   result(options?: SendOptions): Promise<R>;
   /**
@@ -257,6 +259,32 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step.
    */
   skip(step: string, result?: unknown): Promise<boolean>;
+  /**
+   * Its input, and what its code has asked for, with times, tries, results and errors. Resolves with `undefined` if it
+   * has not begun. It runs no code.
+   */
+  history(options?: HistoryOptions): Promise<WorkflowHistory<unknown, R> | undefined>;
+  /**
+   * Lets the running tries end, and begins nothing new until `resume`: messages, deadlines and a cancel wait. Its
+   * children go on. Resolves with `false` if it had not begun, had ended, or was paused already.
+   */
+  pause(): Promise<boolean>;
+  /** Lets a paused workflow go on. Resolves with `false` if it was not paused. */
+  resume(): Promise<boolean>;
+  /**
+   * Starts the workflow `key` with the input of this one and its history before the step `from`, and runs the current
+   * code from there. Without `from`, it starts over. Resolves with `false` if that key was already started.
+   *
+   * @throws {Rejection} If this workflow has not ended, has no such step, or has undone an earlier one.
+   */
+  fork(key: string, options?: { readonly from?: string | undefined }): Promise<boolean>;
+  /**
+   * Deletes a workflow that has ended, with its result. Its key can then be started again. Resolves with `false` if it
+   * had not begun.
+   *
+   * @throws {Rejection} If it has not ended.
+   */
+  delete(): Promise<boolean>;
 }
 
 /**
@@ -290,8 +318,15 @@ export interface WorkflowStatus {
   readonly error?: string;
   /** How often the step with this error has failed so far. */
   readonly tries?: number;
-  /** The version of its code, if that has a name. */
+  /** The version of its code, unless that is `"0"`, as for code without a name. */
   readonly version?: string;
+  /** What it waits for besides steps, such as `"sleep"` or `"receive paid"`; of several waits, the latest. */
+  readonly waits?: string;
+  /** When that wait began, and its deadline, in ms since 1970. An earlier release may not have recorded the first. */
+  readonly since?: number;
+  readonly until?: number;
+  /** Whether it waits for {@linkcode WorkflowRef.resume}. */
+  readonly isPaused?: boolean;
   /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */
   readonly isTerminated?: boolean;
   /** What its code has last passed to {@linkcode WorkflowContext.show}. */
@@ -338,4 +373,9 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
    * @default {120_000}
    */
   readonly idleTimeout?: number;
+  /**
+   * Ms after its end at which a workflow is deleted, so that its key is free again; at least 1,000. Until then it has
+   * its history. By default the key and the result stay for ever, and the history for 30 days.
+   */
+  readonly keep?: number | undefined;
 }

@@ -12,6 +12,8 @@ export interface Open extends Selector {
   readonly name: string;
   readonly kind: Command["kind"];
   readonly dueAt?: number | undefined;
+  /** When a wait began. */
+  readonly since?: number | undefined;
   /** Marks a `receive` that takes no message for now, because nothing in the code waits for it. */
   isPaused?: boolean | undefined;
 }

@@ -9,6 +9,7 @@ import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { Backfill } from "../host/backfill.ts";
 import { IDLE_TIMEOUT_MS, REPLAYS_MAX, STEPS_MAX } from "../limits.ts";
 import type { WorkflowOptions } from "./kind.ts";
+import { checkKeep } from "./retention.ts";
 import { type AnyCode, Versions } from "./versions.ts";
 
 /** What all workflows of one `Entities` share. */
@@ -29,6 +30,8 @@ export interface WorkflowPlan {
   /** Limits concurrent replays. */
   readonly replays: Semaphore;
   readonly idleTimeout: number;
+  /** Ms after its end at which a workflow is deleted. */
+  readonly keep: number | undefined;
   readonly backfill: Backfill;
   readonly process: WorkflowProcess;
 }
@@ -49,6 +52,7 @@ export function planOf(
     permits: new Semaphore(maxSteps),
     replays: new Semaphore(REPLAYS_MAX),
     idleTimeout: checkIdleTimeout(name, idleTimeout),
+    keep: checkKeep(name, options.keep),
     backfill: new Backfill(name),
     process,
   };

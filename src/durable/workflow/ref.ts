@@ -12,10 +12,12 @@ import { checkKey, typeIn } from "../kind.ts";
 import { streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
 import type { StepResult } from "./commands.ts";
+import { fork } from "./fork.ts";
 import type { Summary } from "./history.ts";
 import type { EarlyOptions, WorkflowRef } from "./kind.ts";
 import { rejectionFrom } from "./refusal.ts";
-import { hasResult } from "./status.ts";
+import { hasResult, optional } from "./status.ts";
+import { readTimeline } from "./timeline_pages.ts";
 import { Try } from "./try.ts";
 import { failCall } from "./try_scope.ts";
 import { checkSize, decodeValue, encodeValue } from "./values.ts";
@@ -34,6 +36,11 @@ export function workflowRef(
     const message = JSON.parse(checkSize(encode(msg, "the message"), "the message")!);
     const early = options?.early || undefined;
     return client.send(stream, { type, message, early }, options, idempotencyKey === undefined ? undefined : id);
+  };
+  /** Reports a repair, unless it has not applied. */
+  const repaired = (action: string, isDone: boolean, details: Readonly<Record<string, string>> = {}): boolean => {
+    if (isDone) client.emit({ kind: "repaired", action, entity: kind, key, details });
+    return isDone;
   };
   const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key"> = {
     start: async (input, options) => {
@@ -65,15 +72,33 @@ export function workflowRef(
         (await client.send<Summary>(stream, POLL_RESULT.message, options)).end?.refusal !== undefined;
     },
     retry: async ({ version } = {}) => {
-      if (version === undefined) return await client.operate(stream, { name: "retry" });
-      const reply = await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
+      const reply = version === undefined
+        ? await client.operate(stream, { name: "retry" }).then(() => true)
+        : await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
       if (reply !== true) throw new TypeError(`Cannot move /${stream} to version "${version}": ${reply}`);
+      repaired("retry", true, optional("version", version));
     },
-    terminate: async (reason) =>
-      await client.operate(stream, { name: "terminate", reason: reasonOf(reason, "terminated") }),
+    terminate: async (given) => {
+      const reason = reasonOf(given, "terminated");
+      return repaired("terminate", await client.operate(stream, { name: "terminate", reason }), { reason });
+    },
     skip: async (step, result) => {
-      return await client.operate(stream, { name: "skip", step, result: encodeValue(result, "the result") });
+      const operation = { name: "skip", step, result: encodeValue(result, "the result") } as const;
+      return repaired("skip", await client.operate(stream, operation), { step });
     },
+    history: (options = {}) => {
+      return readTimeline((range) => client.operate(stream, { name: "history", ...range }, options), options);
+    },
+    pause: async () => repaired("pause", await client.operate(stream, { name: "pause" })),
+    resume: async () => repaired("resume", await client.operate(stream, { name: "resume" })),
+    fork: async (to, options = {}) => {
+      if (typeof options !== "object") {
+        throw new TypeError(`Cannot fork /${stream}: name the step as in { from: "ship" }`);
+      }
+      const isForked = await fork(client, stream, streamOf(kind, checkKey(to)), options.from);
+      return repaired("fork", isForked, { to, ...optional("from", options.from) });
+    },
+    delete: async () => repaired("delete", await client.operate(stream, { name: "delete" })),
   };
   const ref: Record<string, unknown> = { id: `/${stream}`, key };
   for (const [name, call] of Object.entries<(...args: never[]) => Promise<unknown>>(calls)) {

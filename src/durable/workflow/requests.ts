@@ -6,8 +6,10 @@
 import type { AnyMessage, Message } from "../../message.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
+import type { ForkOrigin, ForkPage } from "./fork.ts";
 import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
+import type { TimelinePage, TimelineRange } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
 import type { Watcher } from "./watchers.ts";
 
@@ -99,6 +101,31 @@ export interface DeliverByTell extends Message {
 export interface CancelByTell extends Message {
   readonly type: "cancelByTell";
   readonly reason: string;
+}
+/** Pauses the workflow, or lets it go on. The reply is `false` if that changes nothing. */
+export interface SetPaused extends Message<boolean> {
+  readonly type: "setPaused";
+  readonly isPaused: boolean;
+}
+/** Deletes a workflow that has ended. The reply is `false` if it has not begun. */
+export interface Remove extends Message<boolean> {
+  readonly type: "remove";
+}
+/** Reads a page of the history for users. */
+export interface ReadTimeline extends Message<TimelinePage | null>, TimelineRange {
+  readonly type: "readTimeline";
+}
+/** Reads a page of what a fork from a command begins with. */
+export interface ReadFork extends Message<ForkPage> {
+  readonly type: "readFork";
+  readonly from: string | undefined;
+  readonly after: number;
+}
+/** Takes such a page, and starts the workflow with the last. The reply is `false` if another start came first. */
+export interface WriteFork extends Message<boolean> {
+  readonly type: "writeFork";
+  readonly origin: ForkOrigin;
+  readonly page: ForkPage;
 }
 
 /** Reads the entries of a round from index `after`. */
@@ -195,11 +222,14 @@ export interface Index extends Message {
 /** The retention period has ended: of the history, or of what came for a workflow that never started. */
 export interface Forget extends Message {
   readonly type: "forget";
+  /** When the workflow ended, if its history does not say. */
+  readonly endedAt?: number | undefined;
 }
 
 /** Everything that a journal is sent: by clients, by other durable actors, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
+  | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell)
   | (FileReply | Wake | Resume | Index | Forget);

@@ -8,13 +8,13 @@ import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { type Entry, ENTRY_LENGTH, lengthOf, type Stimulus } from "./commands.ts";
-import { HeldError, MismatchError } from "./errors.ts";
+import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Stimulus } from "./commands.ts";
+import { HeldError, MismatchError, stackOf } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
 import { never, Replay } from "./replay.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
-import { type Ended, NOT_BEGUN, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
+import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
 import type { AnyCode } from "./versions.ts";
 
@@ -50,8 +50,8 @@ export class Run implements StepRunnerOwner {
   #hasUnread = true;
   /** Whether a message, a timer or a cancel has arrived since the last read. */
   #isWoken = false;
-  /** Whether a cancel has arrived that the steps do not know of yet. */
-  #isCancelling = false;
+  /** Whether a cancel or a pause has arrived that the steps do not know of yet. */
+  #isInterrupted = false;
   /** The history that came with the wake-up, which saves the first read. Its latest change may yet be refused. */
   #first: Progress | undefined;
   /** `#first` once the code has been replayed from it, until the journal has confirmed it. */
@@ -103,7 +103,7 @@ export class Run implements StepRunnerOwner {
 
   /** See {@linkcode StepRunnerOwner.isBlocked}. */
   get isBlocked(): boolean {
-    return this.#codeError !== undefined || this.#isCancelling || this.#host.plan.process.isDraining;
+    return this.#codeError !== undefined || this.#isInterrupted || this.#isPaused || this.#host.plan.process.isDraining;
   }
 
   /** Continues a run that ended because the workflow was waiting. Returns `false` if a new run is needed. */
@@ -126,7 +126,7 @@ export class Run implements StepRunnerOwner {
   wake(history: History | undefined): void {
     this.#first = undefined;
     this.#isWoken = this.#hasUnread = true;
-    this.#isCancelling ||= history?.cancel !== undefined;
+    this.#isInterrupted ||= history?.cancel !== undefined || history?.pausedAt !== undefined;
     this.#wake?.();
   }
 
@@ -202,9 +202,10 @@ export class Run implements StepRunnerOwner {
         continue;
       }
       if (this.#steps.hasEnded || this.#isWoken || this.isStopped) continue;
-      const { held } = this;
+      const held = this.held ?? this.#untestedHold;
       if (held?.error !== this.#summary.held?.error && this.#summary.isStarted && !this.#summary.isOver) {
-        this.#summary = await this.record<Summary>({ type: "setHold", hold: held });
+        const stack = stackOf(this.#codeError ?? this.#steps.held?.[1]);
+        this.#summary = await this.record<Summary>({ type: "setHold", hold: held && { ...held, stack } });
         // Messages and deadlines have waited meanwhile.
         this.#hasUnread ||= held === undefined;
         continue;
@@ -214,6 +215,16 @@ export class Run implements StepRunnerOwner {
       if (this.#summary.isOver || (held === undefined && !this.#steps.isBusy)) return this.#end();
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
+  }
+
+  get #isPaused(): boolean {
+    return this.#summary.pausedAt !== undefined;
+  }
+
+  /** The stored hold of a paused workflow. Only a resume shows whether its reason is gone. */
+  get #untestedHold(): Hold | undefined {
+    const { held } = this.#summary;
+    return this.#isPaused && (held?.step === undefined || this.#steps.has(held.step)) ? held : undefined;
   }
 
   #end(): void {
@@ -238,13 +249,14 @@ export class Run implements StepRunnerOwner {
     const { isStarted, isOver, end } = this.#summary;
     this.#host.progressed(this.#key, this.#summary);
     if (!isStarted || isOver) return this.#hasUnread;
-    if (this.#hasCodeEnded && this.#steps.hasEnded) return await this.#settle();
-    if (!this.#hasCodeEnded && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
+    const runsCode = !this.#hasCodeEnded && !this.#isPaused;
+    if (!runsCode && this.#steps.hasEnded) return await this.#settle();
+    if (runsCode && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
       return true;
     }
     if (this.#hasUnread) return true;
     const isUndoing = end?.refusal !== undefined;
-    this.#isCancelling = false;
+    this.#isInterrupted = false;
     this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps);
     if (isUndoing && !this.#steps.undoNext() && !this.#steps.isBusy) {
       await this.record({ type: "finish" });

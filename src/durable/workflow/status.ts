@@ -15,6 +15,7 @@ export function hasResult({ end, isOver }: Summary): boolean {
 /** The status of a workflow. `held` may be newer than the summary. */
 export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStatus {
   const { isOver, end, done, cancel, failure, version, isTerminated } = summary;
+  const { waits, since, until } = summary;
   const hold = isOver ? undefined : held;
   const ending = end?.refusal && textOfRefusal(end.refusal);
   const step = hold?.step ?? (hold === undefined ? failure?.step : undefined) ?? summary.step;
@@ -24,7 +25,9 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("step", step),
     ...optional("error", hold?.error ?? failure?.error ?? ending ?? cancel ?? summary.refusal),
     ...optional("tries", hold === undefined ? failure?.tries : undefined),
-    ...optional("version", typeof version === "string" ? version : undefined),
+    ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),
+    ...isOver ? {} : { ...optional("waits", waits), ...optional("since", since), ...optional("until", until) },
+    ...optional("isPaused", summary.pausedAt === undefined ? undefined : true),
     ...optional("isTerminated", isTerminated),
     ...optional("shown", summary.shown && JSON.parse(summary.shown)),
     ...optional("tags", summary.tags && { ...summary.tags }),

@@ -15,7 +15,7 @@ import type { Routes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { type Entry, ENTRY_LENGTH, lengthOf, type Settlement, type StepResult } from "./commands.ts";
+import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Settlement, type StepResult } from "./commands.ts";
 import { HeldError } from "./errors.ts";
 import { taskKey, type Tries } from "./history.ts";
 import type { WorkflowPlan } from "./plan.ts";
@@ -51,9 +51,6 @@ export interface Ended {
   /** The idempotency records that durable actors keep for the step. */
   readonly kept: readonly AnsweredId[];
 }
-
-/** The outcome of a step that the workflow no longer needs, and that never ran. */
-export const NOT_BEGUN: StepResult = { refusal: { text: "The step was cancelled before it began" } };
 
 /**
  * Works on the steps of one workflow. At most `maxSteps` of them compete for the permits of their kind, so that a wide
@@ -193,7 +190,7 @@ export class StepRunner implements TaskHost {
 
   /** Completes a running step manually, and resolves once that is stored. Returns nothing if there is no such step. */
   skip(step: string, value: string | undefined): Promise<boolean> | undefined {
-    if (!this.#settle(step, { value })) return undefined;
+    if (!this.#settle(step, { value, isSkipped: true })) return undefined;
     const stored = Promise.withResolvers<boolean>();
     (this.#skips ??= new Map()).set(step, stored);
     return stored.promise;
@@ -345,7 +342,7 @@ export class StepRunner implements TaskHost {
     }
   }
 
-  #settle(step: string, result: StepResult): boolean {
+  #settle(step: string, result: Omit<Settlement, "name">): boolean {
     if (!this.#tasks.get(step)?.settle(result)) return false;
     this.#heldSteps?.delete(step);
     return true;

@@ -13,7 +13,7 @@ import { isKeyConflict } from "../actor/answers.ts";
 import { CRASHES_MAX, QUARANTINE_MIN_MS, RESTARTS_TRUSTED, RETRY } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { StepResult } from "./commands.ts";
-import { describe, HeldError } from "./errors.ts";
+import { describe, HeldError, stackOf } from "./errors.ts";
 import type { Tries } from "./history.ts";
 import { isInboxFull } from "./inbox.ts";
 import type { StepContext } from "./kind.ts";
@@ -303,8 +303,10 @@ export class Task implements TryOwner {
   #noteFailure(error: unknown, attempt: Try): Promise<unknown> {
     const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
     for (const { id, stream } of spent) this.#kept?.delete(`${id} ${stream}`);
+    const text = describe(error);
+    const stack = text === this.#tries.error ? undefined : stackOf(error);
     const noted = this.note(
-      { ...tries, failures: this.#failures + 1, error: describe(error), crashes: undefined },
+      { ...tries, failures: this.#failures + 1, error: text, stack, crashes: undefined },
       spent,
     );
     this.#host.tryFailed(this, error);

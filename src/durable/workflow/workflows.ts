@@ -22,6 +22,7 @@ import { Journal, type JournalHost } from "./journal.ts";
 import type { WorkflowStatus } from "./kind.ts";
 import type { WorkflowPlan } from "./plan.ts";
 import { type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
+import { DELETED_ID, deletedError } from "./retention.ts";
 import { Run, type RunHost } from "./run.ts";
 import { hasResult, optional, statusOf } from "./status.ts";
 import { versionNamed } from "./versions.ts";
@@ -74,6 +75,8 @@ export class Workflows implements RunHost {
       name,
       version: codes.current,
       happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
+      keep: plan.keep,
+      deleted: (key) => this.#deleted(key),
       answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
       began: (key, starter) => shard.probe?.began(name, key, starter),
     };
@@ -164,10 +167,8 @@ export class Workflows implements RunHost {
     switch (operation.name) {
       case "status":
         return await this.#statusOf(key);
-      case "wait": {
-        const look = () => this.#send<Summary>(key, LOOK).then((summary) => hasResult(summary) ? summary : undefined);
-        return await this.#results.wait(stream, look, { signal }) ?? NOT_YET;
-      }
+      case "wait":
+        return await this.#results.wait(stream, () => this.#endOf(key), { signal }) ?? NOT_YET;
       case "reply": {
         const { ticket } = operation;
         const reply = await this.#replies.wait(stream, () => this.#replyTo(key, ticket), { ticket, signal });
@@ -180,6 +181,20 @@ export class Workflows implements RunHost {
         if (!this.plan.codes.has(operation.version)) return `its node has only ${this.plan.codes}`;
         await this.#restart(key, { type: "retry", version: versionNamed(operation.version) });
         return true;
+      case "history": {
+        // A hold is stored a moment after it is reported.
+        if (this.#runs.get(key)?.held !== undefined) await this.#runs.get(key)!.caughtUp();
+        return await this.#send(key, { type: "readTimeline", from: operation.from, limit: operation.limit });
+      }
+      case "pause":
+      case "resume":
+        return await this.#send(key, { type: "setPaused", isPaused: operation.name === "pause" });
+      case "delete":
+        return await this.#send(key, { type: "remove" });
+      case "readFork":
+        return await this.#send(key, { type: "readFork", from: operation.from, after: operation.after });
+      case "writeFork":
+        return await this.#send(key, { type: "writeFork", origin: operation.origin, page: operation.page });
       case "terminate":
         return await this.#restart(key, { type: "terminate", reason: operation.reason });
       case "skip": {
@@ -199,6 +214,26 @@ export class Workflows implements RunHost {
       summary = await this.#send<Summary>(key, LOOK);
     }
     return statusOf(summary, this.#runs.get(key)?.held ?? summary.held);
+  }
+
+  /** The summary, if it has a result. Throws if the workflow was deleted. */
+  async #endOf(key: string): Promise<Summary | undefined> {
+    const summary = await this.#send<Summary>(key, LOOK);
+    if (summary.isStarted) return hasResult(summary) ? summary : undefined;
+    const stream = streamOf(this.plan.name, key);
+    const mark = await this.shard.store.answered(stream, DELETED_ID).catch(
+      ignore("The wait goes on, as for a new key"),
+    );
+    if (mark !== undefined && mark.until > this.shard.now()) throw deletedError(stream);
+    return undefined;
+  }
+
+  /** A run that has yet to learn of the end must not take a later workflow of the key for its own. */
+  #deleted(key: string): void {
+    this.#results.wake(streamOf(this.plan.name, key), {});
+    if (!this.#runs.has(key)) return;
+    this.#runs.get(key)!.stop();
+    this.#wake(key);
   }
 
   async #replyTo(key: string, ticket: number): Promise<StepResult | undefined> {

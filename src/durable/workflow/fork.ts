@@ -1,0 +1,135 @@
+/**
+ * Copies the beginning of a history to another key. The two journals may be on different nodes and a history may be
+ * long, so the caller carries it over in pages, and the new workflow starts only when it has all of them.
+ * @module
+ */
+
+import { Rejection } from "../../errors.ts";
+import { randomUuid } from "../../random.ts";
+import { PAGE_LENGTH } from "../limits.ts";
+import { keyOf } from "../store/turn.ts";
+import type { WorkflowClient } from "./client.ts";
+import { COMMANDS, type Entry, ENTRY_LENGTH, isNotBegun, lengthOf } from "./commands.ts";
+import { type History, taskKey } from "./history.ts";
+import type { Labels } from "./labels.ts";
+import { wasForgotten } from "./retention.ts";
+
+/** Identifies one call of `fork`, and names the original. */
+export interface ForkOrigin {
+  readonly id: string;
+  readonly key: string;
+}
+
+/** A page of what a fork begins with. */
+export interface ForkPage {
+  /** The position of its first entry, and the number of entries in all pages. */
+  readonly after: number;
+  readonly total: number;
+  readonly entries: readonly Entry[];
+  /** How many of all entries the code had processed. The later ones are outcomes of what was running then. */
+  readonly heard: number;
+  readonly input: string | undefined;
+  readonly labels: Labels;
+  /** Tells the original from a later workflow with its key. */
+  readonly endedAt: number | undefined;
+}
+
+/** The pages that a journal has got so far. */
+export interface ForkCopy {
+  readonly id: string;
+  readonly entries: Entry[];
+}
+
+/**
+ * A page of the history before the command `from`.
+ *
+ * @throws {Rejection} If that part cannot be copied.
+ */
+export function forkPage(history: History, from: string | undefined, after: number): ForkPage {
+  const { isStarted, isOver, input, shown, tags, endedAt } = history;
+  if (!isStarted) refuse("it has not begun, or was deleted");
+  if (!isOver) refuse("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
+  const { all, heard } = from === undefined ? { all: [], heard: 0 } : copiedBefore(history, from);
+  let to = after;
+  for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) {
+    const entry = all[to]!;
+    length += ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
+  }
+  return { after, total: all.length, entries: all.slice(after, to), heard, input, labels: { shown, tags }, endedAt };
+}
+
+/** Forks the workflow `source` to `target`. Returns `false` if that key was started already. */
+export async function fork(
+  client: WorkflowClient,
+  source: string,
+  target: string,
+  from: string | undefined,
+): Promise<boolean> {
+  const origin = { id: randomUuid(), key: keyOf(source) };
+  for (let after = 0, first: ForkPage | undefined; after !== first?.total;) {
+    const page = await client.operate<ForkPage>(source, { name: "readFork", from, after });
+    first ??= page;
+    if (page.endedAt !== first.endedAt || page.total !== first.total) refuse("it was deleted meanwhile");
+    if (!await client.operate<boolean>(target, { name: "writeFork", origin, page })) return false;
+    after += page.entries.length;
+  }
+  return true;
+}
+
+/**
+ * Whether a journal lacks this page. One that it has was sent again after a lost answer.
+ *
+ * @throws {Rejection} If it lacks earlier ones.
+ */
+export function isNextPage(copy: ForkCopy | undefined, { id }: ForkOrigin, { after }: ForkPage): boolean {
+  const length = copy?.id === id ? copy.entries.length : 0;
+  if (length < after) refuse("another fork to the same key is under way");
+  return length === after;
+}
+
+function refuse(why: string): never {
+  throw new Rejection(`Cannot fork the workflow: ${why}`);
+}
+
+/**
+ * The entries before a command, and the later outcomes of the steps and children that were running beside it: those
+ * must not run again. Waits that were pending start over.
+ */
+function copiedBefore(history: History, from: string): { readonly all: Entry[]; readonly heard: number } {
+  const { entries } = history;
+  const named = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
+  const heard = named(from) < 0 ? named(`~${from}`) : named(from);
+  if (wasForgotten(history)) refuse("its history was removed. Without from, a fork starts over with the same input");
+  if (heard < 0) refuse(`it has no step "${from}"; see its history()`);
+  const all = entries.slice(0, heard).map(withoutTicket);
+  const undone = new Set(history.undone);
+  /** Whether each pending command is a step. */
+  const pending = new Map<string, boolean>();
+  for (const entry of all) {
+    if ("cancelled" in entry) refuse(`it was cancelled before "${from}"`);
+    if ("settled" in entry) pending.delete(entry.settled.name);
+    else if (COMMANDS[entry.asked.kind].delaysEnd) pending.set(entry.asked.name, COMMANDS[entry.asked.kind].runsHere);
+  }
+  for (const entry of entries.slice(heard)) {
+    if (!("settled" in entry) || isNotBegun(entry.settled)) continue;
+    // A child that was refused meanwhile may only have been undone with its parent.
+    if (entry.settled.refusal !== undefined && !pending.get(entry.settled.name)) continue;
+    if (pending.delete(entry.settled.name)) all.push(entry);
+  }
+  for (const [name, isStep] of pending) {
+    if (!isStep) refuse(`"${name.replace(/^~/, "")}" has no result to copy: fork from that`);
+  }
+  const refused = new Set(all.map((entry) => "settled" in entry && entry.settled.refusal && entry.settled.name));
+  for (const entry of all) {
+    const name = "asked" in entry ? entry.asked.name : undefined;
+    if (name === undefined || refused.has(name)) continue;
+    if (!undone.has(name) && history.log?.[taskKey(name, true)] === undefined) continue;
+    refuse(`"${name}" was undone, so its effect is gone: fork from that step`);
+  }
+  return { all, heard };
+}
+
+/** The sender of a message waits for the reply of the original. */
+function withoutTicket(entry: Entry): Entry {
+  return "settled" in entry ? { ...entry, settled: { ...entry.settled, ticket: undefined } } : entry;
+}
