@@ -54,8 +54,8 @@ export class OpenDurableProbe implements DurableProbe {
     );
   }
 
-  began(workflow: string, key: string, starter: string | undefined): string | undefined {
-    return this.#recorders.spans?.begin(workflow, starter, () => attributesOf(workflow, key));
+  began(workflow: string, key: string, starter: string | undefined, parent: string | undefined): string | undefined {
+    return this.#recorders.spans?.begin(workflow, starter, parent, () => attributesOf(workflow, key));
   }
 
   step({ workflow, key, step, isUndo, attempt, trace }: StepTry): Handling {

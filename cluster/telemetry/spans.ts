@@ -142,26 +142,26 @@ export class Spans {
 
   /**
    * Starts a workflow's trace, which may continue for weeks and in other processes. Returns two traceparents in one
-   * string: that of the new trace, and that of its origin (`starter`, or else the active span).
+   * string: that of the new trace, and that of its origin (`starter`, or else the active span). A child stays in
+   * the trace of its `parent`, which is such a string too.
    */
   begin(
     workflow: string,
     starter: string | undefined,
+    parent: string | undefined,
     attributes: () => Attributes,
   ): string | undefined {
-    const from = starter ?? this.activeTraceparent();
-    const span = this.#start(`workflow ${workflow}`, SpanKind.INTERNAL, ROOT_CONTEXT, attributes, linksOf(from));
+    const from = parent === undefined ? starter ?? this.activeTraceparent() : "";
+    const span = this.#start(`workflow ${workflow}`, SpanKind.INTERNAL, under(parent), attributes, linksOf(from));
     span?.end();
     return span === undefined ? undefined : `${span.traceparent} ${from}`;
   }
 
   /** Starts the span of one attempt at a workflow step. `begun` is the result of {@linkcode Spans.begin}. */
   step(name: string, isUndo: boolean, begun: string | undefined, attributes: () => Attributes): OpenSpan | undefined {
-    const [own = "", starter = ""] = begun?.split(" ") ?? [];
-    const workflow = parseTraceparent(own);
-    const parent = workflow === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, workflow);
+    const [, starter = ""] = begun?.split(" ") ?? [];
     const title = `${isUndo ? "undo" : "step"} ${this.#steps.of(nameText(name))}`;
-    return this.#start(title, SpanKind.INTERNAL, parent, attributes, linksOf(starter));
+    return this.#start(title, SpanKind.INTERNAL, under(begun), attributes, linksOf(starter));
   }
 
   /** The attributes are made only for a span that is recorded. */
@@ -223,4 +223,10 @@ export function errorType(error: unknown): string {
 function textual(text: string, type: string): Shown {
   const message = keepStart(text, ERROR_CHARS_MAX);
   return { exception: message, type, message };
+}
+
+/** The context for a span within the workflow for which {@linkcode Spans.begin} has returned `begun`. */
+function under(begun: string | undefined): Context {
+  const workflow = parseTraceparent(begun?.split(" ")[0] ?? "");
+  return workflow === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, workflow);
 }

@@ -72,11 +72,13 @@ export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";
 export {
   type Ask,
+  type CallOptions,
   type EarlyOptions,
   type Receive,
   type ReplyArgs,
   type StepContext,
   type StepOptions,
+  type Tell,
   type Workflow,
   workflow,
   type WorkflowCode,

@@ -134,9 +134,9 @@ export interface DurableProbe {
   failed(event: string, kind: string): void;
   /**
    * A workflow begins, in the trace that `starter` names, or else in the active one. Returns a trace context to store
-   * with the workflow, for its steps.
+   * with the workflow, for its steps. `parent` is that of the workflow whose child it is.
    */
-  began(workflow: string, key: string, starter: string | undefined): string | undefined;
+  began(workflow: string, key: string, starter: string | undefined, parent: string | undefined): string | undefined;
   /** A step of a workflow is tried. */
   step(about: StepTry): Handling;
   /** The entities are closed. */

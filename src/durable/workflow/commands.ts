@@ -4,16 +4,21 @@
  */
 
 import type { Refusal } from "./refusal.ts";
+import type { Address } from "./watchers.ts";
 
 /**
  * What distinguishes the kinds of commands. One that `runsHere` is work for the process that has the workflow, so the
  * next process must resume it; the journal completes the others. A pending one that `delaysEnd` keeps the workflow from
- * ending; the others are dropped when the code ends.
+ * ending; the others are dropped when the code ends. In a replay, all that delay the end count as steps.
  */
 export const COMMANDS = {
   step: { runsHere: true, delaysEnd: true },
   sleep: { runsHere: false, delaysEnd: false },
   receive: { runsHere: false, delaysEnd: false },
+  call: { runsHere: false, delaysEnd: true },
+  start: { runsHere: false, delaysEnd: true },
+  tell: { runsHere: false, delaysEnd: true },
+  cancel: { runsHere: false, delaysEnd: true },
 } as const;
 
 /** The messages that a `receive` takes: those of a `type`, or of one of several, that have the fields of `match`. */
@@ -28,12 +33,28 @@ export interface Deadline {
   readonly until?: number | undefined;
 }
 
+/** A command for another workflow or an actor. The turn that stores it sends it. */
+export interface Outgoing {
+  readonly kind: "call" | "start" | "tell" | "cancel";
+  readonly name: string;
+  readonly id: string;
+  readonly noUndo?: true | undefined;
+  readonly to: Address;
+  /** The input, the message as JSON, or the reason of a cancel. */
+  readonly text?: string | undefined;
+  /** Ms after which a call cancels its child. */
+  readonly timeout?: number | undefined;
+  /** Marks a tell whose receiver is a workflow. */
+  readonly toWorkflow?: true | undefined;
+}
+
 /** An operation that the workflow code requests. */
 export type Command =
   /** `id` is a UUID: the idempotency key of each try. Format 1 does not say whether a step has an undo. */
   | { readonly kind: "step"; readonly name: string; readonly id: string; readonly noUndo?: true | undefined }
   | ({ readonly kind: "sleep"; readonly name: string } & Deadline)
-  | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector);
+  | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector)
+  | Outgoing;
 
 /** A result or a rejection. `value` is the text of `encodeValue`, and absent if the result is `undefined`. */
 export interface StepResult {
@@ -75,3 +96,10 @@ export type Entry = ({ readonly asked: Command } | Stimulus) & { readonly at?: n
 
 /** The approximate length of an entry without its value. */
 export const ENTRY_LENGTH = 100;
+
+/** The approximate length of an entry. */
+export function lengthOfEntry(entry: Entry): number {
+  if (!("asked" in entry)) return ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
+  const { asked } = entry;
+  return ENTRY_LENGTH + asked.name.length + ("to" in asked ? asked.to.key.length + (asked.text?.length ?? 0) : 0);
+}

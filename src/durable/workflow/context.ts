@@ -8,10 +8,12 @@ import { refuseText } from "../../internal/check_number.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { decode, encode } from "../actor/storable.ts";
+import type { Kind } from "../kind.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import type { Command, Selector, StepResult } from "./commands.ts";
 import type { StepContext, WorkflowContext } from "./kind.ts";
 import { type LabelChanges, showing, tagging } from "./labels.ts";
+import { call, cancel, start, tell } from "./outgoing.ts";
 import { refusalOf } from "./refusal.ts";
 import { checkSize, encodeValue } from "./values.ts";
 
@@ -78,6 +80,10 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
     },
     show: (value) => sink.label("show()", showing(value)),
     tag: (tags) => sink.label("tag()", tagging(tags)),
+    call: (kind, key, input, options) => call(sink, kind, key, input, options),
+    start: (kind, key, input) => start(sink, kind, key, input),
+    tell: (kind: Kind, key: string, message: AnyMessage) => tell(sink, kind, key, message),
+    cancel: (kind, key, reason) => cancel(sink, kind, key, reason),
     again: (input) => sink.again(encodeValue(input, "the input")),
   };
 }

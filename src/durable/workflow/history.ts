@@ -4,15 +4,16 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
+import type { Arrival } from "./calls.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
 import type { ForkCopy, ForkOrigin } from "./fork.ts";
 import { type Envelope, envelopeOf } from "./inbox.ts";
 import type { Labels, Tags } from "./labels.ts";
-import { addOpen, type Open, removeOpen, withWaits } from "./open.ts";
+import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import { type TaskLog, withFailure } from "./task_log.ts";
 import type { Version } from "./versions.ts";
-import { type Watcher, watcherId } from "./watchers.ts";
+import { type Address, type Watcher, watcherId } from "./watchers.ts";
 
 /** What must be known of the earlier tries of a step or an undo. Nothing is stored for a first try. */
 export interface Tries {
@@ -126,13 +127,25 @@ export class History {
   declare origin: ForkOrigin | undefined;
   declare copy: ForkCopy | undefined;
   declare isForgotten: boolean | undefined;
+  /** The workflow that has called or started it. */
+  declare parent: Watcher | undefined;
+  /** Of the workflows above it in a chain of calls, the nearest of each kind. */
+  declare ancestors: readonly Address[] | undefined;
+  /** The input that it was called with, once `again` has replaced that. */
+  declare firstInput: string | undefined;
+  /** How many of the open commands are calls. */
+  declare calls: number | undefined;
+  declare arrivals: Arrival[] | undefined;
+  /** The ids of the calls whose search for a cycle has branched here. */
+  declare searches: Record<string, true> | undefined;
 
-  started({ input, version, trace, now }: Beginning & { trace?: string | undefined; now?: number }): void {
+  started({ input, version, trace, now, parent, ancestors }: Beginning & Origin): void {
     this.isStarted = true;
     this.input = input;
     this.version = version;
     this.trace = trace;
     this.startedAt = now;
+    if (parent !== undefined) Object.assign(this, { parent, ancestors });
     unset(this, "copy", "earlyCancel");
   }
   /** The code has processed all earlier entries, and produced these. */
@@ -189,10 +202,11 @@ export class History {
   /** Restarts with a new input and an empty history. */
   repeated({ input, version }: Beginning): void {
     const { round, trace } = this;
+    if (round === 0 && this.parent?.isCall) this.firstInput = this.input;
     // The names of waits start over.
     const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
-    unset(this, "held", "tries", "failure", "log", "admitted", "unanswered");
+    unset(this, "held", "tries", "failure", "log", "admitted", "unanswered", "calls", "arrivals");
   }
 
   /** Precedes an event of format 1 whose new fields must not be ignored. */
@@ -281,6 +295,16 @@ export class History {
     this.origin = origin;
     unset(this, "copy");
   }
+  unwatched({ id }: { id: string }): void {
+    delete this.watchers![id];
+  }
+  callEnded(arrival: Arrival): void {
+    findOpen(this.open, arrival.outcome.name)!.hasArrived = true;
+    (this.arrivals ??= []).push(arrival);
+  }
+  searched({ id }: { id: string }): void {
+    (this.searches ??= {})[id] = true;
+  }
   /** The workflow gets another chance, with the code of this version. */
   retried({ version }: { version: Version }): void {
     this.isExtended = true;
@@ -298,6 +322,9 @@ interface Beginning {
   readonly version: Version;
 }
 
+/** When, and by whom, a workflow was started. */
+type Origin = { readonly now?: number } & Partial<Pick<History, "trace" | "parent" | "ancestors">>;
+
 function unset(
   history: History,
   ...fields: { [K in keyof History]: undefined extends History[K] ? K : never }[keyof History][]
@@ -314,15 +341,19 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
       const { kind, name } = entry.asked;
       const { type, match, ms, until } = entry.asked as Deadline & Selector;
       const dueAt = until ?? (ms === undefined ? undefined : Math.ceil(now! + ms));
-      addOpen(history.open, { name, kind, type, match, dueAt, since: COMMANDS[kind].runsHere ? undefined : at });
-      if (COMMANDS[kind].runsHere) history.step = name;
+      if (entry.asked.kind === "call") {
+        addOpen(history.open, { name, kind, since: at, id: entry.asked.id, to: entry.asked.to });
+        history.calls = (history.calls ?? 0) + 1;
+      } else addOpen(history.open, { name, kind, type, match, dueAt, since: COMMANDS[kind].runsHere ? undefined : at });
+      if (COMMANDS[kind].delaysEnd) history.step = name;
     } else if ("settled" in entry) {
       const { name, refusal } = entry.settled;
       givenUp?.delete(name);
       forgetTries(history, name);
       const open = removeOpen(history.open, name);
+      if (open?.kind === "call") closeCall(history, open);
       if (refusal !== undefined) history.refusal = textOfRefusal(refusal);
-      else if (open !== undefined && COMMANDS[open.kind].runsHere) history.done++;
+      else if (open !== undefined && COMMANDS[open.kind].delaysEnd) history.done++;
     }
   }
   if (givenUp !== undefined) history.givenUp = [...givenUp];
@@ -332,6 +363,14 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
 function stamped(entry: Entry, at: number | undefined): Entry {
   if ("asked" in entry) return { asked: entry.asked, at };
   return "settled" in entry ? { settled: entry.settled, at } : { cancelled: entry.cancelled, at };
+}
+
+function closeCall(history: History, { name, hasArrived }: Open): void {
+  history.calls = history.calls! - 1 || undefined;
+  if (!hasArrived) return;
+  const arrivals = history.arrivals!;
+  if (arrivals[0]!.outcome.name === name) arrivals.shift();
+  else history.arrivals = arrivals.filter(({ outcome }) => outcome.name !== name);
 }
 
 function forgetTries(history: History, name: string): void {
@@ -359,7 +398,7 @@ function finish(history: History, now: number | undefined): void {
   history.isOver = true;
   history.endedAt = now;
   history.inbox = [];
-  unset(history, "held", "result", "tries", "failure", "pausedAt", "unanswered");
+  unset(history, "held", "result", "tries", "failure", "pausedAt", "unanswered", "arrivals", "searches");
 }
 
 /** Whether messages and deadlines no longer reach the code. */
@@ -377,12 +416,15 @@ export interface Summary extends Labels {
   readonly done: number;
   /** The last step that has begun. */
   readonly step?: string | undefined;
-  /** The latest pending `sleep` or `receive`. */
+  /** The latest pending `sleep` or `receive`, or else a pending `call`. */
   readonly waits?: string | undefined;
   /** When that began, and its deadline. */
   readonly since?: number | undefined;
   readonly until?: number | undefined;
   readonly pausedAt?: number | undefined;
+  /** How many calls are pending. */
+  readonly calls?: number | undefined;
+  readonly parent?: Address | undefined;
   /** The text of the last refusal. */
   readonly refusal?: string | undefined;
   readonly version?: Version | undefined;
@@ -395,9 +437,9 @@ export interface Summary extends Labels {
 /** The summary of a history. */
 export function summaryOf(history: History): Summary {
   const { isStarted, isOver, done, step, open, refusal, version, cancel, held, failure, isTerminated } = history;
-  const isPending = ({ kind, isPaused }: Open) =>
-    !COMMANDS[kind].runsHere && !isPaused && (COMMANDS[kind].delaysEnd || !isClosed(history));
-  const wait = withWaits(open).findLast(isPending);
+  const isPending = ({ kind, isPaused }: Open) => !COMMANDS[kind].delaysEnd && !isPaused && !isClosed(history);
+  const call = history.calls === undefined || isOver ? undefined : open.findLast(({ kind }) => kind === "call");
+  const wait = withWaits(open).findLast(isPending) ?? call;
   const end = history.end ?? history.result;
   const { shown, tags } = history;
   return {
@@ -406,10 +448,12 @@ export function summaryOf(history: History): Summary {
     end,
     done,
     step,
-    waits: wait?.name.slice(1),
+    waits: wait === call ? call?.name : wait!.name.slice(1),
     since: wait?.since,
     until: wait?.dueAt,
     pausedAt: history.pausedAt,
+    calls: history.calls,
+    parent: history.parent && { kind: history.parent.kind, key: history.parent.key },
     refusal,
     version,
     cancel,

@@ -7,7 +7,7 @@ import { Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
 import { INBOX_MAX } from "../limits.ts";
 import type { Selector } from "./commands.ts";
-import { type Open, withWaits } from "./open.ts";
+import { isOpen, type Open, withWaits } from "./open.ts";
 
 /** A message with more than its content. It has no `type`, which tells it from a bare one. */
 export interface Envelope {
@@ -15,7 +15,7 @@ export interface Envelope {
   readonly message: AnyMessage;
   /** Identifies the message, if its sender waits for a reply. */
   readonly ticket?: number | undefined;
-  /** The last wait whose deadline had passed when the message came. The code learns of that first. */
+  /** The last wait or call that had ended when the message came. The code learns of that first. */
   readonly behind?: string | undefined;
 }
 
@@ -30,12 +30,11 @@ export function envelopeOf(item: AnyMessage | Envelope): Envelope {
 /** The oldest message that a pending `receive` takes: the name of that command, and the position of the message. */
 export function nextMatch(open: readonly Open[], inbox: Inbox): { name: string; at: number } | undefined {
   if (inbox.length === 0) return undefined;
-  const waits = withWaits(open);
-  const receivers = waits.filter(({ type, isPaused }) => type !== undefined && !isPaused);
+  const receivers = withWaits(open).filter(({ type, isPaused }) => type !== undefined && !isPaused);
   if (receivers.length === 0) return undefined;
   for (const [at, item] of inbox.entries()) {
     const { message, behind } = envelopeOf(item);
-    if (behind !== undefined && waits.some(({ name }) => name === behind)) return undefined;
+    if (behind !== undefined && isOpen(open, behind)) return undefined;
     const receiver = receivers.find((selector) => selects(selector, message));
     if (receiver !== undefined) return { name: receiver.name, at };
   }
@@ -48,7 +47,7 @@ export function overdue(open: readonly Open[], now: number): string[] {
   return due.sort((a, b) => a.dueAt! - b.dueAt!).map(({ name }) => name);
 }
 
-/** The first of the overdue waits: those that passed before the next message came. */
+/** The first of the waits or calls that have ended: those that did so before the next message came. */
 export function beforeNextMessage(names: string[], inbox: Inbox): string[] {
   if (names.length < 2) return names;
   const marks = new Set(inbox.map((item) => envelopeOf(item).behind));

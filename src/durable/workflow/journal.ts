@@ -9,12 +9,14 @@ import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
-import { COMMANDS, type Entry, ENTRY_LENGTH, lengthOf, type TicketReply } from "./commands.ts";
+import { askCallers, hasOtherInput, isOwner, refusedCall, release, startTimeout } from "./callers.ts";
+import { callIdOf, nextArrivals, pendingCall, pendingCallOf, sendCommands, withdrawCalls } from "./calls.ts";
+import { type Entry, lengthOfEntry, type Settlement, type StepResult, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
 import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
-import { isOpen, withWaits } from "./open.ts";
+import { findOpen, hasWork, isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
@@ -22,7 +24,7 @@ import { runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
-import { tellEnd } from "./watchers.ts";
+import { tellEnd, type Watcher, watcherId, type WorkflowEnded } from "./watchers.ts";
 
 /** The journal's interface to the process that runs the workflow. */
 export interface JournalHost {
@@ -42,7 +44,7 @@ export interface JournalHost {
   /** Reports that a ticket has its reply; without a ticket, that any of them may never get one. */
   answered(key: string, ticket?: number): void;
   /** Reports a start. Returns the trace context to store, if tracing is enabled. */
-  began(key: string, starter: string | undefined): string | undefined;
+  began(key: string, starter: string | undefined, parent: string | undefined): string | undefined;
 }
 
 /** Records the history of one workflow, and completes its waits. It never runs the code. */
@@ -60,15 +62,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   // ------------------------------------------------------------------------------------------------- from clients
 
-  start({ input, trace: starter, sentAt = Infinity }: Request.Start, ctx: TurnContext): boolean {
+  start(request: Request.Start, ctx: TurnContext): boolean {
+    const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors } = request;
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) return false;
     if (this.#history.copy !== undefined) ctx.cancelLater("forget");
     const { version } = this.#host;
-    const trace = this.#host.began(ctx.key, starter);
+    const trace = this.#host.began(ctx.key, starter, parentTrace);
     if (earlyCancel !== undefined || inbox.length > 0 || watchers !== undefined) ctx.cancelLater("forget");
     this.#change(ctx, () => {
-      this.persist({ type: "started", version, input, trace, now: Math.floor(ctx.now) });
+      this.persist({ type: "started", version, input, trace, parent, ancestors, now: Math.floor(ctx.now) });
       if (earlyCancel === undefined || sentAt > (earlyCancel.until ?? Infinity)) return;
       this.persist({ type: "cancelled", reason: earlyCancel.reason });
     });
@@ -202,6 +205,75 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.cancel({ type: "cancel", reason, early: true }, ctx);
   }
 
+  // -------------------------------------------------------------------------------------- from parents and children
+
+  call({ caller, start }: Request.Call, ctx: TurnContext): void {
+    const history = this.#history;
+    const self = { kind: this.#host.name, key: ctx.key };
+    // Its withdrawal has overtaken it.
+    if (isOwner(history, caller)) return;
+    if (hasOtherInput(history, start.input)) {
+      const refused = refusedCall(self, "that key was called with other input before; use a new key");
+      return tellEnd(ctx, self.kind, caller, refused);
+    }
+    if (!history.isOver) startTimeout(ctx, self.kind, caller, start.sentAt!);
+    if (!history.isOver && history.calls !== undefined) askCallers(ctx, [caller], { origin: self, caller });
+    this.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
+  }
+
+  withdraw({ caller, reason, terminates }: Request.Withdraw, ctx: TurnContext): void {
+    const history = this.#history;
+    if (!history.isStarted || history.isOver) {
+      this.watch({ type: "watch", watcher: caller, start: { parent: caller } }, ctx);
+    }
+    if (history.isOver) return;
+    if (!isOwner(history, caller)) this.#dismiss(caller, { refusal: { text: reason } }, ctx);
+    else if (terminates) {
+      this.terminate({ type: "terminate", reason }, ctx);
+      this.#happened(ctx);
+    } else if (history.cancel === undefined) this.cancel({ type: "cancel", reason }, ctx);
+  }
+
+  findCycle(search: Request.FindCycle, ctx: TurnContext): void {
+    const { origin, caller, note } = search;
+    const { watchers = {}, searches } = this.#history;
+    const id = callIdOf(caller.note!);
+    if (pendingCallOf(this.#history, note) === undefined || searches?.[id]) return;
+    if (origin.kind === this.#host.name && origin.key === ctx.key) {
+      const why = "it is, or waits for, the workflow that calls it; use another key";
+      return this.#dismiss(caller, refusedCall(origin, why), ctx);
+    }
+    const callers = Object.values(watchers).filter(({ isCall }) => isCall);
+    // Where children are shared, the number of paths grows exponentially.
+    if (callers.length > 1) this.persist({ type: "searched", id });
+    askCallers(ctx, callers, search);
+  }
+
+  workflowEnded({ note, outcome, at }: WorkflowEnded, ctx: TurnContext): void {
+    const call = pendingCallOf(this.#history, note!);
+    if (call !== undefined) this.#endCall({ name: call.name, ...outcome }, Math.min(at, ctx.now), ctx);
+  }
+
+  skipCall({ name, value }: Request.SkipCall, ctx: TurnContext): boolean {
+    if (pendingCall(this.#history, name) === undefined) return false;
+    this.#endCall({ name, value }, ctx.now, ctx);
+    return true;
+  }
+
+  /** Gives a caller an outcome while the workflow goes on. */
+  #dismiss(caller: Watcher, outcome: StepResult, ctx: TurnContext): void {
+    const id = watcherId(caller);
+    const watcher = this.#history.watchers?.[id];
+    if (watcher !== undefined) this.persist({ type: "unwatched", id });
+    release(ctx, this.#host.name, watcher ?? caller, outcome);
+  }
+
+  #endCall(outcome: Settlement, at: number, ctx: TurnContext): void {
+    this.#change(ctx, () => this.persist({ type: "callEnded", outcome, at }));
+    const { held, end, calls } = this.#history;
+    if (end === undefined ? held === undefined : calls === undefined) this.#happened(ctx);
+  }
+
   // ---------------------------------------------------------------------------------------------------- from itself
 
   wake(_: Request.Wake, ctx: TurnContext): void {
@@ -252,7 +324,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   advance(request: Request.Advance, ctx: TurnContext): Progress {
-    const { after, entries, paused, replies, verdict, spent } = request;
+    const { after, entries, paused, replies, withdrawn, verdict, spent } = request;
     if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
     this.#change(ctx, () => {
       if (request.labels !== undefined) this.#label(request.labels);
@@ -264,6 +336,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
       }
       this.#extendFor(entries);
       persistImmutable(this, "advanced", { entries, end: kind === "ended" ? result : undefined, now: ctx.now });
+      const sent = sendCommands(ctx, this.#host.name, this.#history, entries);
+      if (sent.length > 0) this.persist({ type: "settled", outcomes: sent, now: Math.floor(ctx.now) });
+      if (withdrawn !== undefined && kind !== "ended") {
+        const calls = withdrawn.names.map((name) => findOpen(this.#history.open, name));
+        withdrawCalls(ctx, this.#host.name, calls, { reason: withdrawn.reason });
+      }
       if (kind === "returned") this.persist({ type: "returned", result: result! });
       if (isClosed(this.#history)) return;
       this.#pause(paused);
@@ -352,7 +430,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (isClosed(this.#history)) throw new Rejection(NOT_TAKEN.ended);
     if (inbox.length >= INBOX_MAX) throw new Rejection(NOT_TAKEN.full);
     if (!isStarted) ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
-    const behind = overdue(open, ctx.now).at(-1);
+    const expired = overdue(open, ctx.now).at(-1);
+    const arrival = this.#history.arrivals?.at(-1);
+    const isLater = arrival !== undefined && (expired === undefined || arrival.at >= findOpen(open, expired)!.dueAt!);
+    const behind = isLater ? arrival.outcome.name : expired;
     const isBare = isStarted && ticket === undefined && behind === undefined;
     this.#change(ctx, () => {
       this.persist(isBare ? { type: "arrived", message } : { type: "enqueued", message, ticket, behind });
@@ -403,17 +484,18 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const history = this.#history;
     const { round, entries, heard, open, inbox, end } = history;
     let to = after;
-    for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) {
-      const entry = entries[to]!;
-      length += ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
-    }
-    const mayExpire = heard === entries.length && wakeAt(history) <= ctx.now;
+    for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(entries[to]!);
+    const isReady = heard === entries.length && history.held === undefined;
+    const dueAt = isReady ? wakeAt(history) : Infinity;
+    // Deadlines and the outcomes of calls reach the code in the order in which they happened.
+    const until = history.arrivals?.[0]?.at ?? ctx.now;
     return {
       summary: this.look(),
       hasCodeEnded: end !== undefined,
       round,
       isTaken,
-      expired: mayExpire ? beforeNextMessage(overdue(open, ctx.now), inbox) : [],
+      expired: dueAt <= until ? beforeNextMessage(overdue(open, until), inbox) : [],
+      arrived: isReady && history.arrivals !== undefined ? nextArrivals(history, dueAt) : [],
       isLast: to === entries.length,
       entries: entries.slice(after, to),
       beginning: after === 0 ? beginningOf(history) : undefined,
@@ -433,14 +515,27 @@ export class Journal extends DurableActor<JournalMessage, History> {
     });
   }
 
+  /** Deals with the calls that are pending when the code has ended. The flags tell how it was before the turn. */
+  #endCalls(wasOver: boolean, hadEnded: boolean, ctx: TurnContext): void {
+    const { open, end, isOver } = this.#history;
+    if (isOver ? !wasOver : !hadEnded) {
+      withdrawCalls(ctx, this.#host.name, open, { reason: end!.refusal!.text, terminates: isOver || undefined });
+    }
+    // No advance will take these any more.
+    while (this.#history.arrivals?.length) {
+      this.persist({ type: "settled", outcomes: nextArrivals(this.#history, Infinity), now: Math.floor(ctx.now) });
+    }
+  }
+
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
-    const { isOver, round, result, version, held, pausedAt } = history;
+    const { isOver, end, round, result, version, held, pausedAt } = history;
     const status = kindOf(history, held);
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
+    if (history.calls !== undefined && history.end !== undefined) this.#endCalls(isOver, end !== undefined, ctx);
     const dueAt = wakeAt(history);
     if (dueAt !== wokenAt) {
       if (dueAt === Infinity) ctx.cancelLater("wake");
@@ -452,7 +547,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     }
     if (!isOver && history.isOver) this.#forgetLater(ctx, ctx.now);
     if (!isOver && history.isOver && history.watchers !== undefined) {
-      for (const watcher of Object.values(history.watchers)) tellEnd(ctx, this.#host.name, watcher, history.end!);
+      for (const watcher of Object.values(history.watchers)) release(ctx, this.#host.name, watcher, history.end!);
     }
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
@@ -475,7 +570,7 @@ function isExtension(entry: Entry): boolean {
   if ("settled" in entry) return entry.settled.refusal?.subclass !== undefined;
   if (!("asked" in entry) || entry.asked.kind === "step") return false;
   const { asked } = entry;
-  return asked.until !== undefined ||
+  return "to" in asked || asked.until !== undefined ||
     (asked.kind === "receive" && (asked.match !== undefined || Array.isArray(asked.type)));
 }
 
@@ -494,9 +589,9 @@ function wakeAt(history: History): number {
 
 /** Whether the workflow has work other than waiting, so that the next process must resume it. */
 function needsResume(history: History): boolean {
-  const { isStarted, isOver, heard, entries, open } = history;
+  const { isStarted, isOver, heard, entries, open, calls = 0, arrivals } = history;
   if (!isStarted || isOver || history.pausedAt !== undefined) return false;
   // The next deployment may fix code that is held.
-  if (!isListening(history) || heard < entries.length) return true;
-  return open.length === 0 || open.some(({ kind }) => COMMANDS[kind].runsHere);
+  if (!isListening(history) || heard < entries.length || arrivals?.length) return true;
+  return open.length === 0 || hasWork(open, calls);
 }

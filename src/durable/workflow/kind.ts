@@ -51,7 +51,7 @@ export function workflow<I, R = void, M extends AnyMessage = never>(
  * stored results of the completed steps. It must therefore follow three rules:
  *
  * 1. Call services, read the clock and draw random numbers only inside steps.
- * 2. Outside of steps, await only what comes from `step`, `sleep`, `sleepUntil` and `receive`.
+ * 2. Outside of steps, await only what comes from the context, such as `step`, `sleep`, `receive` and `call`.
  * 3. Do not rename or reorder what a running workflow has asked for, except in a new `version`.
  *
  * Code that is found to break one is `"held"`, and starts no further steps. An uncaught `Rejection` undoes the
@@ -109,10 +109,67 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    */
   readonly tag: (tags: Readonly<Record<string, string | undefined>>) => void;
   /**
+   * Starts another workflow, and waits for its result. This child behaves like a step: its `Rejection` is rethrown
+   * here, the end of this workflow waits for it, and undoing this workflow cancels it. Waiting takes no memory.
+   *
+   * A key runs once. If somebody else has started it, the call only waits for it, and never cancels it. The call is
+   * rejected if another `call` has started the key with other input, or if that workflow waits for this one.
+   */
+  readonly call: <J, R, N extends AnyMessage>(
+    kind: Workflow<J, R, N>,
+    key: string,
+    input: NoInfer<J>,
+    options?: CallOptions<NoInfer<R>>,
+  ) => Promise<R>;
+  /**
+   * Starts another workflow, which lives on by itself. Only the first start of a key has an effect. Resolves once the
+   * start is stored, which may be before it has arrived.
+   */
+  readonly start: <J, R, N extends AnyMessage>(
+    kind: Workflow<J, R, N>,
+    key: string,
+    input: NoInfer<J>,
+  ) => Promise<void>;
+  /**
+   * Sends a message to a durable actor or a workflow, exactly once; see `DurableContext.tell`. Resolves once
+   * the message is stored, which may be before it has arrived.
+   */
+  readonly tell: Tell;
+  /**
+   * Cancels a workflow. If that has not begun, the cancel is kept for a day. Resolves once the cancel is stored, without
+   * waiting until anything is undone.
+   */
+  readonly cancel: <J, R, N extends AnyMessage>(kind: Workflow<J, R, N>, key: string, reason?: string) => Promise<void>;
+  /**
    * Atomically restarts the workflow with a new input and an empty history. Use it for endless loops, whose history
    * would grow without bound. Earlier steps can no longer be undone. Unreceived messages are kept. Never returns.
    */
   readonly again: (input: I) => Promise<never>;
+}
+
+/**
+ * Options of {@linkcode WorkflowContext.call}.
+ *
+ * @typeParam R The result of the child.
+ */
+export interface CallOptions<in R> {
+  /** Compensates for a child that is done, as the `undo` of a step does. A child that is still running undoes itself. */
+  readonly undo?: ((result: R, ctx: StepContext) => unknown) | undefined;
+  /**
+   * Ms after which the child is cancelled, counted from the call. The call throws a `Rejection` once the child is
+   * undone.
+   *
+   * @default {Infinity}
+   */
+  readonly timeout?: number | undefined;
+}
+
+/** See {@linkcode WorkflowContext.tell}. */
+export interface Tell {
+  /** Tells a durable actor. */
+  <M extends AnyMessage>(kind: Entity<M>, key: string, msg: NoInfer<M>): Promise<void>;
+  /** Tells a workflow. */
+  <I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string, msg: NoInfer<M>): Promise<void>;
 }
 
 /**
@@ -329,6 +386,8 @@ export interface WorkflowStatus {
   readonly isPaused?: boolean;
   /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */
   readonly isTerminated?: boolean;
+  /** The workflow that has begun it, with `call` or `start`. */
+  readonly parent?: { readonly kind: string; readonly key: string };
   /** What its code has last passed to {@linkcode WorkflowContext.show}. */
   readonly shown?: unknown;
   /** What its code has set with {@linkcode WorkflowContext.tag}. */

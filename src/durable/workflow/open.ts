@@ -5,7 +5,8 @@
  */
 
 import { INDEXED_COMMANDS_MIN } from "../limits.ts";
-import type { Command, Selector } from "./commands.ts";
+import { type Command, COMMANDS, type Selector } from "./commands.ts";
+import type { Address } from "./watchers.ts";
 
 /** A command without an outcome yet. `dueAt` is its deadline, in ms since 1970. */
 export interface Open extends Selector {
@@ -16,10 +17,16 @@ export interface Open extends Selector {
   readonly since?: number | undefined;
   /** Marks a `receive` that takes no message for now, because nothing in the code waits for it. */
   isPaused?: boolean | undefined;
+  /** Of a call: its id, its child, and whether its outcome is among the arrivals. */
+  readonly id?: string | undefined;
+  readonly to?: Address | undefined;
+  hasArrived?: true | undefined;
 }
 
-/** The kind of commands whose order does not matter. */
-const INDEXED = "step";
+/** Whether its order does not matter. Here, all such commands are called steps. */
+function isIndexed({ kind }: Open): boolean {
+  return COMMANDS[kind].delaysEnd;
+}
 
 /** The positions of the steps in long lists, by name. An indexed list has its waits first. */
 const indexes = new WeakMap<readonly Open[], Map<string, number>>();
@@ -33,8 +40,8 @@ function ensureIndex(list: Open[]): Map<string, number> | undefined {
   let index = indexOf(list);
   if (index !== undefined || list.length < INDEXED_COMMANDS_MIN) return index;
   indexes.set(list, index = new Map());
-  list.sort((a, b) => Number(a.kind === INDEXED) - Number(b.kind === INDEXED));
-  for (const [at, { name, kind }] of list.entries()) if (kind === INDEXED) index.set(name, at);
+  list.sort((a, b) => Number(isIndexed(a)) - Number(isIndexed(b)));
+  for (const [at, open] of list.entries()) if (isIndexed(open)) index.set(open.name, at);
   return index;
 }
 
@@ -46,7 +53,19 @@ export function withWaits(list: readonly Open[]): readonly Open[] {
 
 /** Whether the named command is pending. */
 export function isOpen(list: readonly Open[], name: string): boolean {
-  return indexOf(list)?.has(name) || list.some((open) => open.name === name);
+  return findOpen(list, name) !== undefined;
+}
+
+/** The named command, if it is pending. */
+export function findOpen(list: readonly Open[], name: string): Open | undefined {
+  const at = indexOf(list)?.get(name);
+  return at === undefined ? withWaits(list).find((open) => open.name === name) : list[at];
+}
+
+/** Whether any command is work for a process. `calls` is the number of calls in the list. */
+export function hasWork(list: readonly Open[], calls: number): boolean {
+  const index = indexOf(list);
+  return index === undefined ? list.some(({ kind }) => COMMANDS[kind].runsHere) : index.size > calls;
 }
 
 /** Adds a command to the list. */
@@ -54,9 +73,9 @@ export function addOpen(list: Open[], open: Open): void {
   const index = ensureIndex(list);
   if (index === undefined) return void list.push(open);
   // A wait takes the place of the first step, which moves to the end.
-  const at = open.kind === INDEXED ? list.length : list.length - index.size;
+  const at = isIndexed(open) ? list.length : list.length - index.size;
   const last = list[at] ?? open;
-  if (last.kind === INDEXED) index.set(last.name, list.length);
+  if (isIndexed(last)) index.set(last.name, list.length);
   list.push(last);
   list[at] = open;
 }

@@ -6,6 +6,7 @@
 import type { Clock } from "../../clock.ts";
 import { WAITS_MAX } from "../limits.ts";
 import { Activations } from "./activations.ts";
+import type { Withdrawn } from "./calls.ts";
 import {
   type Command,
   COMMANDS,
@@ -26,9 +27,9 @@ import type { Verdict } from "./requests.ts";
 import { decodeValue, encodeValue } from "./values.ts";
 import type { AnyCode } from "./versions.ts";
 
-/** A step that the code has requested. */
+/** A step that the code has requested. Of an outgoing command, this process runs only the undo. */
 export interface Step extends StepBody {
-  readonly command: Extract<Command, { kind: "step" }>;
+  readonly command: Extract<Command, { id: string }>;
   /** How many steps the code requested before this one. */
   readonly order: number;
 }
@@ -44,7 +45,7 @@ export interface ReplayOptions {
 }
 
 /** A `sleep` or a `receive`. */
-type Wait = Exclude<Command, { kind: "step" }>;
+type Wait = Exclude<Command, { id: string }>;
 
 /** A command whose promise the code has. */
 type Pending = ReturnType<typeof CommandPromise.pending> & {
@@ -86,6 +87,7 @@ export class Replay implements CommandSink {
   /** New commands and replies, which are not stored yet. */
   #fresh: Entry[] = [];
   #replies: TicketReply[] = [];
+  #withdrawn: Withdrawn | undefined;
   #labels: LabelChanges | undefined;
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
@@ -125,6 +127,7 @@ export class Replay implements CommandSink {
     for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry, false);
     // These were stored with the entries.
     replay.#replies = [];
+    replay.#withdrawn = undefined;
     const missing = replay.#known[replay.#at];
     if (missing === undefined) return replay;
     replay.#fail(`its code does not ask for "${missing.name}" any more`);
@@ -138,7 +141,8 @@ export class Replay implements CommandSink {
     );
     return this.#known.slice(this.#at).every((command) => {
       const outcome = outcomes.get(command.name);
-      return command.kind !== "step" || (outcome !== undefined && (command.noUndo || outcome.refusal !== undefined));
+      if (!("id" in command) || ("to" in command && command.noUndo)) return true;
+      return (outcome !== undefined && (command.noUndo || outcome.refusal !== undefined));
     });
   }
 
@@ -189,6 +193,13 @@ export class Replay implements CommandSink {
     return labels;
   }
 
+  /** The calls that the code has stopped waiting for since the last call of this. */
+  takeWithdrawn(): Withdrawn | undefined {
+    const withdrawn = this.#withdrawn;
+    this.#withdrawn = undefined;
+    return withdrawn;
+  }
+
   /** Delivers a new stimulus, and lets the code run until it waits again. */
   deliver(stimulus: Stimulus): Promise<void> | undefined {
     this.#log.push(stimulus);
@@ -227,7 +238,7 @@ export class Replay implements CommandSink {
     else {
       const command = this.#match(kind, name, make);
       if (command === undefined) return never();
-      if (command.kind === "step") {
+      if ("id" in command) {
         const { run, undo, tries, timeout } = body!;
         this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout });
       } else if (!isEndless(command)) {
@@ -284,7 +295,7 @@ export class Replay implements CommandSink {
   /** The next command of the history, or a new one. Returns nothing if the code has failed by asking for it. */
   #match(kind: Command["kind"], name: string, make: (name: string) => Command): Command | undefined {
     const known = this.#known[this.#at];
-    if (!COMMANDS[kind].runsHere && ++this.#waitCount > WAITS_MAX && known === undefined) {
+    if (!COMMANDS[kind].delaysEnd && ++this.#waitCount > WAITS_MAX && known === undefined) {
       return this.#fail(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
     }
     if (known === undefined) {
@@ -408,6 +419,8 @@ export class Replay implements CommandSink {
   /** Rejects all pending commands, so that each branch of the code can clean up. */
   #unwind(): Promise<void> | undefined {
     this.#cancelledSteps = this.steps.size;
+    const names = [...this.#steps].filter(([, { kind }]) => kind === "call").map(([name]) => name);
+    if (names.length > 0) this.#withdrawn = { names, reason: this.#verdict!.refusal!.text };
     this.#drop(this.#steps);
     this.#drop(this.#waits);
     if (this.#dropped === undefined) return undefined;

@@ -5,13 +5,14 @@
 
 import type { AnyMessage, Message } from "../../message.ts";
 import type { AnsweredId } from "../store/turn.ts";
+import type { Withdrawn } from "./calls.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
 import type { ForkOrigin, ForkPage } from "./fork.ts";
 import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import type { TimelinePage, TimelineRange } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
-import type { Watcher } from "./watchers.ts";
+import type { Address, Watcher, WorkflowEnded } from "./watchers.ts";
 
 /** The data that a `Run` needs to start a replay. The fields are those of `History`. */
 export interface Beginning {
@@ -37,6 +38,8 @@ export interface Progress {
   readonly beginning?: Beginning | undefined;
   /** The names of the waits that end next, because of their deadline. Their outcome is stored with the next advance. */
   readonly expired: readonly string[];
+  /** The outcomes of calls that come next. They too are stored with the next advance. */
+  readonly arrived: readonly Settlement[];
   /** Whether the journal accepted the request. */
   readonly isTaken: boolean;
 }
@@ -49,6 +52,11 @@ export interface Start extends Message<boolean> {
   readonly trace?: string | undefined;
   /** The time of the turn, if a durable actor has sent it. */
   readonly sentAt?: number | undefined;
+  /** If a workflow has sent it: that workflow, and its trace context. */
+  readonly parent?: Watcher | undefined;
+  readonly parentTrace?: string | undefined;
+  /** See `History.ancestors`. */
+  readonly ancestors?: readonly Address[] | undefined;
 }
 /** Asks for the summary. */
 export interface Look extends Message<Summary> {
@@ -127,6 +135,32 @@ export interface WriteFork extends Message<boolean> {
   readonly origin: ForkOrigin;
   readonly page: ForkPage;
 }
+/** A workflow calls this one. */
+export interface Call extends Message {
+  readonly type: "call";
+  readonly caller: Watcher;
+  readonly start: Omit<Start, "type">;
+}
+/** A call has timed out, or its workflow is being undone or was terminated. It may overtake the call. */
+export interface Withdraw extends Message {
+  readonly type: "withdraw";
+  readonly caller: Watcher;
+  readonly reason: string;
+  readonly terminates?: boolean | undefined;
+}
+/** Asks whether `origin` waits for its new `caller`. It comes from the child of the call with this `note`. */
+export interface FindCycle extends Message {
+  readonly type: "findCycle";
+  readonly origin: Address;
+  readonly caller: Watcher;
+  readonly note: string;
+}
+/** Completes a call without its child. The reply is `false` if there is no such call. */
+export interface SkipCall extends Message<boolean> {
+  readonly type: "skipCall";
+  readonly name: string;
+  readonly value: string | undefined;
+}
 
 /** Reads the entries of a round from index `after`. */
 export interface Read extends Message<Progress> {
@@ -145,6 +179,7 @@ export interface Advance extends Message<Progress> {
   /** The pending `receive` calls that must take no message. */
   readonly paused: readonly string[];
   readonly replies: readonly TicketReply[];
+  readonly withdrawn: Withdrawn | undefined;
   /** Idempotency records of the completed steps, which can now be deleted. */
   readonly spent: readonly AnsweredId[];
   /** Only if they have changed. */
@@ -231,7 +266,7 @@ export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
   | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
-  | (Watch | DeliverByTell | CancelByTell)
+  | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

@@ -8,7 +8,7 @@ import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Stimulus } from "./commands.ts";
+import { type Entry, lengthOfEntry, NOT_BEGUN, type Settlement, type Stimulus } from "./commands.ts";
 import { HeldError, MismatchError, stackOf } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
@@ -63,6 +63,8 @@ export class Run implements StepRunnerOwner {
   #undelivered: Stimulus[] = [];
   /** Commands past their deadline. Their outcome is stored with the code's reaction. */
   #expired: readonly string[] = [];
+  /** The outcomes of calls, which are stored in the same way. */
+  #arrived: readonly Settlement[] = [];
   #rerunAt = 0;
   /** Why the code cannot continue. It is tried again when something happens to the workflow. */
   #codeError: HeldError | undefined;
@@ -258,7 +260,8 @@ export class Run implements StepRunnerOwner {
     const isUndoing = end?.refusal !== undefined;
     this.#isInterrupted = false;
     this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps);
-    if (isUndoing && !this.#steps.undoNext() && !this.#steps.isBusy) {
+    // Children undo themselves before the steps that came before them are undone.
+    if (isUndoing && this.#summary.calls === undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
       await this.record({ type: "finish" });
       this.#hasUnread = true;
     }
@@ -309,10 +312,11 @@ export class Run implements StepRunnerOwner {
     this.#index(entries, entries.slice(beginning!.heard));
   }
 
-  #learn({ summary, hasCodeEnded, expired }: Progress): void {
+  #learn({ summary, hasCodeEnded, expired, arrived }: Progress): void {
     this.#summary = summary;
     this.#hasCodeEnded = hasCodeEnded;
     this.#expired = expired;
+    this.#arrived = arrived;
   }
 
   /** @throws {HeldError} If no code fits the history. */
@@ -367,7 +371,7 @@ export class Run implements StepRunnerOwner {
 
   /** Whether anything has happened that the code does not know. */
   get #hasStimuli(): boolean {
-    return this.#undelivered.length + this.#expired.length > 0 || this.#steps.hasEnded;
+    return this.#undelivered.length + this.#expired.length + this.#arrived.length > 0 || this.#steps.hasEnded;
   }
 
   /**
@@ -410,6 +414,7 @@ export class Run implements StepRunnerOwner {
       entries,
       paused: replay.paused,
       replies: replay.takeReplies(),
+      withdrawn: replay.takeWithdrawn(),
       spent: spentBy(ended),
       labels,
       verdict,
@@ -428,7 +433,8 @@ export class Run implements StepRunnerOwner {
         replay.takeFresh(entries);
       }
       for (const name of this.#expired) ended.push({ outcome: { name }, kept: [] });
-      this.#expired = [];
+      for (const outcome of this.#arrived) ended.push({ outcome, kept: [] });
+      this.#expired = this.#arrived = [];
       for (const one of this.#steps.takeEnded()) ended.push(one);
       for (const { outcome } of ended) {
         const entry = { settled: outcome };
@@ -498,10 +504,7 @@ function dropCancelled(replay: Replay, entries: Entry[]): void {
 /** The error for code that issues more commands at once than one event can hold. */
 function tooLarge(entries: readonly Entry[]): HeldError | undefined {
   let length = 0;
-  for (const entry of entries) {
-    length += ENTRY_LENGTH +
-      ("asked" in entry ? entry.asked.name.length : "settled" in entry ? lengthOf(entry.settled) : 0);
-  }
+  for (const entry of entries) length += lengthOfEntry(entry);
   if (length <= VALUE_LENGTH_MAX) return undefined;
   return new HeldError(
     `its code asks for ${entries.filter((entry) => "asked" in entry).length} steps and waits at once, ` +

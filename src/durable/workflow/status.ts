@@ -29,6 +29,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...isOver ? {} : { ...optional("waits", waits), ...optional("since", since), ...optional("until", until) },
     ...optional("isPaused", summary.pausedAt === undefined ? undefined : true),
     ...optional("isTerminated", isTerminated),
+    ...optional("parent", summary.parent),
     ...optional("shown", summary.shown && JSON.parse(summary.shown)),
     ...optional("tags", summary.tags && { ...summary.tags }),
   };

@@ -145,7 +145,7 @@ export class StepRunner implements TaskHost {
     this.#stored = { trace, tries, givenUp: givenUp.length === 0 ? undefined : new Set(givenUp) };
     this.#undone = undone.length === 0 ? undefined : new Set(undone);
     this.#admitted = admitted;
-    this.#resumedSteps = admitted ?? entries.filter((entry) => "asked" in entry && entry.asked.kind === "step").length;
+    this.#resumedSteps = admitted ?? entries.filter((entry) => "asked" in entry && "id" in entry.asked).length;
     this.#isUndoResumed = isUndoing;
   }
 

@@ -19,6 +19,9 @@ export interface Address {
 /** An actor that is told when a workflow is over. It gets its `note` back. Equal watchers count as one. */
 export interface Watcher extends Address {
   readonly note?: string | undefined;
+  /** Marks a workflow that waits in `call`, for at most `timeout` ms. */
+  readonly isCall?: true | undefined;
+  readonly timeout?: number | undefined;
 }
 
 /** The workflow at this address is over: it is done, or was undone or terminated, and then has a refusal. */

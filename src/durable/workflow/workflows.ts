@@ -78,7 +78,7 @@ export class Workflows implements RunHost {
       keep: plan.keep,
       deleted: (key) => this.#deleted(key),
       answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
-      began: (key, starter) => shard.probe?.began(name, key, starter),
+      began: (key, starter, parent) => shard.probe?.began(name, key, starter, parent),
     };
     const isExtended = (history: object) => (history as History).isExtended === true;
     this.kind = new HostedKind(name, () => new Journal(host), {
@@ -200,7 +200,8 @@ export class Workflows implements RunHost {
       case "skip": {
         // Just after a restart, a held step has no task until its workflow is resumed.
         if (!this.#runs.get(key)?.hasSteps) await this.#statusOf(key);
-        return await this.#runs.get(key)?.skip(operation.step, operation.result) ?? false;
+        const { step: name, result: value } = operation;
+        return await this.#runs.get(key)?.skip(name, value) || await this.#send(key, { type: "skipCall", name, value });
       }
     }
   }

@@ -1,0 +1,316 @@
+// Children of workflows. Each story is killed at every commit.
+
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { type Message, Rejection } from "../../../../mod.ts";
+import {
+  DurableActor,
+  type DurableContext,
+  type Entities,
+  entity,
+  MemoryStore,
+  workflow,
+  type WorkflowContext,
+} from "../../../../src/durable/mod.ts";
+import { killEverywhere } from "../../../../src/testing/mod.ts";
+import { at, hang, Jobs, live, newWorld, type Note, test } from "./jobs.ts";
+
+const HOUR = 3_600_000;
+const Orders = workflow<number, unknown, Note>("order" as never);
+const Parcels = workflow<number, number, Note>("parcel");
+
+/** What the steps of a story have done, by idempotency key. */
+let effects = new Map<string, string>();
+
+/** A step that leaves its name among the effects, and "undo NAME" when it is undone. */
+function act({ step }: Pick<WorkflowContext<never>, "step">, name: string) {
+  return step(name, ({ idempotencyKey }) => void effects.set(idempotencyKey, name), {
+    undo: (_, { idempotencyKey }) => effects.set(idempotencyKey, `undo ${name}`),
+  });
+}
+
+/** The result of a workflow, or the message of its rejection. */
+async function run(entities: Entities, key = "1", input = 1): Promise<unknown> {
+  const order = entities.at(Orders, key);
+  await order.start(input);
+  return await order.result().catch((error) => error instanceof Rejection ? error.message : Promise.reject(error));
+}
+
+function story(name: string, tell: (entities: Entities) => Promise<unknown>, result: unknown, done: string[] = []) {
+  test(name, async () => {
+    let got: unknown;
+    await killEverywhere({
+      before: () => effects = new Map(),
+      run: async (entities) => got = await tell(entities),
+      after: () => assertEquals([got, [...effects.values()]], [result, done]),
+    });
+  });
+}
+
+story(
+  "a child's result reaches its parent, at any depth and with one permit",
+  (entities) => {
+    entities.host(Orders, async (n, ctx) => {
+      await act(ctx, `at ${n}`);
+      return n === 3 ? "deep" : `${await ctx.call(Orders, `${n + 1}`, n + 1)}!`;
+    }, { maxSteps: 1 });
+    return run(entities);
+  },
+  "deep!!",
+  ["at 1", "at 2", "at 3"],
+);
+
+story(
+  "a child's rejection is thrown in its parent, once the child is undone",
+  (entities) => {
+    entities.host(Parcels, async (_, ctx) => {
+      await act(ctx, "pack");
+      throw new Rejection("Too heavy", { kg: 40 });
+    });
+    entities.host(Orders, (n, { key, call }) => call(Parcels, key, n).catch((error) => [error.message, error.detail]));
+    return run(entities);
+  },
+  ["Too heavy", { kg: 40 }],
+  ["pack", "undo pack"],
+);
+
+story(
+  "a rejection undoes the running child, then the one that is done, then the earlier step",
+  (entities) => {
+    entities.host(Parcels, async (n, ctx) => {
+      if (n === 1) return 7;
+      await act(ctx, "pack");
+      await ctx.receive("note").finally(() => ctx.step("clean up", () => {}));
+      return 0;
+    });
+    entities.host(Orders, async (_, ctx) => {
+      await act(ctx, "charge");
+      await ctx.call(Parcels, "a", 1, { undo: (n, { idempotencyKey }) => effects.set(idempotencyKey, `recall ${n}`) });
+      await Promise.all([ctx.call(Parcels, "b", 2), ctx.sleep(HOUR).then(() => Promise.reject(new Rejection("No")))]);
+    });
+    return run(entities);
+  },
+  "No",
+  ["charge", "pack", "undo pack", "recall 7", "undo charge"],
+);
+
+story(
+  "a cancel reaches the grandchildren, but not what the code calls to clean up",
+  (entities) => {
+    entities.host(Parcels, async (n, ctx) => n === 0 ? (await ctx.sleep(HOUR), await act(ctx, "apologize"), 0) : 0);
+    entities.host(Orders, async (n, ctx) => {
+      await act(ctx, `at ${n}`);
+      if (n === 3) return await Promise.all([ctx.cancel(Orders, "1", "Changed my mind"), ctx.receive("note")]);
+      return await ctx.call(Orders, `${n + 1}`, n + 1).finally(() =>
+        n === 1 ? ctx.call(Parcels, "sorry", 0) : undefined
+      );
+    });
+    return run(entities);
+  },
+  "Changed my mind",
+  ["at 1", "at 2", "at 3", "undo at 3", "undo at 2", "apologize", "undo at 1"],
+);
+
+story(
+  "a timeout cancels the child, also after it has begun again",
+  (entities) => {
+    entities.host(Parcels, async (n, ctx) => {
+      if (n < 2) return await ctx.sleep(HOUR).then(() => ctx.again(n + 1));
+      await act(ctx, "pack");
+      return (await ctx.receive("note")).text.length;
+    });
+    entities.host(Orders, (_, { key, call }) => call(Parcels, key, 1, { timeout: 2 * HOUR }));
+    return run(entities);
+  },
+  "The call of /parcel/1 has timed out after 7200000 ms",
+  ["pack", "undo pack"],
+);
+
+story(
+  "again() waits for a child that has lost a race, and a child may begin again",
+  (entities) => {
+    entities.host(Parcels, async (n, ctx) => {
+      await ctx.sleep(HOUR);
+      return n === 1 ? await ctx.again(2) : (await act(ctx, "pack"), n);
+    });
+    entities.host(Orders, async (n, ctx) => {
+      if (n === 2) return [await act(ctx, "next"), await ctx.call(Parcels, "p", 1)][1];
+      await Promise.race([ctx.call(Parcels, "p", 1), ctx.sleep(1)]);
+      return await ctx.again(2);
+    });
+    return run(entities);
+  },
+  2,
+  ["pack", "next"],
+);
+
+story("a child that is cancelled before its first step wakes its parent", (entities) => {
+  entities.host(Parcels, async (n, ctx) => (await act(ctx, "pack"), n));
+  entities.host(Orders, async (n, { key, call, cancel }) => {
+    await cancel(Parcels, key, "Not wanted");
+    return await call(Parcels, key, n);
+  });
+  return run(entities);
+}, "Not wanted");
+
+story("a call only waits for a workflow that somebody else has started", async (entities) => {
+  entities.host(Parcels, async (n, { sleep }) => (await sleep(2 * HOUR), n));
+  entities.host(Orders, async (_, { call }) => [
+    await call(Parcels, "p", 0, { timeout: HOUR }).catch((error) => error.message),
+    await call(Parcels, "p", 0),
+    await call(Parcels, "p", 0),
+  ]);
+  await entities.at(Parcels, "p").start(5);
+  return await run(entities);
+}, ["The call of /parcel/p has timed out after 3600000 ms", 5, 5]);
+
+story("a key that was called with other input is refused", (entities) => {
+  entities.host(Parcels, (n) => Promise.resolve(n));
+  entities.host(Orders, async (n, { key, call, again }) => (await call(Parcels, key, n), again(n + 1)));
+  return run(entities);
+}, "Cannot call /parcel/1: that key was called with other input before; use a new key");
+
+const CYCLE = "it is, or waits for, the workflow that calls it; use another key";
+
+story("a workflow that calls itself is refused", (entities) => {
+  entities.host(Orders, (n, { key, call }) => call(Orders, key, n));
+  return run(entities);
+}, `Cannot call /order/1: ${CYCLE}`);
+
+story("a cycle of calls is refused, also among workflows that were started apart", async (entities) => {
+  entities.host(Orders, async (n, { call, sleep }) => (await sleep(n * HOUR), call(Orders, `${n % 3 + 1}`, n % 3 + 1)));
+  await entities.at(Orders, "2").start(2);
+  await entities.at(Orders, "3").start(3);
+  return await run(entities);
+}, `Cannot call /order/1: ${CYCLE}`);
+
+story(
+  "messages of a child come before its result, and a started workflow outlives a rejection",
+  (entities) => {
+    entities.host(Parcels, async (n, ctx) => {
+      if (n === 0) return (await ctx.receive("note"), await ctx.sleep(HOUR), await act(ctx, "survey"), 0);
+      await Promise.all([..."abc"].map((text) => ctx.tell(Orders, ctx.key, { type: "note", text })));
+      return n;
+    });
+    entities.host(Orders, async (n, { key, call, start, tell, receive }) => {
+      await tell(Parcels, "survey", { type: "note", text: "early" });
+      await start(Parcels, "survey", 0);
+      const child = call(Parcels, key, n);
+      let seen = "";
+      for (let next; typeof (next = await Promise.race([child, receive("note")])) !== "number";) seen += next.text;
+      throw new Rejection(seen);
+    });
+    return run(entities).then((seen) => entities.at(Parcels, "survey").result().then(() => seen));
+  },
+  "abc",
+  ["survey"],
+);
+
+story("a workflow tells an actor, which tells the workflow", (entities) => {
+  interface Sold extends Message {
+    type: "sold";
+    order: string;
+  }
+  const Stock = entity<Sold>("stock");
+  class Item extends DurableActor<Sold, { left: number }> {
+    sold({ order }: Sold, ctx: DurableContext<Sold>): void {
+      ctx.tell(Orders, order, { type: "note", text: `${--this.state.left} left` });
+    }
+  }
+  entities.host(Stock, () => new Item({ left: 5 }));
+  entities.host(Orders, async (_, { key, tell, receive }) => {
+    await tell(Stock, "pen", { type: "sold", order: key });
+    return [(await receive("note")).text, await receive("note", { timeout: HOUR }) ?? null];
+  });
+  return run(entities);
+}, ["4 left", null]);
+
+test("a parent waits for a held child until that is repaired, and skip() completes a call", async () => {
+  await live(async (n, { call, step }) => {
+    if (n === 1) return [await call(Jobs, "b", 2), await call(Jobs, "c", 3)];
+    return n === 2 ? await step("bad", () => new Map() as never) : await step("hang", hang);
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(1_000);
+    const child = await at(entities, "b").status();
+    assertEquals([child.kind, child.parent], ["held", { kind: "job", key: "a" }]);
+    await job.retry();
+    const parent = await job.status();
+    assertEquals([parent.kind, parent.step], ["running", "call job/b"]);
+    await at(entities, "b").skip("bad", "mended");
+    await clock.advance(1_000);
+    assertEquals([await job.skip("call job/b"), await job.skip("call job/c", "by hand")], [false, true]);
+    assertEquals(await job.result(), ["mended", "by hand"]);
+  });
+});
+
+test("terminate() ends the children too, and undoes nothing", async () => {
+  effects = new Map();
+  await live(async (n, ctx) => {
+    await act(ctx, `at ${n}`);
+    await (n === 3 ? ctx.step("hang", hang) : ctx.call(Jobs, `${n as number + 1}`, n as number + 1));
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(1_000);
+    await job.terminate("Enough");
+    await assertRejects(() => at(entities, "3").result(), Rejection, "Enough");
+    assertEquals([...effects.values()], ["at 1", "at 2", "at 3"]);
+  });
+});
+
+test("a call waits for its kind to be hosted, is reported, and has timed out by then", async () => {
+  const world = { ...newWorld(), failures: [] };
+  await live((_, { call }) => call(Parcels, "p", 1, { timeout: HOUR }), async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(2 * HOUR);
+    assertEquals([(await job.status()).kind, world.failures.length], ["running", 1]);
+    entities.host(Parcels, async (n, { step }) => await step("pack", () => n));
+    await assertRejects(() => job.result(), Rejection, "timed out");
+  }, world);
+});
+
+test("code that calls another key after a deployment is held, and the child's result is kept for it", async () => {
+  const world = newWorld();
+  const code = (child: string): Parameters<typeof live>[0] => (n, { call, sleep }) =>
+    n === 1 ? call(Jobs, child, 2) : sleep(HOUR).then(() => "done");
+  await live(code("b"), (job, clock) => job.start(1).then(() => clock.advance(1)), world);
+  await live(code("c"), async (job, clock) => {
+    await clock.advance(2 * HOUR);
+    assertStringIncludes((await job.status()).error!, `asks for "call job/c", where it asked for "call job/b"`);
+  }, world);
+  assertEquals(await live(code("b"), (job) => job.result(), world), "done");
+});
+
+test("a child that has ended before a deadline wins the race, however late its parent learns of it", async () => {
+  for (const [ms, winner] of [[HOUR, "child"], [3 * HOUR, "deadline"]] as const) {
+    const world = newWorld();
+    let isBroken = false;
+    const code: Parameters<typeof live>[0] = async (n, { call, sleep }) => {
+      if (n === 2) return await sleep(ms).then(() => "child");
+      if (isBroken) throw new Error("A bad deployment");
+      return await Promise.race([call(Jobs, "b", 2), sleep(2 * HOUR).then(() => "deadline")]);
+    };
+    await live(code, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(1);
+      isBroken = true;
+      await clock.advance(4 * HOUR);
+      isBroken = false;
+      await job.retry();
+      assertEquals(await job.result(), winner);
+    }, world);
+  }
+});
+
+test("tells wait for room in a full inbox", async () => {
+  await live(async (n, { start, tell, sleep, receive }) => {
+    if (n === 2) return void await Promise.all(Array.from({ length: 1_002 }, () => tell(Jobs, "a", NOTE)));
+    await Promise.all([start(Jobs, "b", 2), sleep(HOUR)]);
+    for (let left = 1_002; left > 0; left--) await receive("note");
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(2 * HOUR);
+    assertEquals((await job.status()).kind, "done");
+  }, { store: new MemoryStore({ forgets: false }) });
+});
+
+const NOTE = { type: "note", text: "" } as const;
