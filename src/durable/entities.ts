@@ -26,6 +26,9 @@ import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { checkKey, type Entity, isWorkflow, type Kind } from "./kind.ts";
 import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
+import { troublesOf } from "./repair/deliveries.ts";
+import { inspect } from "./repair/inspect.ts";
+import type { Inspector, Trouble } from "./repair/inspector.ts";
 import { Reporter } from "./reporter.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
@@ -352,6 +355,27 @@ export class Entities implements AsyncDisposable {
    */
   *held(kind: Kind): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const { workflows } of this.#home.shards) yield* workflows.get(kind.name)?.heldOnes() ?? [];
+  }
+
+  /**
+   * Reads what is stored of an actor, and retries or drops its failing timers and tells.
+   *
+   * @throws {TypeError | RangeError} If the key is invalid, or the kind has nothing stored.
+   */
+  inspect<M extends AnyMessage>(kind: Entity<M>, key: string): Inspector {
+    this.#check("inspect an actor");
+    if (!this.#home.isStored || this.#hosted.get(kind.name) instanceof KeyedKind) {
+      throw new TypeError(`Cannot inspect "${kind.name}": its actors live in memory, and nothing of them is stored`);
+    }
+    return inspect(this.#workflows, this.#home, streamOf(kind.name, checkKey(key)));
+  }
+
+  /**
+   * What keeps failing now: held actors, stuck projections, timers and tells. In a cluster, each node lists those of
+   * its own shards; a tell counts for the shard of its sender. For workflows, see {@linkcode Entities.list}.
+   */
+  *troubles(): IterableIterator<Trouble> {
+    for (const shard of this.#home.shards) yield* troublesOf(shard);
   }
 
   /**

@@ -205,6 +205,9 @@ export const INDEXED_COMMANDS_MIN = 32;
 /** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
 export const ERROR_LENGTH_MAX = 2_000;
 
+/** Held actors that a shard lists among its troubles. A bad deployment may hold millions. */
+export const HELD_ACTORS_MAX = 1_000;
+
 /** Different errors that a history keeps of a step, and of its undo. A step may fail for weeks. */
 export const FAILURES_KEPT_MAX = 5;
 

@@ -67,6 +67,16 @@ export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
 export type { PostgresScriptOptions, PostgresTablesOptions } from "./store/postgres/setup.ts";
 export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store.ts";
 export type { Projection, ProjectionContext, ProjectionStatus, Told, ToldOf } from "./host/projection.ts";
+export type {
+  InspectedEvent,
+  InspectedRow,
+  InspectedState,
+  Inspector,
+  PageOptions,
+  PendingDelivery,
+  StateOptions,
+  Trouble,
+} from "./repair/inspector.ts";
 export type { EntityNode } from "./sharding/peers.ts";
 export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";

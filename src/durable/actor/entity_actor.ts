@@ -50,6 +50,8 @@ export interface EntityHost extends TurnHost {
   stored(turn: Turn, position: number): void;
   /** A message that nobody waits for was rejected or lost. */
   dropped(stream: string, source: "timer" | "doSend", message: AnyMessage, error: unknown): void;
+  /** An actor was loaded, or is held by `error`. */
+  loaded(stream: string, error?: HeldBy): void;
   /** A part of what is stored cannot be read. */
   unreadable(stream: string, what: string, error: unknown): void;
 }
@@ -171,8 +173,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     const startedAt = probe === undefined ? 0 : clock.now();
     try {
       await this.#recover();
+      this.#host.loaded(this.#stream);
       probe?.recovered(this.#kind.name, clock.now() - startedAt, undefined);
     } catch (cause) {
+      if (cause instanceof HeldBy) this.#host.loaded(this.#stream, cause);
       probe?.recovered(this.#kind.name, clock.now() - startedAt, cause);
       if (cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
       return this.#answerError(this.#recoveryError(cause, received), received);

@@ -95,6 +95,24 @@ export class DueTimers {
     this.#wakeAt(timer.dueAt);
   }
 
+  /** What is known of a timer that is being delivered, or waits for another try. */
+  find(stream: string, timer: TimerRow): Pending | undefined {
+    return this.#pending.get(idOf(stream, timer));
+  }
+
+  /** Those that have failed. */
+  failing(): Iterable<Pending<DueTimer>> {
+    return this.#pending.values().filter(({ failures, isDropped }) => failures > 0 && !isDropped);
+  }
+
+  /** Tries a due timer now, or forgets it if its row was dropped. */
+  retry(stream: string, timer: TimerRow, isDropped: boolean): void {
+    const pending = this.find(stream, timer);
+    if (pending === undefined) return isDropped ? undefined : this.add(stream, timer);
+    pending.isDropped ||= isDropped;
+    pending.hurry?.();
+  }
+
   /** Starts no further deliveries. */
   close(): void {
     this.#isClosed = true;
@@ -133,7 +151,7 @@ export class DueTimers {
     if (this.#isClosed) return;
     const wasGivenUp = isGivenUp(pending);
     try {
-      await this.#options.deliver(pending.row, wasGivenUp);
+      if (!pending.isDropped) await this.#options.deliver(pending.row, wasGivenUp);
     } catch (error) {
       if (this.#isClosed && !(error instanceof Rejection)) return;
       this.#retries.failed(pending, error);

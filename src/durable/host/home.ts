@@ -52,6 +52,10 @@ export interface EntitiesHome extends Routes {
   project(plan: ProjectionPlan): Projection;
   /** Performs an operation on the node that runs the workflow. */
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown>;
+  /** The ids of the shards that may have tells to an actor; `""` for the one shard of a store for one process. */
+  sendersTo(stream: string): Promise<readonly string[]>;
+  /** A stream by which an operation reaches the shard with this id; undefined if any will do, or there is no such. */
+  streamIn(shard: string): string | undefined;
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
   /** Drains the actors, and stores their changes. */

@@ -87,6 +87,14 @@ export class LocalHome implements EntitiesHome {
     return this.#shard!.operate(stream, operation, options);
   }
 
+  sendersTo(): Promise<readonly string[]> {
+    return Promise.resolve([""]);
+  }
+
+  streamIn(): undefined {
+    return undefined;
+  }
+
   to(stream: string): Mailboxes {
     const kind = kindOf(stream);
     const actors = this.#keyed.get(kind) ?? this.#shard?.actors;

@@ -38,8 +38,8 @@ export class Outbox {
   readonly #scan: Scan<TellRow>;
   readonly #retries: Retries;
   readonly #lines: Map<string, Line> = new Map();
-  /** The ids of the tells in memory. */
-  readonly #known: Set<string> = new Set();
+  /** The tells in memory, by id. */
+  readonly #known: Map<string, PendingTell> = new Map();
   /** Tells that were handled while a page was read, which may still have them. */
   #handled: Set<string> | undefined;
   /** Kinds and actors for which this pass has left a tell in the store. Later ones must not overtake it. */
@@ -128,6 +128,26 @@ export class Outbox {
     await line.moved.promise;
   }
 
+  /** What is known of a tell that is being delivered, or waits for another try. */
+  find(row: TellRow): PendingTell | undefined {
+    return this.#known.get(idOf(this.#idOf(row)));
+  }
+
+  /** Those that have failed. */
+  failing(): Iterable<PendingTell> {
+    return this.#known.values().filter(({ failures, isDropped }) => failures > 0 && !isDropped);
+  }
+
+  /** Tries a tell now, after those before it in its line, or forgets it if its row was dropped. */
+  retry(row: TellRow, isDropped: boolean): void {
+    const tell = this.find(row);
+    if (tell !== undefined) tell.isDropped ||= isDropped;
+    else if (isDropped) this.#handled?.add(idOf(this.#idOf(row)));
+    else this.restart();
+    tell?.hurry?.();
+    this.#lines.get(row.target)?.hurry?.();
+  }
+
   /** Starts no further deliveries. */
   close(): void {
     this.#isClosed = true;
@@ -175,7 +195,7 @@ export class Outbox {
     };
     const isStuck = this.#lines.get(stream)?.hurry !== undefined;
     if (isStuck && !this.#retries.setAside(tell)) return this.#skip(stream);
-    this.#known.add(id);
+    this.#known.set(id, tell);
     this.#enqueue(tell);
   }
 
@@ -210,7 +230,7 @@ export class Outbox {
     };
     line.sent++;
     line.lastSent = tell.id;
-    this.#options.deliver(row, origin).then((reply) => {
+    (tell.isDropped ? Promise.resolve() : this.#options.deliver(row, origin)).then((reply) => {
       if (reply === SEND_AGAIN) line.isHalted = true;
       else this.#finish(line, tell);
       this.#answered(line);

@@ -94,6 +94,7 @@ export class RunningProjection implements Projection {
   readonly #options: ProjectionOptions;
   #toldId = 0;
   #failing: ProjectionStatus["failing"];
+  #stuckAt: RecordedEvent | undefined;
   #behindSince: number | undefined;
   #skippedId: number | undefined;
   /** The callers of `caughtUp`. */
@@ -133,6 +134,11 @@ export class RunningProjection implements Projection {
     return this.#behindSince;
   }
 
+  /** The event on which it is stuck. */
+  get stuckAt(): RecordedEvent | undefined {
+    return this.#failing === undefined || this.#failing.id === this.#skippedId ? undefined : this.#stuckAt;
+  }
+
   get status(): ProjectionStatus {
     return this.#failing === undefined ? { toldId: this.#toldId } : { toldId: this.#toldId, failing: this.#failing };
   }
@@ -153,9 +159,16 @@ export class RunningProjection implements Projection {
 
   skip(id: number): boolean {
     if (this.#failing?.id !== id) return false;
-    this.#skippedId = id;
-    this.#wake?.();
+    this.retry(true);
+    const { name: key, kindName: entity } = this;
+    this.#options.emit({ kind: "repaired", action: "skip", entity, key, details: { id } });
     return true;
+  }
+
+  /** Ends the pause after a failure, and goes on with the event or after it. */
+  retry(isSkipped: boolean): void {
+    if (isSkipped) this.#skippedId = this.#failing?.id;
+    this.#wake?.();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -259,7 +272,8 @@ export class RunningProjection implements Projection {
     if (this.#failing !== undefined && id >= this.#failing.id) this.#failing = this.#skippedId = undefined;
   }
 
-  #failed({ id, at }: RecordedEvent, error: unknown): unknown {
+  #failed(event: RecordedEvent, error: unknown): unknown {
+    const { id, at } = this.#stuckAt = event;
     const { name, emit } = this.#options;
     this.#behindSince = at;
     this.#failing = { id, tries: this.#failing?.id === id ? this.#failing.tries + 1 : 1, error };

@@ -26,6 +26,12 @@ export interface Pending<Row extends MessageTerms & { readonly text: string } = 
   handlerFailures: number;
   /** Whether it counts towards `RETRIES_MAX`, instead of taking the room of rows that have not failed. */
   isSetAside: boolean;
+  /** Its latest failure. */
+  error?: unknown;
+  /** Ends the pause before its next try, if it is in one. */
+  hurry?: () => void;
+  /** Whether an operator has removed its row, so that it is only forgotten. */
+  isDropped?: boolean;
 }
 
 /** Whether a delivery got as far as its handler. Any other failure is one of the store, the network or the loading. */
@@ -74,10 +80,10 @@ export class Retries {
     const { emit, probe } = this.#options;
     const tries = ++pending.failures;
     if (isHandlerFailure(error)) pending.handlerFailures++;
+    const thrown = pending.error = error instanceof ActorFailedError ? error.cause ?? error : error;
     const isRetried = !(error instanceof Rejection) && !(isHandlerFailure(error) && isGivenUp(pending));
     if (isRetried) probe?.deliveredAgain();
     const messageType: string = JSON.parse(pending.row.text).type;
-    const thrown = error instanceof ActorFailedError ? error.cause ?? error : error;
     emit(deliveryFailed(pending.stream, { source: this.#source, messageType, tries, isRetried, error: thrown }));
   }
 
@@ -98,14 +104,14 @@ export class Retries {
   }
 
   /** Calls `retry` after the back-off of a message. Returns a function that calls it at once instead. */
-  pause({ failures }: Pending, retry: () => void): () => void {
+  pause(pending: Pending, retry: () => void): () => void {
     const end = (): void => {
       pause.cancel();
       if (this.#pauses.delete(pause)) retry();
     };
-    const pause = this.#options.timers.schedule(backoffMs(Math.max(1, failures), RETRY), end);
+    const pause = this.#options.timers.schedule(backoffMs(Math.max(1, pending.failures), RETRY), end);
     this.#pauses.add(pause);
-    return end;
+    return pending.hurry = end;
   }
 
   /** Cancels all retries. */

@@ -17,7 +17,16 @@ import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { BuiltIns } from "../built_ins.ts";
 import type { DurableEvent } from "../events.ts";
-import { CROWD, CROWDED_IDLE_MS, DELIVERY_TIMEOUT_MS, HANDOVER_MS, HOUSEKEEPING_MS, TIMERS_MAX } from "../limits.ts";
+import {
+  CROWD,
+  CROWDED_IDLE_MS,
+  DELIVERY_TIMEOUT_MS,
+  HANDOVER_MS,
+  HELD_ACTORS_MAX,
+  HOUSEKEEPING_MS,
+  TIMERS_MAX,
+} from "../limits.ts";
+import { isActorOperation, perform } from "../repair/perform.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
 import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
 import type { Operation } from "../workflow/client.ts";
@@ -102,9 +111,11 @@ export class Shard implements EntityHost {
     (stream) => this.#start(stream),
     (stream) => this.kinds.get(kindOf(stream))!.loaded--,
   );
+  readonly tells: Outbox;
+  readonly timers: DueTimers;
+  /** The actors that were found to be held, by stream; the latest `HELD_ACTORS_MAX` of them. */
+  readonly heldActors: Map<string, { readonly tries: number; readonly error: unknown }> = new Map();
   readonly #options: ShardOptions;
-  readonly #tells: Outbox;
-  readonly #timers: DueTimers;
   readonly #unhosted: Unhosted;
   readonly #dueTimers: Semaphore;
   /** Aborts when nothing can be stored any more. */
@@ -143,7 +154,7 @@ export class Shard implements EntityHost {
         this.#closeWorkflows();
         this.#stopDeliveries();
         this.#ended.abort();
-        this.earlierTells?.busy.delete(this.#tells);
+        this.earlierTells?.busy.delete(this.tells);
         options.closed(cause);
       },
     }, shared !== undefined);
@@ -157,14 +168,14 @@ export class Shard implements EntityHost {
     this.#unhosted = new Unhosted(clock, isHosted, emit);
     this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const delivering = { clock, timers: runtimeOf(options.system).timers, store, emit, probe };
-    this.#tells = new Outbox({
+    this.tells = new Outbox({
       ...delivering,
       shard: shared?.id,
       busy: this.earlierTells?.busy,
       isHosted: ({ target, text }) => this.#unhosted.check("tell", target, text),
       deliver: (tell, origin) => this.#deliverTell(tell, origin),
     });
-    this.#timers = new DueTimers({
+    this.timers = new DueTimers({
       ...delivering,
       now,
       isHosted: ({ stream, text }) => this.#unhosted.check("timer", stream, text),
@@ -184,7 +195,7 @@ export class Shard implements EntityHost {
 
   /** How many messages between actors and due timers are being delivered. */
   get deliveries(): number {
-    return this.#tells.size + this.#timers.size;
+    return this.tells.size + this.timers.size;
   }
 
   /** Whether it accepts messages. */
@@ -213,7 +224,7 @@ export class Shard implements EntityHost {
 
   /** Delivers the tells to a kind that no node has hosted until now. */
   hostedElsewhere(kind: string): void {
-    if (this.#unhosted.hosted(kind)) this.#tells.restart();
+    if (this.#unhosted.hosted(kind)) this.tells.restart();
   }
 
   /** Starts a projection of a hosted kind. */
@@ -229,8 +240,9 @@ export class Shard implements EntityHost {
     return projection;
   }
 
-  /** Runs an operation on a workflow. */
+  /** Runs an operation on a workflow, or one of an inspector. */
   async operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    if (isActorOperation(operation)) return await perform(this, stream, operation);
     const workflows = this.workflows.get(kindOf(stream));
     if (workflows === undefined) throw notWorkflowError(stream);
     return await workflows.operate(keyOf(stream), operation, options?.signal);
@@ -264,13 +276,22 @@ export class Shard implements EntityHost {
   /** See {@linkcode EntityHost.stored}. */
   stored({ stream, tells, timers, run }: Turn, position: number): void {
     if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
-    if (tells !== undefined) this.#tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
-    timers?.forEach((timer) => timer && this.#timers.add(stream, timer));
+    if (tells !== undefined) this.tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
+    timers?.forEach((timer) => timer && this.timers.add(stream, timer));
   }
 
   /** See {@linkcode EntityHost.dropped}. */
   dropped(stream: string, source: "timer" | "doSend", { type: messageType }: AnyMessage, error: unknown): void {
     this.#options.emit(deliveryFailed(stream, { source, messageType, tries: 1, isRetried: false, error }));
+  }
+
+  /** See {@linkcode EntityHost.loaded}. */
+  loaded(stream: string, error?: unknown): void {
+    const held = this.heldActors;
+    const tries = (held.get(stream)?.tries ?? 0) + 1;
+    held.delete(stream);
+    if (error === undefined) return;
+    if (held.set(stream, { tries, error }).size > HELD_ACTORS_MAX) held.delete(held.keys().next().value!);
   }
 
   /** See {@linkcode EntityHost.unreadable}. */
@@ -308,13 +329,13 @@ export class Shard implements EntityHost {
   }
 
   #deliverPending(): void {
-    this.#tells.restart();
-    this.#timers.restart();
+    this.tells.restart();
+    this.timers.restart();
   }
 
   #stopDeliveries(): void {
-    this.#tells.close();
-    this.#timers.close();
+    this.tells.close();
+    this.timers.close();
     this.#unhosted.close();
   }
 

@@ -4,6 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
+import type { CollectionKey } from "../store/row_keys.ts";
 
 /**
  * Reads what is stored of a durable actor, on any node, whether it is loaded, unloaded or held. Reading runs no handler
@@ -19,7 +20,7 @@ export interface Inspector {
   /** The events that the store has, oldest first, as they were stored. `after` is the `seq` of an event. */
   events(options?: PageOptions<number>): AsyncIterableIterator<InspectedEvent>;
   /** The rows of a collection in the order of their keys, as they were stored. `after` is the key of a row. */
-  rows(collection: string, options?: PageOptions<string>): AsyncIterableIterator<InspectedRow>;
+  rows(collection: string, options?: PageOptions<CollectionKey>): AsyncIterableIterator<InspectedRow>;
   /**
    * What has yet to be delivered: an event of the actor on which a projection is stuck, then its timers, then the tells
    * that were sent to it.
@@ -86,8 +87,8 @@ export interface InspectedState {
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
   /** The number of its last event; 0 if it never had one. */
   readonly seq: number;
-  /** The names of its collections. */
-  readonly collections: readonly string[];
+  /** Its collections that have rows. */
+  readonly collections: readonly { readonly name: string; readonly size: number }[];
   /** Whether it is in memory. */
   readonly isLoaded: boolean;
 }
@@ -103,7 +104,7 @@ export interface InspectedEvent {
 
 /** A stored row of a collection. */
 export interface InspectedRow {
-  readonly key: string;
+  readonly key: CollectionKey;
   readonly value: unknown;
 }
 
@@ -131,7 +132,7 @@ export interface Trouble {
   readonly key: string;
   /** `"state"`: the actor is held, because its data cannot be read. */
   readonly source: PendingDelivery["source"] | "state";
-  /** See {@linkcode PendingDelivery}. The actor's state has none of these three. */
+  /** See {@linkcode PendingDelivery}. A held actor has none of these three. */
   readonly id?: string;
   readonly projection?: string;
   readonly messageType?: string;

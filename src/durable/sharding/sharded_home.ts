@@ -14,9 +14,10 @@ import { type Hosting, Shard } from "../host/shard.ts";
 import { durableStoresOf, type ShardOwners } from "../inspection.ts";
 import { LAST_BATCH_MS, SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
+import { shardOf } from "../store/shard_of.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
-import { kindOf } from "../store/turn.ts";
+import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "../workflow/client.ts";
 import { Balancer } from "./balancer.ts";
 import { Claims, type Stored, versionOf } from "./claims.ts";
@@ -137,6 +138,18 @@ export class ShardedHome implements EntitiesHome {
 
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
     return this.to(stream).operate(stream, operation, options);
+  }
+
+  async sendersTo(stream: string): Promise<readonly string[]> {
+    return await this.#stored?.store.sendersTo(stream) ?? [];
+  }
+
+  streamIn(shard: string): string | undefined {
+    const index = Number(keyOf(shard));
+    if (shard === "" || !(index < this.#shards)) return undefined;
+    let key = 0;
+    while (shardOf(`${key}`, this.#shards) !== index) key++;
+    return streamOf(kindOf(shard), `${key}`);
   }
 
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {

@@ -29,6 +29,8 @@ export interface SharedStore extends ProjectionStore, ReleaseStore {
   lostChanges?(): Promise<readonly ShardName[]>;
   /** The shards of some kinds that were ever taken, and who has them. */
   owned(kinds: readonly string[]): Promise<readonly OwnedShard[]>;
+  /** The ids of the shards that have tells to an actor, in their order. It may have to look at all tells. */
+  sendersTo(target: string): Promise<readonly string[]>;
   /** The next page of the keys of a kind over all of its shards, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
 }

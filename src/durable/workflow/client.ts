@@ -12,13 +12,15 @@ import { KeyedRef } from "../entity_ref.ts";
 import type { DurableEvent } from "../events.ts";
 import type { Routes } from "../host/routes.ts";
 import { POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
+import type { ActorOperation } from "../repair/operations.ts";
 import { kindOf } from "../store/turn.ts";
 import type { ForkOrigin, ForkPage } from "./fork.ts";
 import type { JournalMessage } from "./requests.ts";
 import type { TimelineRange } from "./timeline_pages.ts";
 
-/** An operation that only the process running the workflow can perform. */
+/** An operation that only the process with the shard of a workflow, or of an actor, can perform. */
 export type Operation =
+  | ActorOperation
   | { readonly name: "status" }
   /** Waits for the end, and returns the summary. May return earlier, in which case the caller asks again. */
   | { readonly name: "wait" }

@@ -66,7 +66,8 @@ export async function fork(
   from: string | undefined,
 ): Promise<boolean> {
   const origin = { id: randomUuid(), key: keyOf(source) };
-  for (let after = 0, first: ForkPage | undefined; after !== first?.total;) {
+  let first: ForkPage | undefined;
+  for (let after = 0; after !== first?.total;) {
     const page = await client.operate<ForkPage>(source, { name: "readFork", from, after });
     first ??= page;
     if (page.endedAt !== first.endedAt || page.total !== first.total) refuse("it was deleted meanwhile");

@@ -13,6 +13,7 @@ import { RunIndex } from "../host/run_index.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
 import { KEPT_ENTRIES_MIN, RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
+import type { ActorOperation } from "../repair/operations.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "./client.ts";
 import type { StepResult } from "./commands.ts";
@@ -162,7 +163,7 @@ export class Workflows implements RunHost {
   }
 
   /** Performs an operation on a workflow of this shard. `signal` ends a wait early. */
-  async operate(key: string, operation: Operation, signal?: AbortSignal): Promise<unknown> {
+  async operate(key: string, operation: Exclude<Operation, ActorOperation>, signal?: AbortSignal): Promise<unknown> {
     const stream = streamOf(this.plan.name, key);
     switch (operation.name) {
       case "status":

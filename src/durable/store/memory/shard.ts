@@ -188,6 +188,11 @@ export class MemoryShard implements ExclusiveStore {
     return Promise.resolve(pageOf([...this.#tells.values()], isAfter));
   }
 
+  /** Whether it has a tell to this actor. */
+  hasTellTo(stream: string): boolean {
+    return this.#tells.values().some(({ target }) => target === stream);
+  }
+
   keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     const keys: string[] = [];
     for (const [stream, { state }] of this.#actors) {

@@ -74,6 +74,11 @@ export class SharedMemory implements SharedStore {
     return keysIn(all.flat(), range);
   }
 
+  sendersTo(target: string): Promise<readonly string[]> {
+    const senders = [...this.#shards].filter(([, shard]) => shard.hasTellTo(target));
+    return Promise.resolve(senders.map(([id]) => id).sort(compareText));
+  }
+
   async projections(): Promise<readonly StoredProjection[]> {
     const all = (await Promise.all(this.#shards.values().map((shard) => shard.projections()))).flat();
     return [...new Map(all.map((one) => [one.name, one])).values()].sort((a, b) => compareText(a.name, b.name));

@@ -119,6 +119,10 @@ export class PostgresEngine implements SharedStore {
     await this.ask("retire a projection", sql.FORGET_CURSOR, projection);
   }
 
+  async sendersTo(target: string): Promise<readonly string[]> {
+    return (await this.ask("look for messages", sql.SENDERS_TO, target)).map(([shard]) => `${shard}`);
+  }
+
   async releases(kind: string): Promise<readonly ReleaseRow[]> {
     const { rows } = await this.read("read the releases", "releases", { kind });
     return rows.map(({ fields: [id, version], text }) => ({ id, version, text }));

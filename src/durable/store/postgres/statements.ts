@@ -26,6 +26,7 @@ export const CHANGE_SHARDS: string = statement(
   `select request, fields::text, '' from cinema.change_shards_2($1::text::jsonb)
   union all select null, null, ${TIMELINE}`,
 );
+export const SENDERS_TO = "select distinct shard from cinema.tell where target = $1 order by shard";
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const RENEW_LEASE: string = statement(

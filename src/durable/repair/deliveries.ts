@@ -1,0 +1,175 @@
+/**
+ * Lists, retries and drops what a shard has yet to deliver: the timers of its actors, the tells that they have sent,
+ * and the events on which its projections are stuck.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import { Delivery } from "../actor/delivery.ts";
+import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
+import type { TurnOutcome } from "../host/gate.ts";
+import type { RunningProjection } from "../host/projection.ts";
+import type { Pending } from "../host/retries.ts";
+import type { Shard } from "../host/shard.ts";
+import { PAGE_LENGTH } from "../limits.ts";
+import { compareText } from "../store/key_range.ts";
+import { isLastPage } from "../store/store.ts";
+import { AT_START, keyOf, kindOf, type TellId, type TellRow, type TimerRow, Turn } from "../store/turn.ts";
+import { describe } from "../workflow/errors.ts";
+import { optional } from "../workflow/status.ts";
+import type { PendingDelivery, Trouble } from "./inspector.ts";
+import { type DeliveryId, type Page, type Read, textOfId } from "./operations.ts";
+import { readActor } from "./read_actor.ts";
+import { parsed } from "./reads.ts";
+
+/** The stream of the turns that remove a tell. They belong to no actor, and no kind has this name. */
+const NOBODY = "~repair/";
+
+/** The timers of an actor, earliest first. The first page begins with its events on which projections are stuck. */
+export async function readTimers(
+  shard: Shard,
+  stream: string,
+  { after, limit }: Read<"timers">,
+): Promise<Page<PendingDelivery, TimerPlace>> {
+  const timers = (await shard.store.load(stream)).timers
+    .filter((timer) => timer.dueAt !== AT_START && (after === undefined || compareTimers(timer, after) > 0))
+    .sort(compareTimers);
+  const items = after === undefined ? [...shard.projections.values()].flatMap((one) => stuckAt(one, stream)) : [];
+  let length = 0;
+  for (const timer of timers) {
+    const { name, dueAt } = timer;
+    const failure = failureOf(shard.timers.find(stream, timer));
+    items.push({ id: timerId(timer), source: "timer", message: parsed(timer) as AnyMessage, at: dueAt, ...failure });
+    if (items.length >= limit || (length += timer.text.length) >= PAGE_LENGTH) return { items, next: { name, dueAt } };
+  }
+  return { items, next: undefined };
+}
+
+/** The tells to `target` among the next page of those that this shard has stored. */
+export async function readTells(
+  shard: Shard,
+  { target, after }: Read<"tells">,
+): Promise<Page<PendingDelivery, TellId>> {
+  const rows = await shard.store.tells(after);
+  const items = rows.filter((row) => row.target === target).map((row): PendingDelivery => ({
+    id: tellId(shard, row),
+    source: "tell",
+    message: parsed(row) as AnyMessage,
+    ...optional("at", row.at || undefined),
+    ...failureOf(shard.tells.find(row)),
+  }));
+  const { position = 0, n = 0 } = rows.at(-1) ?? {};
+  return { items, next: isLastPage(rows) ? undefined : { position, n } };
+}
+
+/** Retries or drops a delivery to `target`. Returns its type, or `false` if there is none that is due. */
+export async function repair(shard: Shard, target: string, id: DeliveryId, isDrop: boolean): Promise<string | false> {
+  switch (id.source) {
+    case "projection": {
+      const projection = shard.projections.get(id.name);
+      const event = projection?.stuckAt;
+      if (event?.id !== id.id || event.stream !== target) return false;
+      projection!.retry(isDrop);
+      return event.name;
+    }
+    case "timer": {
+      const timer = (await shard.store.load(target)).timers.find(({ name }) => name === id.name);
+      if (timer?.dueAt !== id.dueAt || timer.dueAt === AT_START || timer.dueAt > shard.now()) return false;
+      if (isDrop) await dropTimer(shard, target, timer);
+      shard.timers.retry(target, timer, isDrop);
+      return typeOf(timer);
+    }
+    case "tell": {
+      const [row] = await shard.store.tells({ position: id.position, n: id.n - 1 });
+      if (row?.target !== target || tellId(shard, row) !== textOfId(id)) return false;
+      // The commit that deletes the row decides whether the tell is handled or dropped.
+      const handled = { ...optional("shard", shard.tells.shard), position: row.position, n: row.n };
+      if (isDrop && !await commit(shard, Object.assign(new Turn(NOBODY), { handled }), target)) return false;
+      shard.tells.retry(row, isDrop);
+      return typeOf(row);
+    }
+  }
+}
+
+/** What keeps failing in a shard, as far as it has that in memory. */
+export function* troublesOf(shard: Shard): IterableIterator<Trouble> {
+  const about = (stream: string) => ({ entity: kindOf(stream), key: keyOf(stream) });
+  for (const [stream, { tries, error }] of shard.heldActors) {
+    yield { ...about(stream), source: "state", tries, error: describe(error) };
+  }
+  for (const projection of shard.projections.values()) {
+    const { stream } = projection.stuckAt ?? {};
+    for (const { id, source, message, tries, error } of stream === undefined ? [] : stuckAt(projection, stream)) {
+      const { name } = projection;
+      yield { ...about(stream!), source, id, projection: name, messageType: message.type, tries, error: error! };
+    }
+  }
+  const failing = (source: "timer" | "tell", id: string, { stream, row, failures, error }: Pending): Trouble => {
+    return { ...about(stream), source, id, messageType: typeOf(row), tries: failures, error: describe(error) };
+  };
+  for (const timer of shard.timers.failing()) yield failing("timer", timerId(timer.row), timer);
+  for (const tell of shard.tells.failing()) yield failing("tell", tellId(shard, tell.row), tell);
+}
+
+/** Where a timer stands among those of its actor. */
+export type TimerPlace = Pick<TimerRow, "name" | "dueAt">;
+
+function compareTimers(a: TimerPlace, b: TimerPlace): number {
+  return a.dueAt - b.dueAt || compareText(a.name, b.name);
+}
+
+function timerId({ name, dueAt }: TimerPlace): string {
+  return textOfId({ source: "timer", name, dueAt });
+}
+
+function tellId({ tells }: Shard, { position, n }: TellRow): string {
+  return textOfId({ source: "tell", shard: tells.shard ?? "", position, n });
+}
+
+function typeOf(row: { readonly text: string }): string {
+  return `${(parsed(row) as AnyMessage | null)?.type}`;
+}
+
+function failureOf(pending: Pending | undefined): Pick<PendingDelivery, "tries" | "error"> {
+  return pending?.failures ? { tries: pending.failures, error: describe(pending.error) } : { tries: 0 };
+}
+
+function stuckAt({ name, stuckAt: event, status: { failing } }: RunningProjection, stream: string): PendingDelivery[] {
+  if (event?.stream !== stream || failing === undefined) return [];
+  return [{
+    id: textOfId({ source: "projection", name, id: event.id }),
+    source: "projection",
+    projection: name,
+    message: { ...parsed(event) as object, type: event.name },
+    at: event.at,
+    tries: failing.tries,
+    error: describe(failing.error),
+  }];
+}
+
+/** A loaded actor knows its timers, so it drops one itself. One that cannot be loaded has nothing in memory. */
+async function dropTimer(shard: Shard, stream: string, timer: TimerRow): Promise<void> {
+  const kind = shard.kinds.get(kindOf(stream));
+  if (kind?.isBuiltIn) throw new TypeError(`Cannot drop a timer of /${stream}, which would then never go on`);
+  try {
+    const delivery = new Delivery({ type: typeOf(timer) }, { kind: "timer", timer, isGivenUp: true });
+    if (kind !== undefined) return void await shard.actors.send(stream, delivery, { timeout: Infinity });
+  } catch (error) {
+    if (!(error instanceof ActorHeldError)) throw error;
+  }
+  await commit(shard, Object.assign(new Turn(stream), { timers: new Map([[timer.name, undefined]]) }), stream);
+  // The timer may have been what held it.
+  if (kind !== undefined && (await readActor(kind, stream, shard.store)).error === undefined) shard.loaded(stream);
+}
+
+/** Stores a turn that no actor has made. Returns `false` if its tell was handled before. */
+async function commit(shard: Shard, turn: Turn, stream: string): Promise<boolean> {
+  const outcome = await new Promise<TurnOutcome>((resolve) => shard.gate.push(turn.stream, turn, resolve));
+  if (outcome.kind === "undone") return await commit(shard, turn, stream);
+  if (!("cause" in outcome)) return outcome.kind === "stored";
+  const options = { target: `/${stream}`, messageType: "drop", cause: outcome.cause };
+  const why = describe(outcome.cause);
+  throw outcome.kind === "refused"
+    ? new NotStoredError(`Cannot drop the message to /${stream}: ${why}`, options)
+    : new StoreLostError(`Cannot tell whether the message to /${stream} was dropped: ${why}`, options);
+}

@@ -1,0 +1,96 @@
+/**
+ * The inspector of a durable actor, wherever that lives.
+ * @module
+ */
+
+import { checkNumber } from "../../internal/check_number.ts";
+import type { EntitiesHome } from "../host/home.ts";
+import { PAGE_ROWS } from "../limits.ts";
+import { encodeKey, isCollectionName } from "../store/row_keys.ts";
+import { keyOf, kindOf, type TellId } from "../store/turn.ts";
+import type { WorkflowClient } from "../workflow/client.ts";
+import type { InspectedEvent, InspectedRow, Inspector, PendingDelivery } from "./inspector.ts";
+import { type ActorOperation, idFrom, type Page, type Read } from "./operations.ts";
+
+/** The inspector of the actor `stream`. Its operations take the same way as those on workflows. */
+export function inspect(client: WorkflowClient, home: EntitiesHome, stream: string): Inspector {
+  const ask = <R>(operation: ActorOperation, shard = ""): Promise<R> =>
+    client.operate(home.streamIn(shard) ?? stream, operation);
+  const repair = async (action: "retry" | "drop", text: string): Promise<boolean> => {
+    const id = idFrom(text);
+    const operation = { name: action === "drop" ? action : "deliverNow", target: stream, id } as const;
+    const messageType = await ask<string | false>(operation, id.source === "tell" ? id.shard : "");
+    if (messageType === false) return false;
+    const details = { id: text, source: id.source, messageType };
+    client.emit({ kind: "repaired", action, entity: kindOf(stream), key: keyOf(stream), details });
+    return true;
+  };
+  async function* pending(limit: number): AsyncIterableIterator<PendingDelivery> {
+    yield* paged<PendingDelivery, Read<"timers">["after"]>((after) => {
+      return ask({ name: "inspect", part: "timers", after, limit });
+    });
+    for (const shard of await home.sendersTo(stream)) {
+      yield* paged<PendingDelivery, TellId>((after) => {
+        return ask({ name: "inspect", part: "tells", target: stream, after }, shard);
+      });
+    }
+  }
+  return {
+    id: `/${stream}`,
+    key: keyOf(stream),
+    state: async ({ path = [], from = 0, maxLength = Infinity } = {}) => {
+      if (!Array.isArray(path)) throw new TypeError(`Cannot read /${stream} at "${path}": path must be an array`);
+      checkNumber("from", from, { isWhole: true });
+      checkNumber("maxLength", maxLength, { min: 1, orInfinity: true });
+      const length = maxLength === Infinity ? undefined : maxLength;
+      return await ask({ name: "inspect", part: "state", path: path.map(String), from, maxLength: length });
+    },
+    events: ({ after: first, limit } = {}) => {
+      if (first !== undefined) checkNumber("after", first, { isWhole: true });
+      return atMost(
+        limit,
+        (limit) =>
+          paged<InspectedEvent, number>((after = first) => ask({ name: "inspect", part: "events", after, limit })),
+      );
+    },
+    rows: (collection, { after: key, limit } = {}) => {
+      if (!isCollectionName(collection)) {
+        throw new TypeError(
+          `Cannot read the rows of /${stream}: ${JSON.stringify(collection)} is not a collection's name`,
+        );
+      }
+      const first = key === undefined ? undefined : encodeKey(key);
+      return atMost(limit, (limit) => {
+        return paged<InspectedRow, string>((after = first) =>
+          ask({ name: "inspect", part: "rows", collection, after, limit })
+        );
+      });
+    },
+    pending: ({ limit } = {}) => atMost(limit, pending),
+    retry: (id) => repair("retry", id),
+    drop: (id) => repair("drop", id),
+  };
+}
+
+/** The items of all pages. */
+async function* paged<T, C>(read: (after: C | undefined) => Promise<Page<T, C>>): AsyncIterableIterator<T> {
+  let after: C | undefined;
+  do {
+    const { items, next } = await read(after);
+    yield* items;
+    after = next;
+  } while (after !== undefined);
+}
+
+/** The first items of a list. `read` gets the size of a page. */
+async function* atMost<T>(
+  limit: number | undefined,
+  read: (pageRows: number) => AsyncIterable<T>,
+): AsyncIterableIterator<T> {
+  let left = checkNumber("limit", limit ?? Infinity, { isWhole: true, orInfinity: true });
+  if (left === 0) return;
+  for await (const item of read(Math.min(left, PAGE_ROWS))) {
+    yield item;
+    if (--left === 0) return;
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * Performs the operations of inspectors on the node that has the shard.
+ * @module
+ */
+
+import type { Shard } from "../host/shard.ts";
+import type { Operation } from "../workflow/client.ts";
+import { readTells, readTimers, repair } from "./deliveries.ts";
+import type { ActorOperation } from "./operations.ts";
+import { readEvents, readRows, readState } from "./reads.ts";
+
+/** Whether an operation is an inspector's. */
+export function isActorOperation(operation: Operation): operation is ActorOperation {
+  return operation.name === "inspect" || operation.name === "deliverNow" || operation.name === "drop";
+}
+
+/** Performs one on the actor `stream`, or on the tells of its shard. */
+export function perform(shard: Shard, stream: string, operation: ActorOperation): Promise<unknown> {
+  if (operation.name !== "inspect") return repair(shard, operation.target, operation.id, operation.name === "drop");
+  switch (operation.part) {
+    case "state":
+      return readState(shard, stream, operation);
+    case "events":
+      return readEvents(shard, stream, operation);
+    case "rows":
+      return readRows(shard, stream, operation);
+    case "timers":
+      return readTimers(shard, stream, operation);
+    case "tells":
+      return readTells(shard, operation);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The pages that an inspector reads from the shard of its actor.
+ * @module
+ */
+
+import { valueAt } from "../actor/paths.ts";
+import { notesOf } from "../actor/state_codec.ts";
+import type { Shard } from "../host/shard.ts";
+import { PAGE_LENGTH } from "../limits.ts";
+import { decodeKey, END, NEXT } from "../store/row_keys.ts";
+import type { RowStore } from "../store/rows.ts";
+import { isLastPage } from "../store/store.ts";
+import { kindOf, type StateRow } from "../store/turn.ts";
+import { optional } from "../workflow/status.ts";
+import { excerptOf } from "./excerpt.ts";
+import type { InspectedEvent, InspectedRow, InspectedState } from "./inspector.ts";
+import type { Page, Read } from "./operations.ts";
+import { readActor } from "./read_actor.ts";
+
+/** The state, computed from the store, so that it has only what is stored and the loaded actor is not disturbed. */
+export async function readState(
+  { kinds, store, actors, recoveries }: Shard,
+  stream: string,
+  { path, from, maxLength }: Read<"state">,
+): Promise<InspectedState> {
+  const kind = kinds.get(kindOf(stream));
+  if (kind === undefined) throw new TypeError(`Cannot read the state of /${stream}: host "${kindOf(stream)}" first`);
+  const { loaded, state, seq, error } = await recoveries.run(() => readActor(kind, stream, store));
+  const whole = error === undefined ? state : state ?? parsed(loaded.snapshot ?? loaded.state);
+  return {
+    kind: error !== undefined ? "held" : state === undefined ? "none" : "stored",
+    ...optional("error", error),
+    ...excerptOf(valueAt(whole, path), path, from, maxLength ?? Infinity),
+    seq,
+    collections: await (store as Partial<RowStore>).collections?.(stream) ?? [],
+    isLoaded: actors.running(stream) !== undefined,
+  };
+}
+
+/** The events after one. Those from before a deletion wait only for projections, and are left out. */
+export async function readEvents(
+  { store }: Shard,
+  stream: string,
+  { after, limit }: Read<"events">,
+): Promise<Page<InspectedEvent, number>> {
+  if (after === undefined) {
+    const { state } = await store.load(stream);
+    after = state !== undefined && (state.text === "" || notesOf(state).isOrigin) ? state.seq : 0;
+  }
+  const rows = await store.eventsAfter(stream, after);
+  const items = rows.slice(0, limit).map(({ seq, at, name, text }) => ({
+    seq,
+    at,
+    event: { ...parsed({ text }) as object, type: name },
+  }));
+  return { items, next: isLastPage(rows) ? undefined : items.at(-1)?.seq };
+}
+
+/** The rows after an encoded key. */
+export async function readRows(
+  { store }: Shard,
+  stream: string,
+  { collection, after, limit }: Read<"rows">,
+): Promise<Page<InspectedRow, string>> {
+  const span = { low: after === undefined ? "" : after + NEXT, high: END, isReverse: false, limit };
+  const rows = await (store as Partial<RowStore>).rowsIn?.(stream, collection, span, PAGE_LENGTH) ?? [];
+  return { items: rows.map((row) => ({ key: decodeKey(row.key), value: parsed(row) })), next: rows.at(-1)?.key };
+}
+
+/** The value of a row; its text if that is damaged. */
+export function parsed(row: Pick<StateRow, "text"> | undefined): unknown {
+  try {
+    return row && JSON.parse(row.text);
+  } catch {
+    return row!.text;
+  }
+}
