@@ -50,11 +50,17 @@ export interface Outgoing {
 
 /** An operation that the workflow code requests. */
 export type Command =
-  /** `id` is a UUID: the idempotency key of each try. Format 1 does not say whether a step has an undo. */
-  | { readonly kind: "step"; readonly name: string; readonly id: string; readonly noUndo?: true | undefined }
-  | ({ readonly kind: "sleep"; readonly name: string } & Deadline)
-  | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector)
-  | Outgoing;
+  & (
+    /** `id` is a UUID: the idempotency key of each try. Format 1 does not say whether a step has an undo. */
+    | { readonly kind: "step"; readonly name: string; readonly id: string; readonly noUndo?: true | undefined }
+    | ({ readonly kind: "sleep"; readonly name: string } & Deadline)
+    | ({ readonly kind: "receive"; readonly name: string } & Deadline & Selector)
+    | Outgoing
+  )
+  & {
+    /** In a fork: the key of the workflow that has issued it. */
+    readonly copiedFrom?: string | undefined;
+  };
 
 /** A result or a rejection. `value` is the text of `encodeValue`, and absent if the result is `undefined`. */
 export interface StepResult {

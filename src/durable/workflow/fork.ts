@@ -9,7 +9,7 @@ import { randomUuid } from "../../random.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import { keyOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
-import { COMMANDS, type Entry, ENTRY_LENGTH, isNotBegun, lengthOf } from "./commands.ts";
+import { type Command, COMMANDS, type Entry, isNotBegun, lengthOfEntry } from "./commands.ts";
 import { type History, taskKey } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import { wasForgotten } from "./retention.ts";
@@ -45,17 +45,15 @@ export interface ForkCopy {
  *
  * @throws {Rejection} If that part cannot be copied.
  */
-export function forkPage(history: History, from: string | undefined, after: number): ForkPage {
+export function forkPage(key: string, history: History, from: string | undefined, after: number): ForkPage {
   const { isStarted, isOver, input, shown, tags, endedAt } = history;
   if (!isStarted) refuse("it has not begun, or was deleted");
   if (!isOver) refuse("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
   const { all, heard } = from === undefined ? { all: [], heard: 0 } : copiedBefore(history, from);
   let to = after;
-  for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) {
-    const entry = all[to]!;
-    length += ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
-  }
-  return { after, total: all.length, entries: all.slice(after, to), heard, input, labels: { shown, tags }, endedAt };
+  for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(all[to]!) + key.length;
+  const entries = all.slice(after, to).map((entry) => copyOf(entry, key));
+  return { after, total: all.length, entries, heard, input, labels: { shown, tags }, endedAt };
 }
 
 /** Forks the workflow `source` to `target`. Returns `false` if that key was started already. */
@@ -88,6 +86,17 @@ export function isNextPage(copy: ForkCopy | undefined, { id }: ForkOrigin, { aft
   return length === after;
 }
 
+/**
+ * The label under which the code of the workflow `key` asks for the next command of its history. Labels are often made
+ * of the key, as that of `call(Parcels, key)` is, and those of copied commands have the key of the original.
+ */
+export function labelInFork(label: string, key: string, known: Command | undefined): string {
+  if (known?.copiedFrom === undefined || known.copiedFrom === key || known.name === label) return label;
+  const either = `(?:${RegExp.escape(key)}|${RegExp.escape(known.copiedFrom)})`;
+  const pattern = label.split(key).map((part) => RegExp.escape(part)).join(either);
+  return new RegExp(`^(${pattern})(?:#\\d+)?$`).exec(known.name)?.[1] ?? label;
+}
+
 function refuse(why: string): never {
   throw new Rejection(`Cannot fork the workflow: ${why}`);
 }
@@ -102,7 +111,7 @@ function copiedBefore(history: History, from: string): { readonly all: Entry[]; 
   const heard = named(from) < 0 ? named(`~${from}`) : named(from);
   if (wasForgotten(history)) refuse("its history was removed. Without from, a fork starts over with the same input");
   if (heard < 0) refuse(`it has no step "${from}"; see its history()`);
-  const all = entries.slice(0, heard).map(withoutTicket);
+  const all = entries.slice(0, heard);
   const undone = new Set(history.undone);
   /** Whether each pending command is a step. */
   const pending = new Map<string, boolean>();
@@ -130,7 +139,8 @@ function copiedBefore(history: History, from: string): { readonly all: Entry[]; 
   return { all, heard };
 }
 
-/** The sender of a message waits for the reply of the original. */
-function withoutTicket(entry: Entry): Entry {
+function copyOf(entry: Entry, key: string): Entry {
+  if ("asked" in entry) return { ...entry, asked: { copiedFrom: key, ...entry.asked } };
+  // The sender of a message waits for the reply of the original.
   return "settled" in entry ? { ...entry, settled: { ...entry.settled, ticket: undefined } } : entry;
 }

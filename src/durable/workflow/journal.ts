@@ -165,8 +165,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return timelinePage(this.#history, range);
   }
 
-  readFork({ from, after }: Request.ReadFork): ForkPage {
-    return forkPage(this.#history, from, after);
+  readFork({ from, after }: Request.ReadFork, ctx: TurnContext): ForkPage {
+    return forkPage(ctx.key, this.#history, from, after);
   }
 
   writeFork({ origin, page }: Request.WriteFork, ctx: TurnContext): boolean {

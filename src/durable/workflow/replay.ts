@@ -19,6 +19,7 @@ import {
 } from "./commands.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
+import { labelInFork } from "./fork.ts";
 import { isEqual } from "./inbox.ts";
 import { combined, type LabelChanges } from "./labels.ts";
 import { CommandPromise } from "./races.ts";
@@ -230,7 +231,7 @@ export class Replay implements CommandSink {
   issue(kind: Command["kind"], label: string, make: (name: string) => Command, body?: StepBody): Promise<never> {
     if (!this.#activations.isActive) return Promise.reject(this.#misplace(`"${label.replace(/^~/, "")}"`));
     if (this.#failure !== undefined) return never();
-    const name = this.#unique(label);
+    const name = this.#unique(labelInFork(label, this.#options.key, this.#known[this.#at]));
     const { delaysEnd } = COMMANDS[kind];
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
     const pending: Pending = { promise, resolve, reject, kind };

@@ -3,20 +3,19 @@
  * @module
  */
 
-import { ignore } from "../../internal/ignore.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
 import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, lengthOfEntry, NOT_BEGUN, type Settlement, type Stimulus } from "./commands.ts";
-import { HeldError, MismatchError, stackOf } from "./errors.ts";
+import { HeldError, stackOf } from "./errors.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
-import { never, Replay } from "./replay.ts";
+import { never, type Replay } from "./replay.ts";
+import { replayHistory } from "./replay_history.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
-import type { AnyCode } from "./versions.ts";
 
 /** What the runs of a kind of workflow share. */
 export interface RunHost extends StepRunnerHost {
@@ -320,29 +319,14 @@ export class Run implements StepRunnerOwner {
   }
 
   /** @throws {HeldError} If no code fits the history. */
-  async #replayFrom({ version, input, heard }: Beginning, all: readonly Entry[]): Promise<Replay> {
-    const entries = all.slice(0, heard);
-    const { plan: { codes: versions }, clock } = this.#host;
-    const misplaced = (error: HeldError) => this.#misplaced(error);
-    const replay = (code: AnyCode, entries: readonly Entry[]) =>
-      Replay.run({ code, key: this.#key, input, clock, misplaced }, entries);
-    // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
-    if (this.#summary.step === undefined && this.#hasCodeEnded) return await replay(never, []);
-    try {
-      return await replay(versions.codeOf(version), entries);
-    } catch (error) {
-      for (const other of error instanceof MismatchError ? versions.alternativesTo(version) : []) {
-        const fitting = await replay(versions.codeOf(other), entries).catch(ignore("The next version may fit"));
-        if (fitting === undefined) continue;
-        this.#host.shard.notify(this.#stream, { type: "retry", version: other } as JournalMessage);
-        return fitting;
-      }
-      const { step, cancel, end } = this.#summary;
-      const partial = error instanceof MismatchError ? error.replay as Replay : undefined;
-      if (end?.refusal !== undefined && partial?.canUndo(all)) return partial;
-      if (step !== undefined || cancel === undefined) throw error;
-      return await replay(() => Promise.reject(error), []);
-    }
+  #replayFrom(beginning: Beginning, entries: readonly Entry[]): Promise<Replay> {
+    const { plan, clock, shard } = this.#host;
+    return replayHistory(
+      plan.codes,
+      { beginning, entries, summary: this.#summary, hasCodeEnded: this.#hasCodeEnded },
+      { key: this.#key, clock, misplaced: (error) => this.#misplaced(error) },
+      (version) => shard.notify(this.#stream, { type: "retry", version } as JournalMessage),
+    );
   }
 
   /** Holds the step that has called the context, or else the code, unless a cancel is to get rid of that. */

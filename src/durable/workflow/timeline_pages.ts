@@ -109,7 +109,8 @@ function describeCommand(
   const status = held !== undefined ? "held" : isUndone ? "undone" : statusOf(history, asked, outcome);
   const isLastTryDone = outcome !== undefined && !isSkipped && !refusal?.isGivenUp && !isNotBegun(outcome.settled);
   // Format 1 has neither the time of the start nor failed tries, and a fork does not copy the tries.
-  const areTriesKnown = kind === "step" && at !== undefined && at >= (history.startedAt ?? Infinity);
+  const areTriesKnown = kind === "step" && at !== undefined && history.startedAt !== undefined &&
+    asked.copiedFrom === undefined;
   const isFailing = status === "failing" || status === "undoing" || status === "dropped";
   return {
     kind,
@@ -122,7 +123,7 @@ function describeCommand(
     error: held ?? (refusal && textOfRefusal(refusal)) ?? (isFailing ? failures.at(-1)?.error : undefined),
     tries: areTriesKnown ? (own?.failures?.at(-1)?.attempt ?? 0) + Number(isLastTryDone) : undefined,
     failures: failures.length === 0 ? undefined : failures.map(defined),
-    target: "to" in asked ? { ...asked.to as NonNullable<HistoryEntry["target"]> } : undefined,
+    target: "to" in asked ? { ...asked.to } : undefined,
   };
 }
 

@@ -1,0 +1,67 @@
+/**
+ * Judges whether some code can go on with a stored workflow or actor, without running a step or a handler.
+ * @module
+ */
+
+import { systemClock } from "../../clock.ts";
+import { isHandled } from "../actor/durable_actor.ts";
+import { HostedKind } from "../actor/hosted_kind.ts";
+import type { ShardStore } from "../store/store.ts";
+import { keyOf } from "../store/turn.ts";
+import { describe, HeldError } from "../workflow/errors.ts";
+import { type History, summaryOf } from "../workflow/history.ts";
+import { Journal, type JournalHost } from "../workflow/journal.ts";
+import { replayHistory } from "../workflow/replay_history.ts";
+import type { Versions } from "../workflow/versions.ts";
+import { readActor } from "./read_actor.ts";
+
+/** Says what is wrong with a stream, if anything. Rejects only if the store fails. */
+export type Judge = (stream: string, store: ShardStore) => Promise<string | undefined>;
+
+/** Judges the workflows of a kind. */
+export function workflowMisfit(name: string, versions: Versions): Judge {
+  // Only the handlers of a journal use its host.
+  const journals = new HostedKind(name, () => new Journal({} as JournalHost), { isBuiltIn: true });
+  return async (stream, store) => {
+    const { state, error } = await readActor(journals, stream, store);
+    const history = state as History | undefined;
+    if (!history?.isStarted || history.isOver) return error;
+    try {
+      return (await holdOf(keyOf(stream), history, versions))?.message;
+    } catch (error) {
+      return (error instanceof HeldError ? error : new HeldError("it has failed", error)).message;
+    }
+  };
+}
+
+/** Judges the actors of a kind. */
+export function actorMisfit(kind: HostedKind): Judge {
+  const sample = kind.make();
+  return async (stream, store) => {
+    const { loaded, error, warnings } = await readActor(kind, stream, store);
+    if (error !== undefined || warnings.length > 0) return error ?? warnings[0];
+    for (const { text, version = 0 } of loaded.timers) {
+      const message = kind.messages.read(JSON.parse(text), version);
+      if (message !== undefined && !isHandled(sample, message)) {
+        return `It has no handler for its timer "${message.type}"`;
+      }
+    }
+    return undefined;
+  };
+}
+
+/** Does what a `Run` does when it wakes, up to where that would store the reaction of the code. */
+async function holdOf(key: string, history: History, versions: Versions): Promise<HeldError | undefined> {
+  const { entries, heard, end, cancel, arrivals = [] } = history;
+  let stray: HeldError | undefined;
+  const misplaced = (error: HeldError) => void (stray ??= error);
+  const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: end !== undefined };
+  const replay = await replayHistory(versions, stored, { key, clock: systemClock, misplaced });
+  if (end !== undefined) return undefined;
+  for (const entry of entries.slice(heard)) if (!("asked" in entry)) await replay.deliver(entry);
+  for (const { outcome } of arrivals) await replay.deliver({ settled: outcome });
+  await replay.conclude(false);
+  // Code that fails before it gets to a cancel is dropped.
+  if (cancel !== undefined) return replay.hasSeenCancel ? replay.failure : undefined;
+  return replay.failure ?? stray;
+}

@@ -1,0 +1,145 @@
+/**
+ * Tells before a deployment what its code would hold.
+ * @module
+ */
+
+import { systemClock } from "../clock.ts";
+import type { AnyDurable, DurableHandlers } from "../durable/actor/durable_actor.ts";
+import { HostedKind, type HostOptions } from "../durable/actor/hosted_kind.ts";
+import type { Hostable } from "../durable/entities.ts";
+import { type Entity, isWorkflow, type Kind } from "../durable/kind.ts";
+import { PAGE_ROWS } from "../durable/limits.ts";
+import { actorMisfit, workflowMisfit } from "../durable/repair/misfits.ts";
+import { shardOf } from "../durable/store/shard_of.ts";
+import {
+  backendOf,
+  type ExclusiveStore,
+  type ProgressOptions,
+  type ReleaseRow,
+  type ReleaseStore,
+  type ShardStore,
+  type Store,
+} from "../durable/store/store.ts";
+import { streamOf } from "../durable/store/turn.ts";
+import type { Workflow, WorkflowCode, WorkflowOptions } from "../durable/workflow/kind.ts";
+import { type AnyCode, Versions } from "../durable/workflow/versions.ts";
+import type { AnyMessage } from "../message.ts";
+
+/** How many are read together: enough to hide the round trips, and few enough to spare a database that is in use. */
+const AT_A_TIME = 32;
+
+/** A workflow or an actor that does not fit the code. */
+export interface Misfit {
+  readonly key: string;
+  /** What the error or the report would say. */
+  readonly error: string;
+}
+
+/**
+ * The unfinished workflows of a kind that this code would hold, in the order of their keys. Pass the code and the
+ * options as you would to `host`. It replays each history, runs no step, and neither claims nor changes the store.
+ * `onProgress` gets the number of those that were checked.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem } from "@cinema/cinema";
+ * import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
+ * import { checkHistories } from "@cinema/cinema/testing";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const Orders = workflow<void>("order");
+ * const store = new MemoryStore();
+ * {
+ *   await using system = new ActorSystem();
+ *   await using entities = await Entities.open(system, { store });
+ *   entities.host(Orders, (_, { sleep }) => sleep(60_000));
+ *   await entities.at(Orders, "17").start();
+ *   while ((await entities.at(Orders, "17").status()).waits === undefined) await system.clock.yield();
+ * }
+ * const misfits = await checkHistories(store, Orders, (_, { step }) => step("ship", () => {}));
+ * assertEquals(misfits, [{ key: "17", error: 'its code asks for "ship", where it asked for "~sleep" before' }]);
+ * ```
+ */
+export function checkHistories<I, R, M extends AnyMessage>(
+  store: Store,
+  kind: Workflow<I, R, M>,
+  code: WorkflowCode<I, R, M>,
+  options?: WorkflowOptions<I, R, M> & ProgressOptions,
+): Promise<Misfit[]>;
+/**
+ * The stored actors of a kind that this code could not read: their states, events, timers and rows of collections. It
+ * runs the migrations and the methods of events, in memory, and no handler.
+ */
+export function checkHistories<M extends AnyMessage>(
+  store: Store,
+  kind: Entity<M>,
+  make: () => Hostable<M> & DurableHandlers<M>,
+  options?: HostOptions & ProgressOptions,
+): Promise<Misfit[]>;
+export async function checkHistories(
+  store: Store,
+  kind: Kind,
+  code: unknown,
+  options: ProgressOptions = {},
+): Promise<Misfit[]> {
+  const { signal, onProgress } = options;
+  const { name } = kind;
+  const source = await sourceOf(store, name);
+  // The overloads have checked the types.
+  const misfitOf = isWorkflow(kind)
+    ? workflowMisfit(name, new Versions(name, code as AnyCode, options as never))
+    : actorMisfit(await unrecorded(new HostedKind(name, code as () => AnyDurable, options as HostOptions), source));
+  const misfits: Misfit[] = [];
+  let checked = 0;
+  for (let after: string | undefined;;) {
+    signal?.throwIfAborted();
+    const page = await source.keys(name, { prefix: "", after, limit: PAGE_ROWS });
+    const journals = isWorkflow(kind) ? await source.shardOf("").journals(name, after) : [];
+    const ended = new Set(journals.filter(({ hasEnded }) => hasEnded).map(({ key }) => key));
+    const keys = page.filter((key) => !ended.has(key));
+    for (let at = 0; at < keys.length; at += AT_A_TIME) {
+      signal?.throwIfAborted();
+      const some = keys.slice(at, at + AT_A_TIME);
+      const errors = await Promise.all(some.map((key) => misfitOf(streamOf(name, key), source.shardOf(key))));
+      for (const [n, error] of errors.entries()) if (error !== undefined) misfits.push({ key: some[n]!, error });
+      checked += some.length;
+      onProgress?.(checked);
+    }
+    if (page.length < PAGE_ROWS) return misfits;
+    after = page.at(-1);
+  }
+}
+
+/** The reads of a store, which need no claim. */
+interface Source extends Pick<ExclusiveStore, "keys" | "releases"> {
+  shardOf(key: string): ShardStore;
+}
+
+async function sourceOf(store: Store, kind: string): Promise<Source> {
+  const { exclusive, shared } = backendOf(store);
+  // A memory store keeps the data of a cluster apart from that of a single process.
+  const isShared = exclusive === undefined ||
+    (shared !== undefined && (await exclusive.keys(kind, { prefix: "", after: undefined, limit: 1 })).length === 0);
+  const nodes = isShared ? shared!(systemClock) : undefined;
+  const all = nodes ?? exclusive!;
+  return {
+    keys: (kind, range) => all.keys(kind, range),
+    releases: (kind) => all.releases(kind),
+    shardOf: (key) => nodes?.shard(kind, shardOf(key, nodes.shards)) ?? exclusive!,
+  };
+}
+
+/** Lets the kind see the earlier releases, and keeps its own out of the store. */
+async function unrecorded(kind: HostedKind, source: Source): Promise<HostedKind> {
+  let own: ReleaseRow | undefined;
+  const store: ReleaseStore = {
+    addRelease: (_, release) => Promise.resolve(void (own = release)),
+    releases: async (name) => {
+      const stored = await source.releases(name);
+      if (own === undefined || stored.some(({ id }) => id === own!.id)) return stored;
+      return [...stored, own].sort((a, b) => a.version - b.version);
+    },
+  };
+  await kind.releases.recordIn(store);
+  return kind;
+}
