@@ -175,6 +175,15 @@ export const RESULT_LENGTH_MAX = 1_048_576;
 /** Ms after which a try of a step is given up: a service that never answers must not hold a workflow up for ever. */
 export const STEP_TIMEOUT_MS = 3_600_000;
 
+/** Ms of a step's own back-off beyond which it is stored, so that it outlasts a restart and needs no memory. */
+export const BACKOFF_UNSTORED_MS = 60_000;
+
+/** Ms of a stored back-off for which the workflow stays loaded, so that `skip` finds its step. */
+export const BACKOFF_LOADED_MS = 1_000;
+
+/** Pairs of an actor and a message type that a step which saves may have sent. Each save stores a count for each. */
+export const SAVED_COUNTS_MAX = 1_000;
+
 /** Characters of what a workflow shows. Every status carries them. */
 export const SHOWN_LENGTH_MAX = 16_384;
 

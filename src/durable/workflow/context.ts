@@ -11,7 +11,7 @@ import { decode, encode } from "../actor/storable.ts";
 import type { Kind } from "../kind.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import type { Command, Selector, StepResult } from "./commands.ts";
-import type { StepContext, WorkflowContext } from "./kind.ts";
+import type { StepContext, StepOptions, WorkflowContext } from "./kind.ts";
 import { type LabelChanges, showing, tagging } from "./labels.ts";
 import { call, cancel, start, tell } from "./outgoing.ts";
 import { refusalOf } from "./refusal.ts";
@@ -23,6 +23,8 @@ export interface StepBody {
   readonly undo: ((result: unknown, ctx: StepContext) => unknown) | undefined;
   readonly tries: number;
   readonly timeout: number;
+  readonly backoff?: StepOptions<unknown>["backoff"];
+  readonly abortOnCancel?: boolean | undefined;
 }
 
 /** What carries out the calls of the code. */
@@ -44,9 +46,12 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
   return {
     key,
     step: (name, run, options = {}) => {
-      const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS } = options;
+      const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options;
       if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {
         throw new TypeError(`Cannot run the step "${name}": its second argument and its undo must be functions`);
+      }
+      if (backoff !== undefined && typeof backoff !== "function") {
+        throw new TypeError(`Cannot run the step "${name}": its backoff must be a function that returns ms`);
       }
       if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
       refuseText("timeout", timeout);
@@ -56,6 +61,8 @@ export function contextFor(key: string, sink: CommandSink): WorkflowContext<unkn
         undo: undo as StepBody["undo"],
         tries,
         timeout,
+        backoff,
+        abortOnCancel,
       });
     },
     sleep: (delay) => {

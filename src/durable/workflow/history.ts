@@ -33,6 +33,12 @@ export interface Tries {
   readonly changes?: readonly string[] | undefined;
   /** How often each read of a durable actor was made anew. */
   readonly renewals?: Readonly<Record<string, number>> | undefined;
+  /** What a try has last passed to `save`, encoded. */
+  readonly saved?: string | undefined;
+  /** How many messages of a type had been sent to an actor by then. The next try counts on from there. */
+  readonly counts?: Readonly<Record<string, number>> | undefined;
+  /** When a long back-off ends. No try is running while this is set. */
+  readonly retryAt?: number | undefined;
 }
 
 /** The latest failure of a step or an undo that is being retried. */
@@ -40,6 +46,7 @@ export interface StepFailure {
   readonly step: string;
   readonly error: string;
   readonly tries: number;
+  readonly retryAt?: number | undefined;
 }
 
 /** Why a workflow is held, and the step at fault, if it is one. */
@@ -107,6 +114,8 @@ export class History {
   /** By {@linkcode taskKey}. */
   declare tries: Record<string, Tries> | undefined;
   declare failure: StepFailure | undefined;
+  /** The `retryAt` of the steps that have one, by {@linkcode taskKey}. */
+  declare backoffs: Record<string, number> | undefined;
   /** In a wide fan-out, how many of the steps may have begun. The later ones certainly have not. */
   declare admitted: number | undefined;
   /** How many tickets were given to senders that wait for a reply. */
@@ -253,6 +262,8 @@ export class History {
     const log = withFailure(this.log?.[key], tries, now);
     if (log !== undefined) (this.log ??= {})[key] = log;
     this.failure = failureOf(name, tries) ?? this.failure;
+    if (tries.retryAt !== undefined && !isUndo) (this.backoffs ??= {})[taskKey(name, false)] = tries.retryAt;
+    else delete this.backoffs?.[taskKey(name, false)];
   }
   showed({ shown }: { shown?: string | undefined }): void {
     this.isExtended = true;
@@ -309,9 +320,10 @@ export class History {
   retried({ version }: { version: Version }): void {
     this.isExtended = true;
     this.version = version;
-    unset(this, "held");
+    unset(this, "held", "backoffs");
+    if (this.failure?.retryAt !== undefined) this.failure = { ...this.failure, retryAt: undefined };
     for (const [key, tries] of Object.entries(this.tries ?? {})) {
-      this.tries![key] = { ...tries, restarts: undefined, crashes: undefined };
+      this.tries![key] = { ...tries, restarts: undefined, crashes: undefined, retryAt: undefined };
     }
   }
 }
@@ -378,13 +390,14 @@ function forgetTries(history: History, name: string): void {
   if (tries === undefined) return;
   delete tries[taskKey(name, false)];
   delete tries[taskKey(name, true)];
+  delete history.backoffs?.[taskKey(name, false)];
   if (failure?.step !== name) return;
   history.failure = undefined;
   for (const key in tries) if ((history.failure = failureOf(key.slice(key.indexOf(" ") + 1), tries[key]!))) return;
 }
 
-function failureOf(step: string, { error, failures }: Tries): StepFailure | undefined {
-  return error === undefined ? undefined : { step, error, tries: failures! };
+function failureOf(step: string, { error, failures, retryAt }: Tries): StepFailure | undefined {
+  return error === undefined ? undefined : { step, error, tries: failures!, retryAt };
 }
 
 /** Ends the workflow if its code has returned and no step is pending. After a rejection its `Run` ends it. */

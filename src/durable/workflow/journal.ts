@@ -13,7 +13,7 @@ import { askCallers, hasOtherInput, isOwner, refusedCall, release, startTimeout 
 import { callIdOf, nextArrivals, pendingCall, pendingCallOf, sendCommands, withdrawCalls } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type StepResult, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
-import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
+import { History, isClosed, type StepFailure, type Summary, summaryOf, taskKey } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
 import { findOpen, hasWork, isOpen, withWaits } from "./open.ts";
@@ -584,14 +584,15 @@ function wakeAt(history: History): number {
   let at = Infinity;
   if (!isListening(history)) return at;
   for (const { dueAt = Infinity } of withWaits(history.open)) at = Math.min(at, dueAt);
-  return at;
+  if (history.backoffs === undefined) return at;
+  return Object.values(history.backoffs).reduce((first, retryAt) => Math.min(first, retryAt), at);
 }
 
 /** Whether the workflow has work other than waiting, so that the next process must resume it. */
 function needsResume(history: History): boolean {
-  const { isStarted, isOver, heard, entries, open, calls = 0, arrivals } = history;
+  const { isStarted, isOver, heard, entries, open, calls = 0, arrivals, backoffs } = history;
   if (!isStarted || isOver || history.pausedAt !== undefined) return false;
   // The next deployment may fix code that is held.
   if (!isListening(history) || heard < entries.length || arrivals?.length) return true;
-  return open.length === 0 || hasWork(open, calls);
+  return open.length === 0 || hasWork(open, calls, backoffs === undefined ? 0 : Object.keys(backoffs).length);
 }

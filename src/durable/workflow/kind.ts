@@ -75,14 +75,14 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
   /**
    * Calls `run` until it returns a result, and stores the result. A `Rejection` from `run` means that the step was
    * refused and had no effect: it is stored and rethrown here. Any other error leaves the outcome unknown, so the step
-   * is retried with a backoff from one second to one minute.
+   * is retried, by default with a back-off from one second to one minute.
    *
    * @param name Its name in the store and the status. The second step of a name is `name#2`.
    */
-  readonly step: <R, T extends number = never>(
+  readonly step: <R, T extends number = never, A extends boolean = false>(
     name: string,
     run: ((ctx: StepContext) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
-    options?: StepOptions<NoInfer<R>, T>,
+    options?: StepOptions<NoInfer<R>, T, A>,
   ) => Promise<R>;
   /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
@@ -203,13 +203,14 @@ export interface Receive<in out M extends AnyMessage> {
  *
  * @typeParam R The result of the step.
  * @typeParam T The number of `tries`, if given.
+ * @typeParam A The value of `abortOnCancel`.
  */
-export interface StepOptions<R, T extends number = never> {
+export interface StepOptions<R, T extends number = never, A extends boolean = false> {
   /**
    * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
    * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone.
    */
-  readonly undo?: (result: [T] extends [never] ? R : R | undefined, ctx: StepContext) => unknown;
+  readonly undo?: (result: [T, A] extends [never, false] ? R : R | undefined, ctx: StepContext) => unknown;
   /**
    * The maximum number of tries. If all fail, the step's effect is unknown, so `undo` is called with `undefined`. The
    * step then throws a {@linkcode StepGivenUpError}. Failed tries count across restarts; one that a restart
@@ -224,6 +225,18 @@ export interface StepOptions<R, T extends number = never> {
    * @default {3_600_000}
    */
   readonly timeout?: number;
+  /**
+   * The ms to wait after a try of the step or its undo has failed with `error`, or `undefined` for the default. The
+   * first `attempt` is 1. A wait of more than a minute is stored: it outlasts restarts, and needs no memory.
+   */
+  readonly backoff?: ((attempt: number, error: unknown) => number | undefined) | undefined;
+  /**
+   * Whether a cancel of the workflow, or a `Rejection` that ends it, aborts the `signal` and ends the retries. The
+   * step's effect is then unknown, so `undo` is called with `undefined`. By default a step that has begun is finished.
+   *
+   * @default {false}
+   */
+  readonly abortOnCancel?: A;
 }
 
 /** The context of one try of a step or of its `undo`. */
@@ -233,8 +246,18 @@ export interface StepContext {
    * duplicates. The `undo` has a different key.
    */
   readonly idempotencyKey: string;
-  /** Aborts when this try times out, or this process stops running the workflow. */
+  /** Aborts when this try times out, when this process stops running the workflow, or by `abortOnCancel`. */
   readonly signal: AbortSignal;
+  /** The number of this try, from 1. A try that a restart has interrupted is not counted. */
+  readonly attempt: number;
+  /** What an earlier try has last passed to `save`; `undefined` if none has. */
+  readonly saved: unknown;
+  /**
+   * Stores progress as JSON, which the next try gets as `saved`, and starts the `timeout` of this try anew. The next
+   * try must go on from there: messages that were sent through `at` before the call would be handled again.
+   * Resolves once it is stored, and rejects if the try is over.
+   */
+  readonly save: <P>(progress: P & JsonSafe<P>) => Promise<void>;
   /**
    * The address of a durable actor. Messages sent through it are handled once, however often the step is retried, so
    * each try must send the same content. After a try that has failed without changing any actor, reads are made anew.
@@ -375,6 +398,8 @@ export interface WorkflowStatus {
   readonly error?: string;
   /** How often the step with this error has failed so far. */
   readonly tries?: number;
+  /** When that step is tried again, in ms since 1970, if its own `backoff` is more than a minute. */
+  readonly retryAt?: number;
   /** The version of its code, unless that is `"0"`, as for code without a name. */
   readonly version?: string;
   /** What it waits for besides steps, such as `"sleep"` or `"receive paid"`; of several waits, the latest. */

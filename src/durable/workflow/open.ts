@@ -62,10 +62,11 @@ export function findOpen(list: readonly Open[], name: string): Open | undefined 
   return at === undefined ? withWaits(list).find((open) => open.name === name) : list[at];
 }
 
-/** Whether any command is work for a process. `calls` is the number of calls in the list. */
-export function hasWork(list: readonly Open[], calls: number): boolean {
+/** Whether any command is work for a process. The list has `calls` calls, and `asleep` steps in a stored back-off. */
+export function hasWork(list: readonly Open[], calls: number, asleep: number): boolean {
   const index = indexOf(list);
-  return index === undefined ? list.some(({ kind }) => COMMANDS[kind].runsHere) : index.size > calls;
+  if (index !== undefined) return index.size > calls + asleep;
+  return list.reduce((count, { kind }) => count + Number(COMMANDS[kind].runsHere), 0) > asleep;
 }
 
 /** Adds a command to the list. */

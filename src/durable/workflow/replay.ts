@@ -240,8 +240,8 @@ export class Replay implements CommandSink {
       const command = this.#match(kind, name, make);
       if (command === undefined) return never();
       if ("id" in command) {
-        const { run, undo, tries, timeout } = body!;
-        this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout });
+        const { run, undo, tries, timeout, backoff, abortOnCancel } = body!;
+        this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout, backoff, abortOnCancel });
       } else if (!isEndless(command)) {
         pending.timed = { wanted: make(name) as Wait, stored: command };
       }

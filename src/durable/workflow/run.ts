@@ -213,7 +213,7 @@ export class Run implements StepRunnerOwner {
       }
       this.#caughtUp?.resolve();
       this.#caughtUp = undefined;
-      if (this.#summary.isOver || (held === undefined && !this.#steps.isBusy)) return this.#end();
+      if (this.#summary.isOver || (held === undefined && (!this.#steps.isBusy || this.#isAsleep))) return this.#end();
       await new Promise<void>((resolve) => this.#wake = resolve);
     }
   }
@@ -228,13 +228,19 @@ export class Run implements StepRunnerOwner {
     return this.#isPaused && (held?.step === undefined || this.#steps.has(held.step)) ? held : undefined;
   }
 
+  /** Whether its steps only wait for the journal's timer, which is not set once the workflow is ending. */
+  get #isAsleep(): boolean {
+    return this.#steps.isAsleep && this.#summary.end === undefined && this.#summary.cancel === undefined;
+  }
+
   #end(): void {
-    const { isOver } = this.#summary;
-    if (isOver) this.stop();
+    // Steps that are asleep cannot be suspended, so the next run takes them from the history.
+    const isLast = this.#summary.isOver || this.#steps.isBusy;
+    if (isLast) this.stop();
     else this.#state = "suspended";
     // `Workflows` resumes only runs of long histories. Others release their code now, because V8 keeps entries that
     // were deleted from the map of runs until a major collection.
-    if (isOver || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
+    if (isLast || this.#position < KEPT_ENTRIES_MIN) this.#resetReplay();
     this.#host.runEnded(this.#key, this);
   }
 

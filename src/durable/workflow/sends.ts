@@ -12,6 +12,7 @@ import { Delivery, type Origin } from "../actor/delivery.ts";
 import { type EntityRef, KeyedRef } from "../entity_ref.ts";
 import type { Mailboxes, Routes } from "../host/routes.ts";
 import { checkKey, type Entity } from "../kind.ts";
+import { SAVED_COUNTS_MAX } from "../limits.ts";
 import { type AnsweredId, kindOf, streamOf } from "../store/turn.ts";
 import { HeldError } from "./errors.ts";
 import type { Tries } from "./history.ts";
@@ -38,11 +39,11 @@ export class Sends implements Mailboxes {
   readonly #sender: Sender;
   readonly #spoil: (error: HeldError) => void;
   /** How many messages of a type were sent to an actor. */
-  readonly #counts: Map<string, number> = new Map();
+  readonly #counts: Map<string, number>;
   /** The name of each message that is the same in all tries, by its idempotency record. */
   readonly #names: Map<string, string> = new Map();
   /** The messages that have changed nothing. */
-  readonly #reads: { readonly name: string; readonly id: AnsweredId }[] = [];
+  #reads: { readonly name: string; readonly id: AnsweredId }[] = [];
   #hasChanged = false;
   /** Later messages wait for this, so that they keep their order. */
   #noting: Promise<unknown> | undefined;
@@ -53,6 +54,7 @@ export class Sends implements Mailboxes {
     this.#spoil = spoil;
     this.#routes = routes;
     this.#sender = sender;
+    this.#counts = new Map(Object.entries(sender.tries.counts ?? {}));
   }
 
   /** The address of a durable actor. */
@@ -115,18 +117,45 @@ export class Sends implements Mailboxes {
     };
   }
 
+  /**
+   * What to store with the progress of the step. No later try repeats the messages so far, so it must not reuse their
+   * keys. It may save at other points than this try, so the keys do not depend on those.
+   *
+   * @throws {RangeError} If the step has sent to too many actors.
+   */
+  atSave(): Tries {
+    if (this.#counts.size > SAVED_COUNTS_MAX) {
+      throw new RangeError(
+        `Cannot save in a step that has sent to more than ${SAVED_COUNTS_MAX} actors: use a step for each batch`,
+      );
+    }
+    const { sent = 0, changes, renewals } = this.#sender.tries;
+    const done = new Set(this.#names.values());
+    this.#names.clear();
+    this.#reads = [];
+    this.#hasChanged = false;
+    return {
+      counts: Object.fromEntries(this.#counts),
+      sent: sent > done.size ? sent - done.size : undefined,
+      changes: changes?.filter((name) => !done.has(name)),
+      renewals: renewals && Object.fromEntries(Object.entries(renewals).filter(([name]) => !done.has(name))),
+    };
+  }
+
   async send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
     const { message: content, origin } = message as Delivery & { readonly origin: Extract<Origin, { kind: "key" }> };
     const noting = this.#beforeSend();
     if (noting !== undefined) await noting;
     const id = { stream, id: origin.id };
-    const read = () => this.#reads.push({ name: this.#names.get(`${origin.id} ${stream}`)!, id });
+    // A save may come before the reply, and then the message is no longer of interest.
+    const nameNow = () => this.#names.get(`${origin.id} ${stream}`);
+    const read = () => nameNow() !== undefined && this.#reads.push({ name: nameNow()!, id });
     try {
       const delivery = new Delivery(content, { ...origin, marksReads: true });
       const { isRead, reply } = unwrapRead(await this.#routes.to(stream).send(stream, delivery, options));
       this.#answered(id);
       if (isRead) read();
-      else this.#hasChanged = true;
+      else this.#hasChanged ||= nameNow() !== undefined;
       return reply;
     } catch (error) {
       if (isRejection(error)) this.#answered(id);

@@ -25,6 +25,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("step", step),
     ...optional("error", hold?.error ?? failure?.error ?? ending ?? cancel ?? summary.refusal),
     ...optional("tries", hold === undefined ? failure?.tries : undefined),
+    ...optional("retryAt", hold === undefined ? failure?.retryAt : undefined),
     ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),
     ...isOver ? {} : { ...optional("waits", waits), ...optional("since", since), ...optional("until", until) },
     ...optional("isPaused", summary.pausedAt === undefined ? undefined : true),

@@ -16,7 +16,7 @@ import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Settlement, type StepResult } from "./commands.ts";
-import { HeldError } from "./errors.ts";
+import { CancelledError, HeldError } from "./errors.ts";
 import { taskKey, type Tries } from "./history.ts";
 import type { WorkflowPlan } from "./plan.ts";
 import { never, type Step } from "./replay.ts";
@@ -90,6 +90,10 @@ export class StepRunner implements TaskHost {
   readonly #tasks: Map<string, Task | undefined> = new Map();
   /** The steps whose first try is running, waits for a permit, or has an outcome that is not stored. */
   readonly #active: Set<string> = new Set();
+  /** The steps that wait for the end of a stored back-off. */
+  #asleep: Set<Task> | undefined;
+  /** The steps with `abortOnCancel` that have begun and have no outcome yet. */
+  #abortable: Set<Step> | undefined;
   #ended: Ended[] = [];
   /** Why steps are held, by name. */
   #heldSteps: Map<string, HeldError> | undefined;
@@ -117,6 +121,13 @@ export class StepRunner implements TaskHost {
   /** Whether any step or undo has yet to get a stored outcome. */
   get isBusy(): boolean {
     return this.#tasks.size + this.#line.length > 0;
+  }
+
+  /** Whether all that is left are steps whose stored back-off ends later, so that the journal's timer can take over. */
+  get isAsleep(): boolean {
+    if (this.#asleep?.size !== this.#tasks.size || this.#line.length > 0) return false;
+    const now = this.now();
+    return this.#asleep.values().every(({ tries }) => tries.retryAt! > now);
   }
 
   /** Whether any step or undo has begun whose outcome is not stored. */
@@ -239,7 +250,7 @@ export class StepRunner implements TaskHost {
         this.#tasks.set(name, undefined);
         this.#ended.push({ outcome: { name, ...NOT_BEGUN }, kept: [] });
       } else if (this.#active.size + 1 <= this.#host.plan.maxSteps) {
-        this.#active.add(name);
+        if (this.#storedTries(name, false)?.retryAt === undefined) this.#active.add(name);
         steps.push(next);
       } else break;
       this.#line.shift();
@@ -258,7 +269,8 @@ export class StepRunner implements TaskHost {
 
   /** Starts undoing the last completed step that is not undone yet. Returns whether an undo is running. */
   undoNext(): boolean {
-    if (this.#isUndoing) return true;
+    // The steps that were aborted began last, so they are undone first.
+    if (this.#isUndoing || this.#abortable?.size) return true;
     this.#toUndo ??= [...this.#steps!.values()].filter((step) => this.#needsUndo(step));
     const last = this.#toUndo.pop();
     if (last === undefined) return false;
@@ -271,6 +283,10 @@ export class StepRunner implements TaskHost {
 
   get deadlines(): Deadlines {
     return this.#host.deadlines;
+  }
+
+  now(): number {
+    return this.#host.shard.now();
   }
 
   blocked(): Promise<unknown> | undefined {
@@ -302,6 +318,12 @@ export class StepRunner implements TaskHost {
     if (this.#active.delete(step) && this.#line.length > 0) this.#owner.stepChanged();
   }
 
+  sleeps(task: Task, isAsleep: boolean): void {
+    if (!isAsleep || task.isUndo) return void this.#asleep?.delete(task);
+    (this.#asleep ??= new Set()).add(task);
+    this.#owner.stepChanged();
+  }
+
   holds({ step }: Task, error: HeldError): void {
     (this.#heldSteps ??= new Map()).set(step, error);
     this.#active.delete(step);
@@ -331,7 +353,7 @@ export class StepRunner implements TaskHost {
     });
   }
 
-  /** Ends the cancelled steps that have left the line and leave nothing to undo: untried ones, and held ones. */
+  /** Ends the cancelled steps that have left the line: those that leave nothing to undo, and those that abort. */
   #dropCancelled(count: number): void {
     for (const name of this.#active) {
       if (this.#tasks.get(name)?.isUntried && this.#steps!.get(name)!.order < count) this.#settle(name, NOT_BEGUN);
@@ -339,6 +361,12 @@ export class StepRunner implements TaskHost {
     for (const [name, { message }] of this.#heldSteps ?? []) {
       const step = this.#steps!.get(name)!;
       if (step.order < count && !this.#hasUndo(step)) this.#settle(name, { refusal: { text: message } });
+    }
+    for (const { order, command: { name } } of this.#abortable ?? []) {
+      const task = this.#tasks.get(name);
+      if (order >= count || task === undefined || task.isUndo) continue;
+      task.giveUp(new CancelledError("The workflow no longer needs this step"));
+      this.#heldSteps?.delete(name);
     }
   }
 
@@ -350,7 +378,8 @@ export class StepRunner implements TaskHost {
 
   /** Runs a step until it has a result, or is out of tries. */
   async #doStep(step: Step): Promise<void> {
-    const { command: { name, id }, order, run, tries: triesMax, timeout } = step;
+    const { command: { name, id }, order, run, tries: triesMax, timeout, backoff, abortOnCancel } = step;
+    const isAborted = () => abortOnCancel && order < (this.#cancelledSteps ?? 0);
     const kept: AnsweredId[] = [];
     const isResumed = order < this.#resumedSteps;
     let tries = this.#storedTries(name, false);
@@ -358,7 +387,8 @@ export class StepRunner implements TaskHost {
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     this.#tasks.set(name, undefined);
     const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
-    if (!isGivenUp) {
+    if (abortOnCancel) (this.#abortable ??= new Set()).add(step);
+    if (!isGivenUp && !isAborted()) {
       const task = this.#start({
         step: name,
         isUndo: false,
@@ -366,6 +396,7 @@ export class StepRunner implements TaskHost {
         run,
         triesMax,
         timeout,
+        backoff,
         tries,
         isResumed,
       });
@@ -377,10 +408,10 @@ export class StepRunner implements TaskHost {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
       if (this.#hasUndo(step)) await this.#runUndo(step, undefined, isGivenUp, kept);
-      result = {
-        refusal: { text: `"${name}" got no answer after ${triesMax} tries`, cause: tries?.error, isGivenUp: true },
-      };
+      const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${triesMax} tries`;
+      result = { refusal: { text, cause: tries?.error, isGivenUp: true } };
     }
+    this.#abortable?.delete(step);
     this.#ended.push({ outcome: { name, ...result }, kept });
     this.#owner.stepChanged();
   }
@@ -410,7 +441,7 @@ export class StepRunner implements TaskHost {
   }
 
   async #runUndo(step: Step, value: string | undefined, isResumed: boolean, kept: AnsweredId[]): Promise<void> {
-    const { command: { name, id }, undo, timeout } = step;
+    const { command: { name, id }, undo, timeout, backoff } = step;
     // It is not one of the steps that a cancel drops.
     this.#active.delete(name);
     const task = this.#start({
@@ -420,6 +451,7 @@ export class StepRunner implements TaskHost {
       run: (ctx) => undo === undefined ? Promise.reject(removedUndoError(name)) : undo(decodeValue(value), ctx),
       triesMax: Infinity,
       timeout,
+      backoff,
       tries: this.#storedTries(name, true),
       isResumed,
     });

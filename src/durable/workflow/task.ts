@@ -10,13 +10,20 @@ import type { Handling } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import { failUnheard } from "../../internal/unheard.ts";
 import { isKeyConflict } from "../actor/answers.ts";
-import { CRASHES_MAX, QUARANTINE_MIN_MS, RESTARTS_TRUSTED, RETRY } from "../limits.ts";
+import {
+  BACKOFF_LOADED_MS,
+  BACKOFF_UNSTORED_MS,
+  CRASHES_MAX,
+  QUARANTINE_MIN_MS,
+  RESTARTS_TRUSTED,
+  RETRY,
+} from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { StepResult } from "./commands.ts";
 import { describe, HeldError, stackOf } from "./errors.ts";
 import type { Tries } from "./history.ts";
 import { isInboxFull } from "./inbox.ts";
-import type { StepContext } from "./kind.ts";
+import type { StepContext, StepOptions } from "./kind.ts";
 import { asRejection, refusalOf } from "./refusal.ts";
 import { conflictError } from "./sends.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";
@@ -26,6 +33,8 @@ import { encodeValue } from "./values.ts";
 export interface TaskHost extends TryHost {
   /** Lets one task at a time run of those that may have killed a process. */
   readonly quarantine: Semaphore;
+  /** The time of the store, in ms since 1970. */
+  now(): number;
   /** Returns nothing if a try may begin now. Otherwise resolves when it is worth asking again. */
   blocked(): Promise<unknown> | undefined;
   /** Stores what is known of the tries of a task. Never rejects. */
@@ -40,6 +49,8 @@ export interface TaskHost extends TryHost {
   tryFailed(task: Task, error: unknown): void;
   /** Reports that the task waits for something else than its own code, and so can make room for another. */
   idles(task: Task): void;
+  /** Reports that the task needs no process until its `retryAt`, or that this time is over. */
+  sleeps(task: Task, isAsleep: boolean): void;
   /** Reports that the task has stopped until it is settled manually. */
   holds(task: Task, error: HeldError): void;
 }
@@ -53,6 +64,7 @@ export interface TaskOptions {
   readonly triesMax: number;
   /** Ms after which a try is given up. */
   readonly timeout: number;
+  readonly backoff: StepOptions<unknown>["backoff"];
   /** What is stored of earlier tries. */
   readonly tries: Tries | undefined;
   /** Whether an earlier run may have tried it. */
@@ -69,7 +81,7 @@ export class Task implements TryOwner {
   readonly step: string;
   readonly isUndo: boolean;
   readonly idempotencyKey: string;
-  /** Resolves with the outcome, or with `undefined` if the task runs out of tries. Never settles after `stop`. */
+  /** Resolves with the outcome, or with `undefined` if the task is given up. Never settles after `stop`. */
   readonly ended: Promise<StepResult | undefined>;
   readonly #end: (result: StepResult | undefined) => void;
   readonly #host: TaskHost;
@@ -83,6 +95,7 @@ export class Task implements TryOwner {
   #isInQuarantine = false;
   #hasBegun = false;
   #isOver = false;
+  #isGivenUp = false;
 
   /** Starts as soon as the host lets it. */
   constructor(host: TaskHost, options: TaskOptions) {
@@ -131,9 +144,17 @@ export class Task implements TryOwner {
     return true;
   }
 
+  /** Aborts the current try, and ends the task as if that had been the last. */
+  giveUp(reason: Error): void {
+    if (this.#isOver) return;
+    this.stop(reason);
+    this.#finish(undefined);
+  }
+
   /** Stops the task. */
   stop(reason: Error): void {
     this.#isOver = true;
+    this.#host.sleeps(this, false);
     this.#try?.abort(reason);
     this.#timer?.cancel();
     this.#leaveQuarantine();
@@ -171,7 +192,7 @@ export class Task implements TryOwner {
 
   /** See {@linkcode TryOwner.succeededLate}. */
   succeededLate(): void {
-    if (this.#failures < this.#options.triesMax) return;
+    if (!this.#isGivenUp) return;
     const text = "It has succeeded after it was given up, so its undo may have come too early: pass on its signal";
     this.#host.report(this, new Error(text));
   }
@@ -180,6 +201,7 @@ export class Task implements TryOwner {
     const { crashes = 0, restarts = 0 } = this.#tries;
     if (crashes >= CRASHES_MAX) return this.#host.holds(this, crashError(this.step, restarts + 1));
     while (this.#failures < this.#options.triesMax) {
+      if (this.#tries.retryAt !== undefined) await this.#sleepUntil(this.#tries.retryAt);
       const admission = this.#admit();
       if (admission !== undefined) await admission;
       if (this.#isOver) return this.#host.permits.release();
@@ -192,14 +214,46 @@ export class Task implements TryOwner {
       if (this.#isOver) return;
       if (!("error" in result)) return this.#finish(result);
       if (result.error instanceof HeldError) return this.#hold(result.error);
-      await this.#noteFailure(result.error, attempt);
+      const pauseMs = this.#backoffAfter(result.error);
+      const isLong = typeof pauseMs === "number" && pauseMs > BACKOFF_UNSTORED_MS;
+      await this.#noteFailure(result.error, attempt, isLong ? Math.ceil(this.#host.now() + pauseMs) : undefined);
       if (this.#isOver) return;
-      if (this.#failures >= this.#options.triesMax) break;
-      await new Promise<void>((resume) =>
-        this.#timer = this.#host.clock.schedule(backoffMs(this.#failures, RETRY), resume)
-      );
+      if (pauseMs instanceof HeldError) return this.#hold(pauseMs);
+      if (pauseMs !== undefined && !isLong) await this.#wait(pauseMs);
     }
     this.#finish(undefined);
+  }
+
+  /** The ms from the try that has just failed to the next; undefined if it was the last. */
+  #backoffAfter(error: unknown): number | HeldError | undefined {
+    const { triesMax, backoff } = this.#options;
+    const attempt = this.#failures + 1;
+    if (attempt >= triesMax) return undefined;
+    try {
+      const ms: unknown = backoff?.(attempt, error) ?? backoffMs(attempt, RETRY);
+      if (typeof ms === "number" && ms <= Number.MAX_SAFE_INTEGER) return Math.max(0, ms);
+      const given = typeof ms === "number" ? ms : `a value of type ${typeof ms}`;
+      return new HeldError(`the backoff of "${this.step}" has returned ${given}: it must be a finite number of ms`);
+    } catch (cause) {
+      return new HeldError(`the backoff of "${this.step}" has failed`, cause);
+    }
+  }
+
+  /** Never resolves if the task stops meanwhile. */
+  #wait(ms: number): Promise<void> {
+    return new Promise((resume) => this.#timer = this.#host.clock.schedule(Math.max(0, ms), resume));
+  }
+
+  /** Waits for the end of a stored back-off. The run may end meanwhile; then the journal's timer starts another. */
+  async #sleepUntil(retryAt: number): Promise<void> {
+    const leftMs = retryAt - this.#host.now();
+    if (leftMs > 0) await this.#wait(Math.min(leftMs, BACKOFF_LOADED_MS));
+    if (leftMs > BACKOFF_LOADED_MS && !this.#isOver) {
+      this.#host.sleeps(this, true);
+      await this.#wait(retryAt - this.#host.now());
+      this.#host.sleeps(this, false);
+    }
+    if (!this.#isOver) await this.note({ retryAt: undefined });
   }
 
   get #failures(): number {
@@ -208,6 +262,7 @@ export class Task implements TryOwner {
 
   #finish(result: StepResult | undefined): void {
     this.#isOver = true;
+    this.#isGivenUp = result === undefined;
     this.#end(result);
   }
 
@@ -219,7 +274,8 @@ export class Task implements TryOwner {
 
   /** Takes a permit for the next try. Returns a promise only if that needs waiting. */
   #admit(): Promise<void> | undefined {
-    if (this.#options.isResumed && !this.#hasBegun) return this.#resume();
+    const { isResumed, tries } = this.#options;
+    if (isResumed && !this.#hasBegun && tries?.retryAt === undefined) return this.#resume();
     return this.#acquire();
   }
 
@@ -300,13 +356,13 @@ export class Task implements TryOwner {
     return storable(() => ({ refusal: refusalOf(rejection) }), `"${this.step}" was refused. `);
   }
 
-  #noteFailure(error: unknown, attempt: Try): Promise<unknown> {
+  #noteFailure(error: unknown, attempt: Try, retryAt: number | undefined): Promise<unknown> {
     const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
     for (const { id, stream } of spent) this.#kept?.delete(`${id} ${stream}`);
     const text = describe(error);
     const stack = text === this.#tries.error ? undefined : stackOf(error);
     const noted = this.note(
-      { ...tries, failures: this.#failures + 1, error: text, stack, crashes: undefined },
+      { ...tries, failures: this.#failures + 1, error: text, stack, crashes: undefined, retryAt },
       spent,
     );
     this.#host.tryFailed(this, error);

@@ -8,10 +8,11 @@ import { ignore } from "../../internal/ignore.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import { giveUpQuietly } from "../../internal/unheard.ts";
 import type { Routes } from "../host/routes.ts";
-import type { HeldError } from "./errors.ts";
+import { describe, HeldError } from "./errors.ts";
 import type { StepContext } from "./kind.ts";
 import { type Sender, Sends } from "./sends.ts";
 import { enclosingTry, runInTry } from "./try_scope.ts";
+import { decodeValue, encodeValue } from "./values.ts";
 
 /** What a try needs. */
 export interface TryHost {
@@ -25,7 +26,7 @@ export interface TryHost {
 export interface TryOwner extends Sender {
   /** The try waits for a workflow, and has given its permit back meanwhile. */
   idles(): void;
-  /** The code of a try has returned after its timeout. */
+  /** The code of a try has returned after it was aborted. */
   succeededLate(): void;
 }
 
@@ -38,6 +39,10 @@ export class Try {
   #abortedBy: { readonly reason: Error } | undefined;
   #reject: ((reason: Error) => void) | undefined;
   #timer: ClockTimer | undefined;
+  /** Starts the timeout anew; undefined if there is none. */
+  #startTimeout: (() => void) | undefined;
+  /** Rejects the calls of `save` that wait for the store. */
+  #saves: Set<(reason: Error) => void> | undefined;
   #fault: HeldError | undefined;
   #hasPermit = true;
   /** For how many workflows it waits. */
@@ -76,20 +81,56 @@ export class Try {
 
   /** Calls the step's code. If that returns a promise, so does this, which also rejects on `abort` or the timeout. */
   run(code: (ctx: StepContext) => unknown, timeoutMs: number): unknown {
-    const context = new UserContext(this, this.#owner.idempotencyKey, (kind, key) => this.#sendsNow().at(kind, key));
+    const context = new UserContext(this, this.#owner, (kind, key) => this.#sendsNow().at(kind, key));
     const promise = runInTry(this, () => code(context)) as PromiseLike<unknown> | undefined;
     if (typeof promise?.then !== "function") return promise;
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      promise.then(resolve, reject);
+      promise.then((value) => {
+        if (this.#abortedBy !== undefined) this.#owner.succeededLate();
+        resolve(value);
+      }, reject);
       if (this.#abortedBy !== undefined) reject(this.#abortedBy.reason);
       if (timeoutMs === Infinity) return;
       const expire = () => {
         this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
-        promise.then(() => this.#owner.succeededLate(), ignore("The try has failed already"));
       };
-      this.#timer = this.#host.clock.schedule(timeoutMs, expire);
+      this.#startTimeout = () => {
+        this.#timer?.cancel();
+        this.#timer = this.#host.clock.schedule(timeoutMs, expire);
+      };
+      this.#startTimeout();
     });
+  }
+
+  /** See {@linkcode StepContext.save}. */
+  save(progress: unknown): Promise<void> {
+    const saving = this.#save(progress);
+    saving.catch(ignore("Code that does not await it gets the outcome of the try all the same"));
+    return saving;
+  }
+
+  async #save(progress: unknown): Promise<void> {
+    const { step } = this.#owner;
+    // It would overwrite the progress of the next try.
+    if (this.#abortedBy !== undefined) throw this.#abortedBy.reason;
+    if (this.#isOver) throw new TypeError(`Cannot save: this try of "${step}" is over`);
+    let stored: Promise<unknown>;
+    try {
+      const saved = encodeValue(progress, `the progress of "${step}"`);
+      stored = this.#owner.note({ saved, ...this.#sends?.atSave() });
+    } catch (error) {
+      // Another try would fail in the same way.
+      this.spoil(new HeldError(describe(error)));
+      throw error;
+    }
+    this.#startTimeout?.();
+    // If the run stops, the note never settles.
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    (this.#saves ??= new Set()).add(reject);
+    stored.then(resolve);
+    await promise;
+    this.#saves.delete(reject);
   }
 
   /** Aborts the signal, and stops waiting for the code. */
@@ -99,6 +140,7 @@ export class Try {
     this.#abortedBy = { reason };
     this.#controller?.abort(reason);
     this.#reject?.(reason);
+    this.#saves?.forEach((reject) => reject(reason));
   }
 
   /** See {@linkcode Sender.mayGoUnheard}. */
@@ -160,12 +202,18 @@ class UserContext implements StepContext {
   };
   declare readonly signal: AbortSignal;
   readonly idempotencyKey: string;
+  readonly attempt: number;
+  readonly saved: unknown;
+  readonly save: StepContext["save"];
   readonly at: StepContext["at"];
   readonly #source: Try;
 
-  constructor(source: Try, idempotencyKey: string, at: StepContext["at"]) {
+  constructor(source: Try, { idempotencyKey, tries }: TryOwner, at: StepContext["at"]) {
     this.#source = source;
     this.idempotencyKey = idempotencyKey;
+    this.attempt = (tries.failures ?? 0) + 1;
+    this.saved = decodeValue(tries.saved);
+    this.save = (progress) => source.save(progress);
     this.at = at;
     Object.defineProperty(this, "signal", UserContext.#lazySignal);
   }

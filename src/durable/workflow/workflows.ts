@@ -200,7 +200,11 @@ export class Workflows implements RunHost {
         return await this.#restart(key, { type: "terminate", reason: operation.reason });
       case "skip": {
         // Just after a restart, a held step has no task until its workflow is resumed.
-        if (!this.#runs.get(key)?.hasSteps) await this.#statusOf(key);
+        if (!this.#runs.get(key)?.hasSteps && (await this.#statusOf(key)).tries !== undefined) {
+          // Nor has a step that waits for the end of a stored back-off.
+          this.#wake(key);
+          await this.#runs.get(key)?.caughtUp();
+        }
         const { step: name, result: value } = operation;
         return await this.#runs.get(key)?.skip(name, value) || await this.#send(key, { type: "skipCall", name, value });
       }

@@ -41,6 +41,8 @@ class Counter extends DurableActor<Add | Read, { total: number }> {
   }
 }
 
+export const hostCounters = (entities: Entities): void => entities.host(Counters, () => new Counter({ total: 0 }));
+
 interface World {
   readonly store?: Store;
   readonly clock?: ManualClock;
