@@ -5,36 +5,68 @@
 
 import type { TurnContext } from "../actor/turn_context.ts";
 import { streamOf } from "../store/turn.ts";
-import { callIdOf } from "./calls.ts";
+import { callIdOf, type JournalTurn, pendingCallOf } from "./calls.ts";
 import type { StepResult } from "./commands.ts";
 import type { History } from "./history.ts";
 import { isEqual } from "./inbox.ts";
-import type { FindCycle, Withdraw } from "./requests.ts";
+import type { Call, FindCycle, Start, Withdraw } from "./requests.ts";
 import { decodeValue } from "./values.ts";
-import { type Address, tellEnd, type Watcher, watcherId } from "./watchers.ts";
+import { tellEnd, type Watcher, watcherId } from "./watchers.ts";
 
-/** Whether this call has started the workflow. */
-export function isOwner({ parent }: History, caller: Watcher): boolean {
-  return parent !== undefined && watcherId(parent) === watcherId(caller);
+/** Has the caller told of the end, and starts the workflow unless it has begun. */
+export function acceptCall(turn: JournalTurn, { caller, start }: Call): void {
+  const { ctx, self, history, journal } = turn;
+  // Its withdrawal has overtaken it.
+  if (isOwner(history, caller)) return;
+  if (hasOtherInput(history, start.input)) {
+    return refuse(turn, caller, "that key was called with other input before; use a new key");
+  }
+  if (!history.isOver && caller.timeout !== undefined) {
+    const reason = `The call of /${streamOf(self.kind, self.key)} has timed out after ${caller.timeout} ms`;
+    const timeout: Withdraw = { type: "withdraw", caller, reason };
+    const leftMs = start.sentAt! + caller.timeout - ctx.now;
+    if (leftMs <= 0) return withdraw(turn, timeout, start);
+    ctx.runLater(leftMs, timeout, { name: callIdOf(caller.note!) });
+  }
+  if (!history.isOver && history.calls !== undefined) askCallers(ctx, [caller], { origin: self, caller });
+  journal.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
 }
 
-/** Whether another call has started the workflow with other input, so that its result would be the wrong answer. */
-export function hasOtherInput(history: History, input: string | undefined): boolean {
-  const first = history.round === 0 ? history.input : history.firstInput;
-  return history.parent?.isCall === true && first !== input && !isEqual(decodeValue(first), decodeValue(input));
+/** Ends a call early. A child that has not begun does so as cancelled, so that a late call cannot start it. */
+export function withdraw(
+  turn: JournalTurn,
+  { caller, reason, terminates }: Withdraw,
+  start?: Omit<Start, "type">,
+): void {
+  const { ctx, self, history, journal, persist } = turn;
+  if (history.isOver) return release(ctx, self.kind, caller, history.end!);
+  if (!history.isStarted) {
+    persist({ type: "cancelledEarly", reason });
+    journal.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
+  } else if (!isOwner(history, caller)) dismiss(turn, caller, { refusal: { text: reason } });
+  else if (terminates) {
+    journal.terminate({ type: "terminate", reason }, ctx);
+    // Its run learns of that, and aborts the steps.
+    journal.resume({ type: "resume" }, ctx);
+  } else if (history.cancel === undefined) journal.cancel({ type: "cancel", reason }, ctx);
 }
 
-/** The outcome of a call of this workflow that cannot be made. */
-export function refusedCall({ kind, key }: Address, why: string): StepResult {
-  return { refusal: { text: `Cannot call /${streamOf(kind, key)}: ${why}` } };
-}
-
-/** Has the call withdrawn when its timeout, if it has one, has passed. */
-export function startTimeout(ctx: TurnContext, kind: string, caller: Watcher, sentAt: number): void {
-  if (caller.timeout === undefined) return;
-  const reason = `The call of /${streamOf(kind, ctx.key)} has timed out after ${caller.timeout} ms`;
-  const withdraw: Withdraw = { type: "withdraw", caller, reason };
-  ctx.runLater(sentAt + caller.timeout - ctx.now, withdraw, { name: callIdOf(caller.note!) });
+/**
+ * A step in the search for a cycle. The call that closes one always meets a workflow that is running and has calls of
+ * its own. That one asks its new caller, who asks its callers, and so on. If the question returns, the call is refused.
+ */
+export function findCycle(turn: JournalTurn, search: FindCycle): void {
+  const { ctx, self, history, persist } = turn;
+  const { origin, caller, note } = search;
+  const id = callIdOf(caller.note!);
+  if (pendingCallOf(history, note) === undefined || history.searches?.[id]) return;
+  if (origin.kind === self.kind && origin.key === self.key) {
+    return refuse(turn, caller, "it is, or waits for, the workflow that calls it; use another key");
+  }
+  const callers = Object.values(history.watchers ?? {}).filter(({ isCall }) => isCall);
+  // Where children are shared, the number of paths grows exponentially.
+  if (callers.length > 1) persist({ type: "searched", id });
+  askCallers(ctx, callers, search);
 }
 
 /** Tells a watcher the outcome, and stops its timeout. */
@@ -43,11 +75,7 @@ export function release(ctx: TurnContext, kind: string, watcher: Watcher, outcom
   tellEnd(ctx, kind, watcher, outcome);
 }
 
-/**
- * Passes a search for a cycle on to these callers. The call that closes a cycle always meets a workflow that is running
- * and has calls of its own. That one asks its new caller, who asks its callers, and so on, until the question returns.
- */
-export function askCallers(
+function askCallers(
   ctx: TurnContext,
   callers: readonly Watcher[],
   { origin, caller }: Pick<FindCycle, "origin" | "caller">,
@@ -55,4 +83,26 @@ export function askCallers(
   for (const { kind, key, note } of callers) {
     ctx.tell<FindCycle>({ name: kind }, key, { type: "findCycle", origin, caller, note: note! });
   }
+}
+
+function refuse(turn: JournalTurn, caller: Watcher, why: string): void {
+  dismiss(turn, caller, { refusal: { text: `Cannot call /${streamOf(turn.self.kind, turn.self.key)}: ${why}` } });
+}
+
+/** Gives a caller an outcome that is not that of the workflow. */
+function dismiss({ ctx, self, history, persist }: JournalTurn, caller: Watcher, outcome: StepResult): void {
+  const id = watcherId(caller);
+  const watcher = history.watchers?.[id];
+  if (watcher !== undefined) persist({ type: "unwatched", id });
+  release(ctx, self.kind, watcher ?? caller, outcome);
+}
+
+function isOwner({ parent }: History, caller: Watcher): boolean {
+  return parent !== undefined && watcherId(parent) === watcherId(caller);
+}
+
+/** Whether another call has started the workflow with other input, so that its result would be the wrong answer. */
+function hasOtherInput(history: History, input: string | undefined): boolean {
+  const first = history.round === 0 ? history.input : history.firstInput;
+  return history.parent?.isCall === true && first !== input && !isEqual(decodeValue(first), decodeValue(input));
 }

@@ -4,14 +4,16 @@
  * @module
  */
 
+import type { EventOf } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, type Outgoing, type Settlement } from "./commands.ts";
 import type { History } from "./history.ts";
-import { beforeNextMessage } from "./inbox.ts";
-import { findOpen, type Open } from "./open.ts";
+import { beforeNextMessage, overdue } from "./inbox.ts";
+import type { Journal } from "./journal.ts";
+import { findOpen, isOpen, type Open } from "./open.ts";
 import type * as Request from "./requests.ts";
-import { cancelByTell, type Watcher } from "./watchers.ts";
+import { type Address, cancelByTell, type Watcher } from "./watchers.ts";
 
 /**
  * The outcome of a call that the code has not got yet. It becomes an entry with the code's reaction: as an entry of its
@@ -29,34 +31,40 @@ export interface Withdrawn {
   readonly reason: string;
 }
 
-/** Sends the commands among these new entries. Returns the outcomes of those that are complete with that. */
-export function sendCommands(
-  ctx: TurnContext,
-  kind: string,
-  history: History,
-  entries: readonly Entry[],
-): Settlement[] {
-  const outcomes: Settlement[] = [];
-  for (const entry of entries) {
-    if (!("asked" in entry && "to" in entry.asked)) continue;
-    const command = entry.asked;
-    // One that was cancelled at once has its outcome already.
-    if (findOpen(history.open, command.name) === undefined) continue;
-    send(ctx, kind, history, command);
-    if (command.kind !== "call") outcomes.push({ name: command.name });
-  }
-  return outcomes;
+/** A turn of a journal, for the parts of its work that have their own files. */
+export interface JournalTurn {
+  readonly ctx: TurnContext;
+  readonly self: Address;
+  readonly history: History;
+  readonly journal: Journal;
+  persist(event: EventOf<History>): void;
 }
 
-function send(ctx: TurnContext, kind: string, history: History, command: Outgoing): void {
+/** Whether the entry is a command for another workflow or an actor. */
+export function isOutgoing(entry: Entry): entry is { readonly asked: Outgoing } {
+  return "asked" in entry && "to" in entry.asked;
+}
+
+/** Sends the commands among these new entries. All but the calls are complete with that. */
+export function sendCommands(turn: JournalTurn, entries: readonly Entry[]): void {
+  const outcomes: Settlement[] = [];
+  for (const { asked } of entries.filter(isOutgoing)) {
+    // One that was cancelled at once has its outcome already.
+    if (!isOpen(turn.history.open, asked.name)) continue;
+    send(turn, asked);
+    if (asked.kind !== "call") outcomes.push({ name: asked.name });
+  }
+  if (outcomes.length > 0) turn.persist({ type: "settled", outcomes, now: Math.floor(turn.ctx.now) });
+}
+
+function send({ ctx, self, history }: JournalTurn, command: Outgoing): void {
   const { to, text, timeout } = command;
   const target = { name: to.kind };
-  const self = { kind, key: ctx.key };
   const start = { input: text, sentAt: ctx.now, parentTrace: history.trace };
   switch (command.kind) {
     case "call": {
-      const ancestors = [self, ...history.ancestors?.filter((ancestor) => ancestor.kind !== kind) ?? []];
-      const caller = { ...callerOf(ctx, kind, command), timeout };
+      const ancestors = [self, ...history.ancestors?.filter(({ kind }) => kind !== self.kind) ?? []];
+      const caller = { ...callerOf(self, command), timeout };
       return ctx.tell<Request.Call>(target, to.key, { type: "call", caller, start: { ...start, ancestors } });
     }
     case "start":
@@ -68,23 +76,29 @@ function send(ctx: TurnContext, kind: string, history: History, command: Outgoin
   }
 }
 
-/** Cancels, or terminates, the children of those of these commands that are calls without an outcome. */
-export function withdrawCalls(
-  ctx: TurnContext,
-  kind: string,
-  commands: readonly (Open | undefined)[],
-  how: Pick<Request.Withdraw, "reason" | "terminates">,
-): void {
-  for (const open of commands) {
-    if (open?.to === undefined || open.hasArrived) continue;
-    const caller = callerOf(ctx, kind, open);
-    ctx.tell<Request.Withdraw>({ name: open.to.kind }, open.to.key, { type: "withdraw", caller, ...how });
+/** Cancels the children of the named calls, or terminates them if the workflow is over. */
+export function withdrawCalls({ ctx, self, history }: JournalTurn, { names, reason }: Withdrawn): void {
+  for (const name of names) {
+    const call = findOpen(history.open, name);
+    if (call?.to === undefined || call.hasArrived) continue;
+    const how = { caller: callerOf(self, call), reason, terminates: history.isOver || undefined };
+    ctx.tell<Request.Withdraw>({ name: call.to.kind }, call.to.key, { type: "withdraw", ...how });
+  }
+}
+
+/** Deals with pending calls when the code has ended. `isNew` says that it, or the workflow, has ended in this turn. */
+export function closeCalls(turn: JournalTurn, isNew: boolean): void {
+  const { ctx, history, persist } = turn;
+  if (isNew) withdrawCalls(turn, { names: history.open.map(({ name }) => name), reason: history.end!.refusal!.text });
+  // No advance will take these any more.
+  while (history.arrivals?.length) {
+    persist({ type: "settled", outcomes: nextArrivals(history, Infinity), now: Math.floor(ctx.now) });
   }
 }
 
 /** Names start over with `again`, so the note of a call has its id too. */
-function callerOf(ctx: TurnContext, kind: string, { id, name }: Pick<Open, "id" | "name">): Watcher {
-  return { kind, key: ctx.key, note: `${id} ${name}`, isCall: true };
+function callerOf(self: Address, { id, name }: Pick<Open, "id" | "name">): Watcher {
+  return { ...self, note: `${id} ${name}`, isCall: true };
 }
 
 /** The id of the call with this note. */
@@ -115,4 +129,12 @@ export function nextArrivals({ arrivals = [], inbox }: History, until: number): 
     length += ENTRY_LENGTH + lengthOf(outcome);
   }
   return outcomes.slice(0, beforeNextMessage(outcomes.map(({ name }) => name), inbox).length);
+}
+
+/** The name of the last wait or call that has ended without the code knowing it. */
+export function lastEnded({ open, arrivals }: History, now: number): string | undefined {
+  const expired = overdue(open, now).at(-1);
+  const arrival = arrivals?.at(-1);
+  const isLater = arrival !== undefined && (expired === undefined || arrival.at >= findOpen(open, expired)!.dueAt!);
+  return isLater ? arrival.outcome.name : expired;
 }

@@ -9,14 +9,24 @@ import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
-import { askCallers, hasOtherInput, isOwner, refusedCall, release, startTimeout } from "./callers.ts";
-import { callIdOf, nextArrivals, pendingCall, pendingCallOf, sendCommands, withdrawCalls } from "./calls.ts";
-import { type Entry, lengthOfEntry, type Settlement, type StepResult, type TicketReply } from "./commands.ts";
+import { acceptCall, findCycle, release, withdraw } from "./callers.ts";
+import {
+  closeCalls,
+  isOutgoing,
+  type JournalTurn,
+  lastEnded,
+  nextArrivals,
+  pendingCall,
+  pendingCallOf,
+  sendCommands,
+  withdrawCalls,
+} from "./calls.ts";
+import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
 import { History, isClosed, type StepFailure, type Summary, summaryOf, taskKey } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
-import { findOpen, hasWork, isOpen, withWaits } from "./open.ts";
+import { hasWork, isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
@@ -24,7 +34,7 @@ import { runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
-import { tellEnd, type Watcher, watcherId, type WorkflowEnded } from "./watchers.ts";
+import { tellEnd, type WorkflowEnded } from "./watchers.ts";
 
 /** The journal's interface to the process that runs the workflow. */
 export interface JournalHost {
@@ -207,46 +217,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   // -------------------------------------------------------------------------------------- from parents and children
 
-  call({ caller, start }: Request.Call, ctx: TurnContext): void {
-    const history = this.#history;
-    const self = { kind: this.#host.name, key: ctx.key };
-    // Its withdrawal has overtaken it.
-    if (isOwner(history, caller)) return;
-    if (hasOtherInput(history, start.input)) {
-      const refused = refusedCall(self, "that key was called with other input before; use a new key");
-      return tellEnd(ctx, self.kind, caller, refused);
-    }
-    if (!history.isOver) startTimeout(ctx, self.kind, caller, start.sentAt!);
-    if (!history.isOver && history.calls !== undefined) askCallers(ctx, [caller], { origin: self, caller });
-    this.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
+  call(request: Request.Call, ctx: TurnContext): void {
+    acceptCall(this.#turn(ctx), request);
   }
 
-  withdraw({ caller, reason, terminates }: Request.Withdraw, ctx: TurnContext): void {
-    const history = this.#history;
-    if (!history.isStarted || history.isOver) {
-      this.watch({ type: "watch", watcher: caller, start: { parent: caller } }, ctx);
-    }
-    if (history.isOver) return;
-    if (!isOwner(history, caller)) this.#dismiss(caller, { refusal: { text: reason } }, ctx);
-    else if (terminates) {
-      this.terminate({ type: "terminate", reason }, ctx);
-      this.#happened(ctx);
-    } else if (history.cancel === undefined) this.cancel({ type: "cancel", reason }, ctx);
+  withdraw(request: Request.Withdraw, ctx: TurnContext): void {
+    withdraw(this.#turn(ctx), request);
   }
 
-  findCycle(search: Request.FindCycle, ctx: TurnContext): void {
-    const { origin, caller, note } = search;
-    const { watchers = {}, searches } = this.#history;
-    const id = callIdOf(caller.note!);
-    if (pendingCallOf(this.#history, note) === undefined || searches?.[id]) return;
-    if (origin.kind === this.#host.name && origin.key === ctx.key) {
-      const why = "it is, or waits for, the workflow that calls it; use another key";
-      return this.#dismiss(caller, refusedCall(origin, why), ctx);
-    }
-    const callers = Object.values(watchers).filter(({ isCall }) => isCall);
-    // Where children are shared, the number of paths grows exponentially.
-    if (callers.length > 1) this.persist({ type: "searched", id });
-    askCallers(ctx, callers, search);
+  findCycle(request: Request.FindCycle, ctx: TurnContext): void {
+    findCycle(this.#turn(ctx), request);
   }
 
   workflowEnded({ note, outcome, at }: WorkflowEnded, ctx: TurnContext): void {
@@ -256,16 +236,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   skipCall({ name, value }: Request.SkipCall, ctx: TurnContext): boolean {
     if (pendingCall(this.#history, name) === undefined) return false;
-    this.#endCall({ name, value }, ctx.now, ctx);
+    this.#endCall({ name, value, isSkipped: true }, ctx.now, ctx);
     return true;
-  }
-
-  /** Gives a caller an outcome while the workflow goes on. */
-  #dismiss(caller: Watcher, outcome: StepResult, ctx: TurnContext): void {
-    const id = watcherId(caller);
-    const watcher = this.#history.watchers?.[id];
-    if (watcher !== undefined) this.persist({ type: "unwatched", id });
-    release(ctx, this.#host.name, watcher ?? caller, outcome);
   }
 
   #endCall(outcome: Settlement, at: number, ctx: TurnContext): void {
@@ -336,12 +308,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
       }
       this.#extendFor(entries);
       persistImmutable(this, "advanced", { entries, end: kind === "ended" ? result : undefined, now: ctx.now });
-      const sent = sendCommands(ctx, this.#host.name, this.#history, entries);
-      if (sent.length > 0) this.persist({ type: "settled", outcomes: sent, now: Math.floor(ctx.now) });
-      if (withdrawn !== undefined && kind !== "ended") {
-        const calls = withdrawn.names.map((name) => findOpen(this.#history.open, name));
-        withdrawCalls(ctx, this.#host.name, calls, { reason: withdrawn.reason });
-      }
+      if (entries.some(isOutgoing)) sendCommands(this.#turn(ctx), entries);
+      // The end of the code withdraws all calls.
+      if (withdrawn !== undefined && kind !== "ended") withdrawCalls(this.#turn(ctx), withdrawn);
       if (kind === "returned") this.persist({ type: "returned", result: result! });
       if (isClosed(this.#history)) return;
       this.#pause(paused);
@@ -412,6 +381,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return this.state as unknown as History;
   }
 
+  #turn(ctx: TurnContext): JournalTurn {
+    const persist: JournalTurn["persist"] = (event) => this.persist(event);
+    return { ctx, self: { kind: this.#host.name, key: ctx.key }, history: this.#history, journal: this, persist };
+  }
+
   #happened(ctx: TurnContext): void {
     this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
   }
@@ -425,15 +399,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   /** Puts a message into the inbox, or refuses it. */
   #accept({ message, ticket }: Envelope, isEarly: boolean | undefined, ctx: TurnContext): void {
-    const { isStarted, inbox, open } = this.#history;
+    const { isStarted, inbox } = this.#history;
     if (!isStarted && !isEarly) throw new Rejection(NOT_TAKEN.notBegun);
     if (isClosed(this.#history)) throw new Rejection(NOT_TAKEN.ended);
     if (inbox.length >= INBOX_MAX) throw new Rejection(NOT_TAKEN.full);
     if (!isStarted) ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
-    const expired = overdue(open, ctx.now).at(-1);
-    const arrival = this.#history.arrivals?.at(-1);
-    const isLater = arrival !== undefined && (expired === undefined || arrival.at >= findOpen(open, expired)!.dueAt!);
-    const behind = isLater ? arrival.outcome.name : expired;
+    const behind = lastEnded(this.#history, ctx.now);
     const isBare = isStarted && ticket === undefined && behind === undefined;
     this.#change(ctx, () => {
       this.persist(isBare ? { type: "arrived", message } : { type: "enqueued", message, ticket, behind });
@@ -515,18 +486,6 @@ export class Journal extends DurableActor<JournalMessage, History> {
     });
   }
 
-  /** Deals with the calls that are pending when the code has ended. The flags tell how it was before the turn. */
-  #endCalls(wasOver: boolean, hadEnded: boolean, ctx: TurnContext): void {
-    const { open, end, isOver } = this.#history;
-    if (isOver ? !wasOver : !hadEnded) {
-      withdrawCalls(ctx, this.#host.name, open, { reason: end!.refusal!.text, terminates: isOver || undefined });
-    }
-    // No advance will take these any more.
-    while (this.#history.arrivals?.length) {
-      this.persist({ type: "settled", outcomes: nextArrivals(this.#history, Infinity), now: Math.floor(ctx.now) });
-    }
-  }
-
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
@@ -535,7 +494,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
-    if (history.calls !== undefined && history.end !== undefined) this.#endCalls(isOver, end !== undefined, ctx);
+    if (history.calls !== undefined && history.end !== undefined) {
+      closeCalls(this.#turn(ctx), history.isOver ? !isOver : end === undefined);
+    }
     const dueAt = wakeAt(history);
     if (dueAt !== wokenAt) {
       if (dueAt === Infinity) ctx.cancelLater("wake");
