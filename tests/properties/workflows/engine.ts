@@ -5,7 +5,7 @@
 
 import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import { DurableActor, Entities, entity, MemoryStore, workflow } from "../../../src/durable/mod.ts";
-import type { StepContext, WorkflowCode, WorkflowStatus } from "../../../src/durable/mod.ts";
+import type { StepContext, WorkflowCode, WorkflowContext, WorkflowStatus } from "../../../src/durable/mod.ts";
 import { KillableProcess } from "../../../src/testing/killable_process.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import type { Effect } from "./plain.ts";
@@ -36,6 +36,7 @@ interface Balances extends Message<Record<string, number>> {
 }
 
 const Programs = workflow<void, string, Note>("program");
+const Children = workflow<Call, string>("child");
 const Ledgers = entity<Book | Balances>("ledger");
 
 class Ledger extends DurableActor<Book | Balances, { balances: Record<string, number> }> {
@@ -144,6 +145,7 @@ export class EngineRun {
     this.#entities = await Entities.open(system, { store: process.store });
     this.#entities.host(Ledgers, () => new Ledger({ balances: {} }));
     this.#entities.host(Programs, this.#codeIn(process), { maxSteps: this.#scenario.maxSteps });
+    this.#entities.host(Children, (call, ctx) => this.#step(call, ctx, process));
     for (const request of this.#requests) this.#request(request);
   }
 
@@ -159,21 +161,32 @@ export class EngineRun {
   }
 
   #codeIn(process: KillableProcess): WorkflowCode<void, string, Note> {
-    return async (_, { step, sleep, sleepUntil, receive }) => {
+    return async (_, ctx) => {
+      const { sleep, sleepUntil, receive } = ctx;
       const value = await run(this.#scenario.program, {
         sleep,
         sleepUntil,
         receive: (topics, timeout = Infinity) =>
           receive(topics.length === 1 ? topics[0]! : topics as never, { timeout }),
-        step: (call) =>
-          step<string, number>(call.name, (ctx) => this.#serve(call, ctx, process), {
-            timeout: Infinity,
-            tries: call.step.outcome === "lost" ? 1 : Infinity,
-            ...call.step.hasUndo && { undo: (result, ctx) => this.#undo(call, result, ctx, process) },
-          }),
+        step: (call) => this.#step(call, ctx, process),
       });
       return JSON.stringify(value);
     };
+  }
+
+  #step(call: Call, ctx: Pick<WorkflowContext<never>, "step" | "call">, process: KillableProcess): Promise<string> {
+    const { depth, books, outcome, hasUndo } = call.step;
+    const undo = hasUndo && { undo: (result: unknown, ctx: StepContext) => this.#undo(call, result, ctx, process) };
+    // A child has permits of its own, and does not hold its parent.
+    if (depth > 0 && this.#scenario.maxSteps === 100 && books !== "stamped") {
+      const inner = { ...call, step: { ...call.step, depth: depth - 1 } };
+      return ctx.call(Children, `${depth} ${call.id}`, inner, { ...undo });
+    }
+    return ctx.step<string, number>(call.name, (ctx) => this.#serve(call, ctx, process), {
+      timeout: Infinity,
+      tries: outcome === "lost" ? 1 : Infinity,
+      ...undo,
+    });
   }
 
   /** A try of a step. The service has its effect at the first call, and answers all calls at the same time. */

@@ -22,6 +22,8 @@ export interface Step {
   readonly hasUndo: boolean;
   /** Whether it also writes to a durable actor. A `stamped` message differs in each try. */
   readonly books: "no" | "yes" | "stamped";
+  /** Through how many calls of children the workflow reaches it. A called child behaves like a step. */
+  readonly depth: number;
 }
 
 export type Refusal = "refused" | "refused with cause" | "refused by subclass";
@@ -232,6 +234,7 @@ const step: fc.Arbitrary<Program> = record({
   outcome: oneOf("ok", "ok", "ok", "ok", "ok", "ok", "ok", "ok", "flaky", "flaky", "lost", ...REFUSALS),
   hasUndo: oneOf(false, true, true),
   books: oneOf("no", "no", "no", "no", "no", "yes", "yes", "yes", "stamped"),
+  depth: oneOf(0, 0, 0, 1, 1, 2),
 });
 const sleep: fc.Arbitrary<Program> = record({ is: oneOf("sleep", "sleep", "sleepUntil"), minutes });
 const receive: fc.Arbitrary<Program> = record({

@@ -301,6 +301,18 @@ test("a child that has ended before a deadline wins the race, however late its p
   }
 });
 
+test("a fork keeps the result of a child whose key came from the original's", async () => {
+  await live(async (n, { key, call, step }) => {
+    if (n === 2) return key;
+    return [await call(Jobs, `${key}-1`, 2), await step("then", () => key), await call(Jobs, `${key}-2`, 2)];
+  }, async (job, _, entities) => {
+    await job.start(1);
+    await job.result();
+    await job.fork("b", { from: "then" });
+    assertEquals(await at(entities, "b").result(), ["a-1", "b", "b-2"]);
+  });
+});
+
 test("tells wait for room in a full inbox", async () => {
   await live(async (n, { start, tell, sleep, receive }) => {
     if (n === 2) return void await Promise.all(Array.from({ length: 1_002 }, () => tell(Jobs, "a", NOTE)));
