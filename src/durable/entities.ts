@@ -15,6 +15,7 @@ import { type ActorSystem, runtimeOf } from "../system.ts";
 import type { AnyDurable, DurableHandlers } from "./actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
 import { BuiltIns } from "./built_ins.ts";
+import { RowBudget } from "./collection/row_budget.ts";
 import { type AtOptions, type EntityRef, KeyedRef } from "./entity_ref.ts";
 import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome, HomeContext } from "./host/home.ts";
@@ -25,7 +26,7 @@ import { ProjectionStart } from "./host/projection_start.ts";
 import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { checkKey, type Entity, isWorkflow, type Kind } from "./kind.ts";
-import { PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
+import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { troublesOf } from "./repair/deliveries.ts";
 import { inspect } from "./repair/inspect.ts";
 import type { Inspector, Trouble } from "./repair/inspector.ts";
@@ -61,6 +62,13 @@ export interface EntitiesOptions {
    * @default {true}
    */
   readonly takeOver?: boolean | undefined;
+  /**
+   * About how many bytes the cached rows of all collections may take. Text beyond Latin-1 takes up to twice as many.
+   * Rows that are being read or stored come on top.
+   *
+   * @default {67_108_864}
+   */
+  readonly cacheSize?: number | undefined;
 }
 
 /** Options of {@linkcode Entities.close}. */
@@ -184,7 +192,8 @@ export class Entities implements AsyncDisposable {
    * @throws {TypeError} When a store for one process is given with a node.
    */
   static async open(system: ActorSystem, options: EntitiesOptions = {}): Promise<Entities> {
-    const { store } = options;
+    const { store, cacheSize = CACHE_LENGTH } = options;
+    const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
     const entities = new Entities(system, options.node !== undefined);
     entities.#builtIns = new BuiltIns((name) => entities.#hosted.has(name), (kind) => {
       if (entities.#closing !== undefined) return;
@@ -199,6 +208,7 @@ export class Entities implements AsyncDisposable {
       probe: entities.#probe,
       messageVersion: (kind) => entities.#messageVersion(kind),
       recoveries: entities.#recoveries,
+      rowBudget,
       builtIns: entities.#builtIns,
     };
     entities.#home = await homeOf(context, options);

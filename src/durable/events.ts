@@ -13,8 +13,10 @@
  *   nobody hosts. It came from a timer, `ctx.tell`, or `doSend` or `trySend`. If `isRetried` is `false`, it is gone;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
- *   compaction is left out, and a field that seems renamed keeps its old name; otherwise the actor is held until
- *   compatible code is deployed;
+ *   compaction is left out, and a field or collection that seems renamed keeps its old name; otherwise the actor is
+ *   held until compatible code is deployed;
+ * - `"slow"`: an actor has a large state, or a handler that loads row after row; `advice` says what to do. It is
+ *   emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
@@ -58,6 +60,13 @@ export type DurableEvent =
     readonly key: string;
     readonly what: string;
     readonly error: unknown;
+  }
+  | {
+    readonly kind: "slow";
+    readonly entity: string;
+    readonly key: string;
+    readonly cause: "large-state" | "many-loads";
+    readonly advice: string;
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }
   | { readonly kind: "projection-incomplete"; readonly name: string; readonly entity: string; readonly actors: number }

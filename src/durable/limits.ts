@@ -32,6 +32,45 @@ export const ROWS_PER_TURN_MAX = 100_000;
 /** Characters of keys and values that one turn may write, and that it may read. All of them are in memory at once. */
 export const ROWS_LENGTH_MAX = 33_554_432;
 
+/** Times that one turn may load rows, and rows that its discarded runs may read in all. Each takes about a second. */
+export const LOADS_MAX = 1_000;
+
+/** See {@linkcode LOADS_MAX}. */
+export const REREAD_ROWS_MAX = 2_000_000;
+
+/** Loads of one turn from which its handler counts as reading row after row. It is reported, and gets rows ahead. */
+export const LOADS_ADVISED = 10;
+
+/** Runs of a handler that get no further than the one before, after which it counts as reading random keys. */
+export const UNSETTLED_RUNS_MAX = 20;
+
+/** How often a run is stopped for a missing row. A handler that catches more of that gets empty results instead. */
+export const STOPS_MAX = 1_000;
+
+/** Rows beyond a range that are loaded with it, for an actor that works through a collection a row per message. */
+export const READ_AHEAD_ROWS = 16;
+
+/** Characters that a turn may load beyond those that its handler has read. */
+export const READ_AHEAD_LENGTH_MAX = 4_194_304;
+
+/** Turns that load rows at a time. */
+export const LOADINGS_MAX = 256;
+
+/** Characters that each of them may load, and how many may go beyond that at a time. So their memory is bounded. */
+export const SMALL_LOAD_LENGTH = 65_536;
+
+/** See {@linkcode SMALL_LOAD_LENGTH}. */
+export const LARGE_LOADINGS_MAX = 4;
+
+/** The default for the characters of all cached rows, with their overhead. */
+export const CACHE_LENGTH = 67_108_864;
+
+/** Characters of the cached rows of one actor, so that a large one does not displace all others. */
+export const ACTOR_CACHE_LENGTH_MAX = 4_194_304;
+
+/** Characters from which a state is reported as slow: a turn then spends more time on it than on its commit. */
+export const LARGE_STATE_LENGTH = 262_144;
+
 /** Events that one turn may store. Their ids are made of the position of the turn and of their number within it. */
 export const EVENTS_PER_TURN_MAX = 1_000;
 
@@ -71,6 +110,9 @@ export const ROWS_PER_MACROTASK = 50;
 /** Events after which a snapshot is worth its row, where the state is small. */
 export const EVENTS_PER_SNAPSHOT_MIN = 100;
 
+/** Events after which a snapshot is due however large the state is, so that a load replays no more. */
+export const EVENTS_PER_SNAPSHOT_MAX = 10_000;
+
 /**
  * Characters up to which a state with events counts as small. It then costs so little to encode that it is audited
  * after every load, and gets a snapshot whenever an event adds a field.
@@ -82,12 +124,6 @@ export const AUDITED_LENGTH_MAX = 65_536;
 
 /** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
 export const SCANNED_LENGTH_MAX = 1_024;
-
-/**
- * Events between snapshots after a rollback. A snapshot would lose what earlier events did to the fields that only the
- * withdrawn release knows, so it is put off for as long as loading stays quick.
- */
-export const EVENTS_PER_SNAPSHOT_ROLLED_BACK = 10_000;
 
 /** Actors that `host` makes to learn which initial values vary. All show the same side of a coin once in 30,000. */
 export const SAMPLES = 16;

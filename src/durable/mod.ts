@@ -39,6 +39,8 @@ export {
   type TellOptions,
   type TimerOptions,
 } from "./actor/durable_actor.ts";
+export { Collection, type KeyPrefix, type RangeOptions } from "./collection/collection.ts";
+export type { CollectionKey } from "./store/row_keys.ts";
 export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
 export type { AtOptions, EntityRef } from "./entity_ref.ts";
 export {

@@ -7,6 +7,7 @@ import { CinemaError } from "../errors.ts";
 import { Events } from "../events.ts";
 import { textOf } from "../internal/error_text.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
+import { lineOf } from "../internal/short_text.ts";
 import { type ActorSystem, runtimeOf } from "../system.ts";
 import { KeyedRef } from "./entity_ref.ts";
 import type { DurableEvent } from "./events.ts";
@@ -52,6 +53,7 @@ export class Reporter {
     const { isObserved } = this.events;
     this.#stores.emit(event);
     if (isObserved) this.events.emit(event);
+    else if (event.kind === "slow") console.warn(`${lineOf(`/${event.entity}/${event.key}`, 200)}: ${event.advice}`);
     const failure = failureOf(event);
     if (failure === undefined) return;
     const { stream, text, cause } = failure;
@@ -113,6 +115,7 @@ function failureOf(event: DurableEvent): Failure | undefined {
     case "not-stored":
     case "shard-lost":
     case "committed":
+    case "slow":
     case "repaired":
     case "shard-taken":
     case "shard-given-up":

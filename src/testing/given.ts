@@ -21,6 +21,9 @@ import { InitialState } from "../durable/actor/initial_state.ts";
 import { copyForSender, decode, encode } from "../durable/actor/storable.ts";
 import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
+import { declaredBy } from "../durable/collection/collection.ts";
+import { KnownRows } from "../durable/collection/known_rows.ts";
+import { RowRun } from "../durable/collection/row_run.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
 
@@ -88,7 +91,8 @@ export interface GivenActor<in out M extends AnyMessage, S extends object> {
 }
 
 /**
- * Applies past events to a durable actor, so that it can be tested without a system or a store.
+ * Applies past events to a durable actor, so that it can be tested without a system or a store. From then on the test
+ * can fill and read the actor's collections directly.
  *
  * @throws {TypeError} When its state has no method for one of the events.
  *
@@ -136,13 +140,25 @@ export function given<M extends AnyMessage, S extends object>(
     applyEvent(stateOf(durable), type, decode(encode(fields, `the event "${type}"`)));
   }
   callHook(durable, "started");
+  const declared = declaredBy(durable) ?? { names: [], run: undefined };
+  const cache = new Map(declared.names.map((name) => [name, new KnownRows(0)]));
+  const newRun = (): RowRun => declared.run = new RowRun(cache, { version: 0, migrateRow: (_, { text }) => text });
+  // What the test does between two messages is a turn of its own.
+  let between = newRun();
   return {
-    when: (message, options) => handle({ actor: durable, initial }, message, options ?? {}) as never,
+    when(message, options) {
+      between.finish();
+      try {
+        return handle({ actor: durable, initial, rows: newRun() }, message, options ?? {}) as never;
+      } finally {
+        between = newRun();
+      }
+    },
   };
 }
 
 function handle(
-  { actor, initial }: { readonly actor: AnyDurable; readonly initial: InitialState },
+  { actor, initial, rows }: { readonly actor: AnyDurable; readonly initial: InitialState; readonly rows: RowRun },
   message: AnyMessage,
   { key = "key", now = 0 }: WhenOptions,
 ): Handled<object, unknown> {
@@ -160,6 +176,8 @@ function handle(
     const after = events.length === 0 && before !== undefined ? encodeState(state, "the state") : encodeSnapshot(state);
     if (events.length > 0 && before !== undefined) new EventAudit(before, events).check(textOfState(state), initial);
     const { tells = [], timers = new Map(), isDeleted = false } = context.turn ?? {};
+    if (isDeleted) rows.finishDeleted();
+    else rows.finish();
     return {
       reply,
       events: events.map(({ name, text }) => ({ type: name, ...JSON.parse(text) })) as never,
@@ -177,6 +195,7 @@ function handle(
       isDeleted,
     };
   } catch (error) {
+    rows.rollBack();
     if (before !== undefined && !isUnchanged(state, before)) {
       restoreState(actor, initial.decode(before));
       callHook(actor, "started");

@@ -76,7 +76,7 @@ export interface DurableContext<in M extends AnyMessage> {
    * message or the state, so that it stays the same if the turn runs again.
    */
   start<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, input: NoInfer<I>): void;
-  /** Deletes the actor's state and timers at the end of the turn. The next message starts from the initial state. */
+  /** Deletes the actor's state, collections and timers at the end of the turn. The next message starts anew. */
   delete(): void;
 }
 
@@ -140,9 +140,9 @@ export type AnyDurable = DurableActor<never, object>;
  *   and calls its method, now and whenever the actor is started again. Nothing else may change such a state. Methods
  *   that return something only read it.
  *
- * All other fields are lost when the actor is unloaded. An optional `started()` method can derive them from the state
- * after each load. Handlers are synchronous, see {@linkcode DurableHandlers}.
- * Make methods that are not handlers `#private`.
+ * Data that keeps growing belongs in a {@linkcode Collection}. All other fields are lost when the actor is unloaded. An
+ * optional `started()` method can derive them from the state after each load. Handlers are synchronous, see {@linkcode
+ * DurableHandlers}. Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
  * @typeParam S The state: fields that JSON can carry.

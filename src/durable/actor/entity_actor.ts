@@ -13,24 +13,27 @@ import type { Semaphore } from "../../internal/semaphore.ts";
 import { LateReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";
 import { type MessageError, UnhandledMessageError } from "../../message_errors.ts";
+import { ActorRows, type RowHost } from "../collection/actor_rows.ts";
+import type { RowRun } from "../collection/row_run.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
 import type { EarlierTells } from "../host/earlier_tells.ts";
 import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
-import { DEFERRED_MAX } from "../limits.ts";
+import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../limits.ts";
 import type { ShardStore } from "../store/store.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
+import { adviseOfLargeState, adviseOfLoads, type Adviser, reportRenamed } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
 import { Delivery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
 import type { Hook } from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { type ActorOwner, LoadedActor } from "./loaded_actor.ts";
-import { HeldBy, recover } from "./recovery.ts";
+import { HeldBy, recover, type Recovered } from "./recovery.ts";
 import { Timers } from "./timers.ts";
 import { TurnContext, type TurnHost } from "./turn_context.ts";
 
 /** What the actors of a shard share. */
-export interface EntityHost extends TurnHost {
+export interface EntityHost extends TurnHost, RowHost, Adviser {
   readonly store: ShardStore;
   readonly gate: Gate;
   readonly clock: Clock;
@@ -52,8 +55,6 @@ export interface EntityHost extends TurnHost {
   dropped(stream: string, source: "timer" | "doSend", message: AnyMessage, error: unknown): void;
   /** An actor was loaded, or is held by `error`. */
   loaded(stream: string, error?: HeldBy): void;
-  /** A part of what is stored cannot be read. */
-  unreadable(stream: string, what: string, error: unknown): void;
 }
 
 /** The ordinary actor that runs the durable one of a stream. With its first message it reads the store. */
@@ -66,6 +67,25 @@ interface RolledBack {
   readonly received: AnyMessage | Delivery;
   readonly late: LateReply<unknown>;
 }
+
+/** A run of a handler that has come to its end. */
+interface Ran {
+  readonly turn: Turn | undefined;
+  readonly answer: TurnResult | { readonly failure: unknown };
+  /** See {@linkcode TurnContext.leaveTimer}. */
+  readonly isTimerLeft?: boolean;
+}
+
+/** A run that was discarded, because it needs rows from the store. */
+interface Stopped {
+  readonly message: AnyMessage;
+  readonly origin: Origin | undefined;
+  readonly now: number;
+  readonly rows: RowRun;
+}
+
+/** The origin of a message that is stored as a row. */
+type StoredOrigin = Exclude<Origin, { kind: "key" }>;
 
 /** A message of an actor to itself: it wakes the actor, or has supervision report the failure of a repeated turn. */
 class Reminder {
@@ -91,6 +111,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   /** Answers that wait for the gate. */
   #ahead = 0;
   // Most actors have none of these.
+  #rows: ActorRows | undefined;
   #timers: Timers | undefined;
   #answered: AnsweredKeys | undefined;
   /** The id of the last tell that it took from each shard, unless a turn has failed to be stored since. */
@@ -135,6 +156,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     }
     if (this.#forwarded !== undefined) await Promise.allSettled(this.#forwarded);
     this.#actor?.end();
+    this.#rows?.drop();
     if (this.#lastFailure !== undefined) throw this.#lastFailure.error;
   }
 
@@ -146,19 +168,24 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (closed?.cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
     // The store is behind: no more messages are taken, so that the mailbox fills and senders wait.
     if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
-    if (this.#isStale || this.#imports !== this.#host.gate.imports) return this.#recoverFor(received);
+    if (this.#isOutdated) return this.#recoverFor(received);
+    if (this.#rows?.isFull) return this.#dropRowsFor(received, this.#rows);
     const row = received instanceof Delivery && received.origin.kind !== "key" ? received.origin : undefined;
     if (row?.kind === "tell" && row.after !== undefined && row.after !== this.#lastTells?.get(row.id.shard)) {
       return SEND_AGAIN;
     }
     if (row === undefined && this.#deferred !== undefined) return this.#defer(received, this.#deferred);
-    if (this.#timers !== undefined) {
-      const waiting = this.#runTimersBefore(row, this.#timers);
-      if (this.#isStale) return this.#recoverFor(received);
-      if (waiting !== undefined) {
-        return this.#awaitEarlierTells(received, waiting, row?.kind === "tell" ? row : undefined);
-      }
-    }
+    if (this.#timers === undefined) return this.#take(received);
+    const sentAt = row?.kind === "timer" ? row.timer.dueAt - 1 : row?.at;
+    return this.#takeAfterTimers(received, row, this.#timers, { mark: this.#timers.mark, sentAt });
+  }
+
+  /** Whether the actor must be loaded before it handles a message. */
+  get #isOutdated(): boolean {
+    return this.#isStale || this.#imports !== this.#host.gate.imports;
+  }
+
+  #take(received: AnyMessage | Delivery): unknown {
     return received instanceof Delivery ? this.#deliverOnce(received) : this.#handle(received, undefined, received);
   }
 
@@ -178,8 +205,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     } catch (cause) {
       if (cause instanceof HeldBy) this.#host.loaded(this.#stream, cause);
       probe?.recovered(this.#kind.name, clock.now() - startedAt, cause);
-      if (cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
-      return this.#answerError(this.#recoveryError(cause, received), received);
+      return this.#notRead(cause, received);
     } finally {
       recoveries.release();
     }
@@ -191,10 +217,15 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (gate.closed !== undefined) throw gate.closed.cause;
     this.#isStale = true;
     this.#imports = gate.imports;
-    const loaded = await store.load(this.#stream);
-    const recovered = await recover(this.#kind, this.#stream, loaded, this.#host);
-    this.#actor?.end();
-    this.#actor = new LoadedActor(this.#kind, recovered, this);
+    const [loaded, collections] = this.#kind.collections.length === 0
+      ? [await store.load(this.#stream)]
+      : await Promise.all([store.load(this.#stream), (store as never as RowHost["store"]).collections(this.#stream)]);
+    this.#replaceActor(await recover(this.#kind, this.#stream, loaded, this.#host));
+    if (collections !== undefined) {
+      this.#rows?.drop();
+      this.#rows = new ActorRows(this.#host, this.#kind, this.#stream, collections);
+      reportRenamed(this.#host, this.#kind, this.#stream, collections);
+    }
     const migrated = this.#migrateTimers(loaded.timers);
     if (loaded.timers.length === 0) this.#timers = undefined;
     else (this.#timers ??= new Timers()).reset(loaded.timers);
@@ -203,6 +234,68 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (migrated === undefined) return;
     this.#timers!.apply(migrated);
     this.#replyWhenStored(migrated, NOTHING, undefined);
+  }
+
+  #replaceActor(recovered: Recovered): void {
+    this.#actor?.end();
+    this.#actor = new LoadedActor(this.#kind, recovered, this);
+  }
+
+  /** Answers a message for which the store could not be read. */
+  #notRead(cause: unknown, received: AnyMessage | Delivery): LateReply<unknown> {
+    // The next tell must not be taken in the place of one that is to come again.
+    this.#lastTells = undefined;
+    if (cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
+    return this.#answerError(this.#recoveryError(cause, received), received);
+  }
+
+  /** Drops the cached rows once the store has all of them, and then handles the message. */
+  async #dropRowsFor(received: AnyMessage | Delivery, rows: ActorRows): Promise<unknown> {
+    if (this.#host.gate.hasTurnsOf(this.#stream)) await this.#host.gate.idle();
+    rows.drop();
+    return this[ANY_MESSAGE](received);
+  }
+
+  /**
+   * Loads what a handler has missed and runs it again, until a run comes to its end. `finish` gets that run at once,
+   * because no earlier turn may fail before its turn is at the gate. `received` is the message that waits meanwhile.
+   */
+  async #rerun(stopped: Stopped, received: AnyMessage | Delivery, finish: (ran: Ran) => unknown): Promise<unknown> {
+    const { message, origin, now } = stopped;
+    const rows = this.#rows!;
+    let ran: Ran | Stopped | undefined = stopped;
+    try {
+      while (ran !== undefined && "rows" in ran) {
+        const failure: RangeError | undefined = rows.loading.refusal(ran.rows, message.type);
+        if (failure === undefined) await this.#loadFor(ran, rows);
+        ran = failure !== undefined
+          ? this.#failed(failure)
+          : this.#isOutdated
+          ? undefined
+          : this.#run(message, origin, now);
+      }
+    } catch (cause) {
+      this.#isStale = true;
+      rows.endLoading();
+      rows.settle();
+      return this.#notRead(cause, received);
+    }
+    rows.endLoading();
+    if (ran !== undefined) return finish(ran);
+    // An earlier turn was not stored, or there was an import.
+    this.#lastTells = undefined;
+    return this[ANY_MESSAGE](received);
+  }
+
+  /** Loads the rows that a run has missed; and the state too, if the run has applied events to it. */
+  async #loadFor({ message, rows: { miss } }: Stopped, rows: ActorRows): Promise<void> {
+    const { store, gate } = this.#host;
+    if (gate.closed !== undefined) throw gate.closed.cause;
+    if (rows.loading.loads === LOADS_ADVISED) adviseOfLoads(this.#host, this.#kind, this.#stream, message.type, miss!);
+    await rows.load(miss!);
+    if (!this.#actor.isSpoilt) return;
+    if (gate.hasTurnsOf(this.#stream)) await gate.idle();
+    this.#replaceActor(await recover(this.#kind, this.#stream, await store.load(this.#stream), this.#host));
   }
 
   /** The turn that stores the timers which a migration changes, if there are any. */
@@ -241,9 +334,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
     if (timer?.dueAt !== origin.timer.dueAt) return this.#replyWhenStored(undefined, NOTHING, delivery);
     if (origin.isGivenUp) return this.#discard(delivery);
-    const answer = this.#handle(JSON.parse(timer.text), origin, delivery);
-    this.#timers?.pass(timer);
-    return answer;
+    return this.#handle(JSON.parse(timer.text), origin, delivery);
   }
 
   #deliverTell(delivery: Delivery, origin: TellOrigin): unknown {
@@ -278,34 +369,44 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   }
 
   /**
-   * Runs the timers that were due before a message was sent, even if no process was running then. Stops when the actor
-   * must be loaded again, or at a timer that must wait for an earlier tell, which it returns.
+   * Handles a message after the timers that were due before it was sent, even if no process was running then. Timers
+   * that are set meanwhile come after `mark`, and do not delay it.
    */
-  #runTimersBefore(row: Exclude<Origin, { kind: "key" }> | undefined, timers: Timers): TimerRow | undefined {
+  #takeAfterTimers(
+    received: AnyMessage | Delivery,
+    row: StoredOrigin | undefined,
+    timers: Timers,
+    { mark, sentAt }: { readonly mark: number; readonly sentAt: number | undefined },
+  ): unknown {
     const { earlierTells, isClosing } = this.#host;
-    const { mark } = timers;
-    let sentAt = row?.kind === "timer" ? row.timer.dueAt - 1 : row?.at;
     for (let timer; !this.#isStale && (timer = timers.firstDue(mark)) !== undefined;) {
       if (timer.dueAt > (sentAt ??= this.#host.now())) break;
       // The delivery of a timer has waited already, and the tells of one shard come in their order.
       if (row?.kind !== "timer" && earlierTells?.exist(this.#stream, timer.dueAt, row?.id)) {
         // No tell will come before the end, so only a message that the store keeps can wait for it.
-        return isClosing && row === undefined ? undefined : timer;
+        if (isClosing && row === undefined) break;
+        return this.#awaitEarlierTells(received, timer, row);
       }
-      this.#runTimer(timer);
-      timers.pass(timer);
+      const message: AnyMessage = JSON.parse(timer.text);
+      const ran = this.#actor.handles(message) ? this.#run(message, { kind: "timer", timer }) : undefined;
+      if (ran === undefined || !("rows" in ran)) {
+        this.#timerRan(timer, message, ran);
+        continue;
+      }
+      const due: TimerRow = timer;
+      return this.#rerun(ran, received, (ran) => {
+        this.#timerRan(due, message, ran);
+        return this.#takeAfterTimers(received, row, timers, { mark, sentAt });
+      });
     }
-    return undefined;
+    return this.#isStale ? this.#recoverFor(received) : this.#take(received);
   }
 
-  /** Runs a due timer ahead of another message. If it fails, its regular delivery retries it and reports the error. */
-  #runTimer(timer: TimerRow): void {
-    const message: AnyMessage = JSON.parse(timer.text);
-    if (!this.#actor.handles(message)) return;
-    const { turn, answer, isTimerLeft } = this.#run(message, { kind: "timer", timer });
-    if ("failure" in answer || isTimerLeft) return;
-    if (answer.kind === "rejection") this.#host.dropped(this.#stream, "timer", message, answer.error);
-    this.#replyWhenStored(turn, answer, undefined);
+  /** Stores a timer that has run ahead of a message. If it has failed, its own delivery retries it and reports that. */
+  #timerRan(timer: TimerRow, message: AnyMessage, ran: Ran | undefined): void {
+    if (ran === undefined || "failure" in ran.answer || ran.isTimerLeft) return this.#timers?.pass(timer);
+    if (ran.answer.kind === "rejection") this.#host.dropped(this.#stream, "timer", message, ran.answer.error);
+    this.#replyWhenStored(ran.turn, ran.answer, undefined);
   }
 
   /** Puts a message off until the tells before `timer` are handled. They come through the mailbox, which must go on. */
@@ -340,36 +441,45 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
     if (!this.#actor.handles(message)) return this.#unhandled(message, received);
-    const { turn, answer } = this.#run(message, origin);
+    const ran = this.#run(message, origin);
+    return "rows" in ran
+      ? this.#rerun(ran, received, (ran) => this.#answer(ran, origin, received))
+      : this.#answer(ran, origin, received);
+  }
+
+  #answer({ turn, answer }: Ran, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
+    // A timer that is still there has failed, or was left.
+    const timer = origin?.kind === "timer" && turn === undefined ? this.#timers?.get(origin.timer.name) : undefined;
+    if (timer !== undefined) this.#timers!.pass(timer);
     if (!("failure" in answer)) return this.#replyWhenStored(turn, answer, received);
+    this.#rows?.settle();
+    if (answer.failure instanceof HeldBy) return this.#notRead(answer.failure, received);
     const failed = this.#fail(answer.failure, received);
     if (origin?.kind !== "key") return failed;
     return failed.catch((failure) => this.#failUnlessAnswered(failure, origin, received));
   }
 
-  /** Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. */
-  #run(message: AnyMessage, origin: Origin | undefined): {
-    readonly turn: Turn | undefined;
-    readonly answer: TurnResult | { readonly failure: unknown };
-    /** See {@linkcode TurnContext.leaveTimer}. */
-    readonly isTimerLeft?: boolean;
-  } {
-    let context = this.#newContext(origin);
-    let result: TurnResult;
+  /**
+   * Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. `now` is the
+   * time of an earlier run of this turn.
+   */
+  #run(message: AnyMessage, origin: Origin | undefined, now?: number): Ran | Stopped {
+    let context = this.#newContext(origin, now);
+    const rows = this.#rows?.newRun();
+    let result: TurnResult | undefined;
     try {
-      result = this.#actor.handle(message, context);
-      if (result.kind === "reply" && context.turn?.timers) (this.#timers ??= new Timers()).check(context.turn);
+      result = this.#actor.handle(message, context, rows);
+      if (result?.kind === "reply" && context.turn?.timers) (this.#timers ??= new Timers()).check(context.turn);
     } catch (failure) {
       context.close();
-      // Any field of the actor may be inconsistent now, so the next message reloads it.
-      this.#isStale = true;
-      return { turn: undefined, answer: { failure } };
+      return this.#failed(failure);
     }
+    if (result?.kind !== "reply") context.close();
+    if (result === undefined) return { message, origin, now: context.now, rows: rows! };
     this.#isStale ||= this.#actor.isSpoilt;
-    if (result.kind === "rejection") {
-      context.close();
-      this.#actor.writeRevealed(context = this.#newContext(origin));
-    }
+    const { stateLength } = this.#actor;
+    if (stateLength > LARGE_STATE_LENGTH) adviseOfLargeState(this.#host, this.#kind, this.#stream, stateLength);
+    if (result.kind === "rejection") this.#actor.writeRevealed(context = this.#newContext(origin, now));
     const isRead = origin?.kind === "key" && origin.marksReads === true && this.#actor.hasOnlyRead;
     const isKept = result.kind === "reply" || !this.#kind.isTemporary?.(result.error);
     if (origin?.kind === "key" && isKept) this.#keepAnswer(context, origin, encodeAnswer(result, message, isRead));
@@ -378,9 +488,16 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     return { turn, answer: isRead ? wrapRead(result) : result, isTimerLeft: context.isTimerLeft };
   }
 
+  #failed(failure: unknown): Ran {
+    // Any field of the actor may be inconsistent now, so the next message reloads it.
+    this.#isStale = true;
+    return { turn: undefined, answer: { failure } };
+  }
+
   /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
-  #newContext(origin: Origin | undefined): TurnContext {
+  #newContext(origin: Origin | undefined, now?: number): TurnContext {
     const context = new TurnContext(this.#stream, this.#host);
+    if (now !== undefined) context.now = now;
     if (origin?.kind === "timer" && origin.timer.dueAt !== AT_START) context.cancelLater(origin.timer.name);
     if (origin?.kind === "tell") context.open("handle a message").handled = origin.id;
     return context;
@@ -407,7 +524,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #replyWhenStored(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
-    if (isFree && answer.kind === "reply") return answer.value;
+    if (isFree && answer.kind === "reply") {
+      this.#rows?.settle();
+      return answer.value;
+    }
     const late = this.#replyTo(received);
     this.#ahead++;
     const handling = turn?.handled && idOf(turn.handled);
@@ -416,6 +536,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     gate.push(this.#stream, turn, (outcome) => {
       if (storing !== undefined) "cause" in outcome ? storing.failed(outcome.cause) : storing.replied();
       this.#ahead--;
+      this.#rows?.settle();
       if (handling !== undefined) this.#handling!.delete(handling);
       if (outcome.kind !== "stored") {
         this.#isStale = true;
@@ -428,6 +549,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       if (answer.kind === "reply") late.resolve(answer.value);
       else this.#reject(late, received, answer.error);
     });
+    this.#rows?.settle();
     return late;
   }
 
@@ -471,7 +593,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   ): void {
     // The next tell must not be taken in the place of one that is to come again.
     this.#lastTells = undefined;
-    // A timer that `#runTimer` ran is still in the store, and will be delivered again.
+    // A timer that ran ahead of a message is still in the store, and will be delivered again.
     if (received === undefined) return;
     if ("cause" in outcome && outcome.cause instanceof ShardLostError) return void this.#forward(late, received);
     if ("cause" in outcome) return this.#reject(late, received, this.#notStoredError(outcome, received));

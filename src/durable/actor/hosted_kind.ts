@@ -5,11 +5,20 @@
 
 import type { Rejection } from "../../errors.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
+import { declaredBy } from "../collection/collection.ts";
 import { IDLE_TIMEOUT_MS, SAMPLES } from "../limits.ts";
+import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
 import { type AnyDurable, applyEvent, checkHooks, DurableActor, stateOf } from "./durable_actor.ts";
 import { InitialState } from "./initial_state.ts";
-import { checkVersion, type MigratedEvent, migrateEvent, type Migration } from "./migration.ts";
+import {
+  checkCollections,
+  checkVersion,
+  type MigratedEvent,
+  migrateEvent,
+  migrateRow,
+  type Migration,
+} from "./migration.ts";
 import { Releases } from "./releases.ts";
 import { copyOf } from "./storable.ts";
 import { StoredMessages } from "./stored_messages.ts";
@@ -23,8 +32,8 @@ export interface HostOptions {
    */
   readonly idleTimeout?: number;
   /**
-   * The migrations of the state, its events and pending messages, oldest first. Only append to this list: the store may
-   * still have data that needs the earlier entries.
+   * The migrations of the state, its events, rows and pending messages, oldest first. Only append to this list: the
+   * store may still have data that needs the earlier entries.
    *
    * @default {[]}
    */
@@ -55,12 +64,16 @@ export class HostedKind {
   readonly initial: InitialState;
   readonly releases: Releases;
   readonly messages: StoredMessages;
+  /** The names of its collections. */
+  readonly collections: readonly string[];
   /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
   readonly isBuiltIn: boolean;
   readonly isTemporary: KindOptions["isTemporary"];
   readonly isExtended: KindOptions["isExtended"];
   /** The types of the messages whose handlers were seen to change the state only through events. */
   readonly auditedTypes: Set<string> = new Set();
+  /** What was reported of it already, and is reported only once. */
+  readonly reported: Set<string> = new Set();
   /** Whether one of its actors has persisted an event. */
   hasEvents = false;
   /** How many of its actors are in memory. */
@@ -98,6 +111,8 @@ export class HostedKind {
       );
     }
     checkHooks(name, made);
+    this.collections = [...declaredBy(made)?.names ?? []];
+    checkCollections(name, migrations, this.collections);
     this.className = classNameOf(made.constructor);
     this.initial = new InitialState(stateOf(made), others.map(stateOf));
     this.releases = new Releases(name, this.initial, this.#migrations);
@@ -127,6 +142,15 @@ export class HostedKind {
       events = events.flatMap((event) => migrateEvent(this.#migrations[index]!, event, index));
     }
     return events;
+  }
+
+  /** The JSON of a row after the migrations that it needs. Throws if this code cannot read it. */
+  migrateRow(name: string, { text, version }: CollectionRow): string {
+    checkVersion(version, this.#migrations);
+    for (let index = version; index < this.version; index++) {
+      text = migrateRow(this.#migrations[index]!, name, text, index);
+    }
+    return text;
   }
 
   /** Applies a stored event to a state. */

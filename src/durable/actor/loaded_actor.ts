@@ -5,6 +5,8 @@
 
 import { isRejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
+import { declaredBy } from "../collection/collection.ts";
+import type { RowRun } from "../collection/row_run.ts";
 import type { TurnResult } from "./answers.ts";
 import { SeenParts } from "./audit.ts";
 import {
@@ -63,6 +65,11 @@ export class LoadedActor {
     this.#writer = new StateWriter(kind, recovered, forgets);
   }
 
+  /** The characters of its last whole state. */
+  get stateLength(): number {
+    return this.#writer.length;
+  }
+
   /** Whether the actor has a handler for a message. */
   handles(message: AnyMessage): boolean {
     return isHandled(this.#instance ??= this.#kind.make(), message);
@@ -70,22 +77,26 @@ export class LoadedActor {
 
   /**
    * Calls the handler, and adds the changes of the state to the turn. A rejection is a result, and changes nothing.
+   * There is no result if the handler has missed some of `rows`; that changes nothing either.
    *
    * @throws What else the handler throws, and {@linkcode TypeError} or {@linkcode RangeError} if the result cannot be
    * stored. The actor must then be loaded again.
    */
-  handle(message: AnyMessage, context: TurnContext): TurnResult {
+  handle(message: AnyMessage, context: TurnContext, rows?: RowRun): TurnResult | undefined {
     const writer = this.#writer;
     writer.begin(this.#state, message.type);
     if (!this.#isStarted) this.#start();
     const events: PersistedEvent[] = [];
-    const result = !writer.isStored && this.#kind.watchesNewActors && message.type !== this.#readType
-      ? this.#callWatched(message, context, events)
-      : this.#call(message, context, events);
+    const result = rows === undefined
+      ? this.#callHandler(message, context, events)
+      : this.#callWithRows(message, context, events, rows);
     const { whole } = writer;
-    if (result.kind === "rejection") {
+    if (result?.kind !== "reply") {
+      rows?.rollBack();
       if (events.length > 0 || hasFailedEvent(this.#instance!)) this.isSpoilt = true;
       else if (whole !== undefined && !isUnchanged(this.#state, whole)) this.#replaceState(whole);
+      // A handler that was stopped may have left any field half changed.
+      else if (result === undefined) this.end();
       return result;
     }
     if (hasFailedEvent(this.#instance!)) {
@@ -95,9 +106,15 @@ export class LoadedActor {
     }
     this.#seenParts?.check(this.#state);
     const hasEffects = context.turn !== undefined;
-    if (context.turn?.isDeleted) this.#delete(context, events);
-    else writer.write(context, this.#state, events);
-    this.hasOnlyRead = !hasEffects && events.length === 0 && writer.whole === whole;
+    if (context.turn?.isDeleted) {
+      rows?.finishDeleted();
+      this.#delete(context, events);
+    } else {
+      const collections = rows?.finish();
+      if (collections !== undefined) context.open("change a collection").collections = collections;
+      writer.write(context, this.#state, events);
+    }
+    this.hasOnlyRead = !hasEffects && !rows?.hasChanged && events.length === 0 && writer.whole === whole;
     // A whole state was made equal to its row. It keeps its objects, so that a test sees what they are shared with.
     if (this.#owner.forgets) this.#replaceState(this.#writer.whole ? undefined : encodeSnapshot(this.#state));
     return result;
@@ -119,6 +136,33 @@ export class LoadedActor {
     } catch (error) {
       this.#owner.hookFailed("stopped", error);
     }
+  }
+
+  #callWithRows(
+    message: AnyMessage,
+    context: TurnContext,
+    events: PersistedEvent[],
+    rows: RowRun,
+  ): TurnResult | undefined {
+    const declared = declaredBy(this.#instance!);
+    let result: TurnResult | undefined;
+    if (declared !== undefined) declared.run = rows;
+    try {
+      result = this.#callHandler(message, context, events);
+    } catch (error) {
+      if (rows.miss === undefined && rows.held === undefined) throw error;
+    } finally {
+      if (declared !== undefined) declared.run = undefined;
+    }
+    if (rows.miss !== undefined) return undefined;
+    if (rows.held !== undefined) throw rows.held;
+    return result;
+  }
+
+  #callHandler(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
+    return !this.#writer.isStored && this.#kind.watchesNewActors && message.type !== this.#readType
+      ? this.#callWatched(message, context, events)
+      : this.#call(message, context, events);
   }
 
   #call(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {

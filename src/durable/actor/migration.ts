@@ -14,8 +14,8 @@ import { decodeFields, encodeState } from "./state_codec.ts";
 export type StoredFields = Record<string, any>;
 
 /**
- * Converts stored states, events and pending messages to a new shape. A migration applies once to data stored before it
- * was added, and never to later data.
+ * Converts stored states, events, rows and pending messages to a new shape. A migration applies once to data stored
+ * before it was added, and never to later data.
  *
  * @example A renamed field and a renamed event
  * ```ts
@@ -41,6 +41,12 @@ export interface Migration {
    * drop it. A tell from a process that does not host this kind is delivered as it was sent.
    */
   readonly messages?: { readonly [type: string]: (fields: StoredFields) => MigratedEvent | undefined };
+  /**
+   * Converters for the values of collections, by the name under which the collection is stored. A row is converted when
+   * a handler first reads it. Keys never change.
+   */
+  // deno-lint-ignore no-explicit-any -- What older code has stored has no type any more.
+  readonly collections?: { readonly [name: string]: (value: any) => unknown };
   /**
    * Whether each actor computes its state anew from all of its events, once. Use it when a new field should count the
    * past, or when the method of an event was wrong. An actor whose first events were removed by a compaction keeps its
@@ -116,6 +122,27 @@ export function migrateMessage(
   const text = encode(checkResult(migrated, what), what)!;
   if (typeof migrated.type === "string") return JSON.parse(text);
   throw new TypeError(`Cannot use ${what}: a message needs a type, such as { type: "${type}", ...fields }`);
+}
+
+/** Applies the migration with this index to the JSON of a row, and checks the result. */
+export function migrateRow({ collections = {} }: Migration, name: string, text: string, index: number): string {
+  if (!Object.hasOwn(collections, name)) return text;
+  const what = `the result of migrations[${index}].collections.${name}`;
+  const migrated = collections[name]!(JSON.parse(text));
+  if (migrated === undefined) throw new TypeError(`Cannot use ${what}: it is undefined; return the new value`);
+  return encode(isFields(migrated) ? checkResult(migrated, what) : migrated, what)!;
+}
+
+/** Throws if a migration converts a collection that the kind does not have, which would leave rows unconverted. */
+export function checkCollections(kind: string, migrations: readonly Migration[], names: readonly string[]): void {
+  for (const [index, { collections = {} }] of migrations.entries()) {
+    const name = Object.keys(collections).find((name) => !names.includes(name));
+    if (name === undefined) continue;
+    throw new TypeError(
+      `Cannot host "${kind}": migrations[${index}] converts the collection "${name}", which its actors do not ` +
+        "declare. Use the name that is passed to new Collection(), or remove the converter and keep the migration",
+    );
+  }
 }
 
 /** Calls a converter. One that changes its argument and returns nothing does not mean to drop it. */

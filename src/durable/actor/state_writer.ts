@@ -4,7 +4,8 @@
  * @module
  */
 
-import { EVENTS_PER_SNAPSHOT_MIN, EVENTS_PER_SNAPSHOT_ROLLED_BACK, SMALL_STATE_LENGTH } from "../limits.ts";
+import { EVENTS_PER_SNAPSHOT_MAX, EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } from "../limits.ts";
+import { lengthOfRows } from "../store/rows.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
 import { EventAudit, unshareParts } from "./audit.ts";
 import { type PersistedEvent, stateOf } from "./durable_actor.ts";
@@ -41,7 +42,13 @@ export class StateWriter {
   #eventsSince = 0;
   #lengthSince = 0;
   #snapshotLength = 0;
-  #eventsMin = EVENTS_PER_SNAPSHOT_MIN;
+  /** The characters of the rows that were written since. They may have moved out of the state. */
+  #rowsLengthSince = 0;
+  /**
+   * `"put off"` after a rollback: a snapshot would lose what earlier events did to the fields that only the withdrawn
+   * release knows. `"failed"` if the state was too large for the last one, or would have lost values.
+   */
+  #snapshot: "usual" | "put off" | "failed" = "usual";
   /**
    * The fields of the last whole state. An event that adds another causes a snapshot, because a later release may give
    * that field a default, and must not take it for a new one. `"unknown"` for a row that names no release; `"loose"`
@@ -68,7 +75,7 @@ export class StateWriter {
     const { state, notes, length, hasEvents, since, upgrade } = stored;
     this.#deleted = notes.deleted;
     this.#snapshotLength = length;
-    if (stored.isRolledBack) this.#eventsMin = EVENTS_PER_SNAPSHOT_ROLLED_BACK;
+    if (stored.isRolledBack) this.#snapshot = "put off";
     if (notes.isLoose) this.#names = "loose";
     else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
     if (hasEvents) this.#names ??= kind.initial.namesIn(state);
@@ -80,6 +87,11 @@ export class StateWriter {
       seq: upgrade.seq,
     };
     this.#owed = upgrade.isBase ? { state: row } : { snapshot: row };
+  }
+
+  /** The characters of the last whole state. */
+  get length(): number {
+    return this.whole?.text.length ?? this.#snapshotLength;
   }
 
   /**
@@ -120,6 +132,12 @@ export class StateWriter {
    * @throws {TypeError | RangeError} If a restart would not load this state.
    */
   write(context: TurnContext, state: object, events: readonly PersistedEvent[]): void {
+    const rows = context.turn?.collections;
+    if (rows !== undefined) {
+      // An actor exists for as long as it has a state.
+      if (!this.isStored) this.oweInitialState();
+      this.#rowsLengthSince += lengthOfRows(rows);
+    }
     this.writeOwed(context);
     if (events.length === 0 && this.whole !== undefined) return this.#writeWhole(context, state);
     const hasSnapshot = events.length > 0 && this.#writeEvents(context, state, events);
@@ -170,12 +188,20 @@ export class StateWriter {
     this.#audit?.add(events, initial);
     this.#eventsSince += events.length;
     for (const { text } of events) this.#lengthSince += text.length;
-    // A snapshot is due once the new events are as large as the last one, so snapshots at most double the writes.
-    const isDue = turn.isCompacted || this.#names === "unknown" ||
-      (this.#eventsSince >= this.#eventsMin && this.#lengthSince >= this.#snapshotLength);
+    const isDue = turn.isCompacted || this.#names === "unknown" || this.#isSnapshotDue();
     const hasNewField = !isDue && typeof this.#names === "object" && initial.hasOtherNames(state, this.#names);
     if (isDue || hasNewField) this.#writeSnapshot(turn, state, hasNewField);
     return isDue || hasNewField;
+  }
+
+  /** A snapshot is due once as much was written as it has, so that it doubles the writes; or to bound the replay. */
+  #isSnapshotDue(): boolean {
+    const length = this.#snapshotLength;
+    const isLong = this.#eventsSince >= EVENTS_PER_SNAPSHOT_MAX;
+    if (this.#snapshot === "put off") return isLong;
+    if (this.#eventsSince >= EVENTS_PER_SNAPSHOT_MIN && this.#lengthSince >= length) return true;
+    if (length > SMALL_STATE_LENGTH && this.#rowsLengthSince >= length / 2) return true;
+    return isLong && this.#snapshot === "usual" && !this.#kind.isBuiltIn;
   }
 
   #writeSnapshot(turn: Turn, state: object, isForNewField: boolean): void {
@@ -184,8 +210,8 @@ export class StateWriter {
     const text = encoded?.text ?? textOfState(state);
     this.#audit?.check(text, initial);
     this.#audit = isBuiltIn ? undefined : auditFrom(encoded);
-    this.#eventsSince = this.#lengthSince = 0;
-    this.#eventsMin = EVENTS_PER_SNAPSHOT_MIN;
+    this.#eventsSince = this.#lengthSince = this.#rowsLengthSince = 0;
+    this.#snapshot = encoded === undefined ? "failed" : "usual";
     this.#snapshotLength = text.length;
     const isSmall = text.length <= SMALL_STATE_LENGTH;
     if (encoded === undefined) {

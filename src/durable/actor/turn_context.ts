@@ -47,6 +47,11 @@ export class TurnContext implements DurableContext<AnyMessage> {
     return this.#now ??= this.#host.now();
   }
 
+  /** Gives it the time of an earlier run of its turn. */
+  set now(now: number) {
+    this.#now = now;
+  }
+
   /** What the turn writes; undefined where that is nothing so far. */
   get turn(): Turn | undefined {
     return this.#turn;

@@ -9,6 +9,7 @@ import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { BuiltIns } from "../built_ins.ts";
+import type { RowBudget } from "../collection/row_budget.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
@@ -29,6 +30,7 @@ export interface HomeContext {
   readonly messageVersion: (kind: string) => number;
   /** Limits how many actors are loaded concurrently. */
   readonly recoveries: Semaphore;
+  readonly rowBudget: RowBudget;
   readonly builtIns: BuiltIns;
 }
 

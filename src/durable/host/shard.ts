@@ -16,6 +16,7 @@ import { Delivery, type TellOrigin } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { BuiltIns } from "../built_ins.ts";
+import type { RowBudget } from "../collection/row_budget.ts";
 import type { DurableEvent } from "../events.ts";
 import {
   CROWD,
@@ -78,6 +79,7 @@ export interface ShardOptions {
   readonly shared?: Sharing;
   /** Limits how many actors this process loads concurrently. */
   readonly recoveries: Semaphore;
+  readonly rowBudget: RowBudget;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** The version of a message that is stored now for an actor of a kind. */
@@ -98,6 +100,7 @@ export class Shard implements EntityHost {
   readonly forwards = true;
   readonly clock: Clock;
   readonly recoveries: Semaphore;
+  readonly rowBudget: RowBudget;
   readonly now: () => number;
   readonly probe: DurableProbe | undefined;
   readonly messageVersion: (kind: string) => number;
@@ -131,6 +134,7 @@ export class Shard implements EntityHost {
     this.store = store;
     this.clock = clock;
     this.recoveries = options.recoveries;
+    this.rowBudget = options.rowBudget;
     this.now = now;
     this.probe = probe;
     this.messageVersion = options.messageVersion;
@@ -292,6 +296,11 @@ export class Shard implements EntityHost {
     held.delete(stream);
     if (error === undefined) return;
     if (held.set(stream, { tries, error }).size > HELD_ACTORS_MAX) held.delete(held.keys().next().value!);
+  }
+
+  /** See {@linkcode EntityHost.slow}. */
+  slow(stream: string, cause: "large-state" | "many-loads", advice: string): void {
+    this.#options.emit({ kind: "slow", entity: kindOf(stream), key: keyOf(stream), cause, advice });
   }
 
   /** See {@linkcode EntityHost.unreadable}. */

@@ -1,0 +1,52 @@
+/**
+ * What a program is told once for each kind, because it works but probably not as meant.
+ * @module
+ */
+
+import type { Miss } from "../collection/row_run.ts";
+import { LOADS_ADVISED, VALUE_LENGTH_MAX } from "../limits.ts";
+import type { StoredCollection } from "../store/rows.ts";
+import type { HostedKind } from "./hosted_kind.ts";
+
+/** Takes the reports about actors. */
+export interface Adviser {
+  /** An actor is slower than it need be. */
+  slow(stream: string, cause: "large-state" | "many-loads", advice: string): void;
+  /** A part of what is stored cannot be read. */
+  unreadable(stream: string, what: string, error: unknown): void;
+}
+
+/** Reports a state that is large enough to slow its turns or its loads. */
+export function adviseOfLargeState(to: Adviser, kind: HostedKind, stream: string, length: number): void {
+  if (kind.isBuiltIn || !isFirst(kind, "state")) return;
+  const advice = `Its state has ${length} characters, and is encoded and loaded as a whole; beyond ` +
+    `${VALUE_LENGTH_MAX} it cannot be stored. Move the part that grows into a Collection`;
+  to.slow(stream, "large-state", advice);
+}
+
+/** Reports a handler that loads row after row. */
+export function adviseOfLoads(to: Adviser, kind: HostedKind, stream: string, type: string, { name }: Miss): void {
+  if (kind.isBuiltIn || !isFirst(kind, `loads ${type}`)) return;
+  const advice = `The handler of "${type}" has loaded rows ${LOADS_ADVISED} times for one message, and runs again ` +
+    `after each load. Read the rows of "${name}" together, with getMany() or one range()`;
+  to.slow(stream, "many-loads", advice);
+}
+
+/** Reports rows under a name that the code does not declare, if a collection that it declares has none. */
+export function reportRenamed(
+  to: Adviser,
+  kind: HostedKind,
+  stream: string,
+  stored: readonly StoredCollection[],
+): void {
+  const old = stored.find(({ name }) => !kind.collections.includes(name));
+  const empty = old && kind.collections.find((declared) => !stored.some(({ name }) => name === declared));
+  if (old === undefined || empty === undefined || !isFirst(kind, `collection ${old.name}`)) return;
+  const text = `The code does not declare it, and "${empty}" is empty. If that is a rename, pass "${old.name}" to ` +
+    "new Collection() again; only the field can be renamed. To remove its rows, declare it and clear() it";
+  to.unreadable(stream, `its collection "${old.name}"`, new Error(text));
+}
+
+function isFirst({ reported }: HostedKind, what: string): boolean {
+  return reported.size < reported.add(what).size;
+}

@@ -1,0 +1,106 @@
+/**
+ * The rows that one loaded actor has in memory.
+ * @module
+ */
+
+import type { Gate } from "../host/gate.ts";
+import { ACTOR_CACHE_LENGTH_MAX } from "../limits.ts";
+import type { StoredCollection } from "../store/rows.ts";
+import { KnownRows } from "./known_rows.ts";
+import { Loading, type RowSource } from "./loading.ts";
+import type { Droppable } from "./row_budget.ts";
+import { type Miss, type RowCodec, RowRun } from "./row_run.ts";
+
+/** What the collections of a shard's actors share. */
+export interface RowHost extends RowSource {
+  readonly gate: Pick<Gate, "hasTurnsOf" | "idle">;
+}
+
+/** The code of a kind with collections. */
+export interface RowKind extends RowCodec {
+  /** The names of its collections. */
+  readonly collections: readonly string[];
+}
+
+/**
+ * The caches of an actor's collections. They are only dropped whole, and only while the store has all that is in them
+ * and no turn is loading rows.
+ */
+export class ActorRows implements Droppable {
+  readonly #host: RowHost;
+  readonly #kind: RowKind;
+  readonly #stream: string;
+  readonly #cache: Map<string, KnownRows> = new Map();
+  /** The characters that the budget counts for them. */
+  #length = 0;
+  #loading: Loading | undefined;
+
+  /** `stored` must have been read while no turn of the actor was being stored. */
+  constructor(host: RowHost, kind: RowKind, stream: string, stored: readonly StoredCollection[]) {
+    this.#host = host;
+    this.#kind = kind;
+    this.#stream = stream;
+    for (const name of kind.collections) this.#cache.set(name, new KnownRows(sizeIn(stored, name)));
+  }
+
+  /** Whether they must be dropped before the next message. A test store keeps none, so that tests see every rerun. */
+  get isFull(): boolean {
+    const { store, rowBudget } = this.#host;
+    return this.#length > (store.forgets || rowBudget.isExceeded ? 0 : ACTOR_CACHE_LENGTH_MAX);
+  }
+
+  /** The loads of the current turn, which keep the caches from being dropped until `endLoading`. */
+  get loading(): Loading {
+    return this.#loading ??= new Loading(this.#host, this.#stream);
+  }
+
+  /** Begins a run of a handler. Call `settle` once its turn has gone to the gate, and again when it has passed. */
+  newRun(): RowRun {
+    this.#host.rowBudget.keep(this);
+    return new RowRun(this.#cache, this.#kind);
+  }
+
+  /** Loads what a run has missed. */
+  async load(miss: Miss): Promise<void> {
+    const { store, gate } = this.#host;
+    if (miss.needsSize) {
+      // Rows can be read while commits are in flight, because the cache wins. A count cannot.
+      if (gate.hasTurnsOf(this.#stream)) await gate.idle();
+      const stored = await store.collections(this.#stream);
+      for (const [name, known] of this.#cache) known.size = sizeIn(stored, name);
+    }
+    await this.loading.load(miss, this.#cache.get(miss.name)!);
+    this.#count();
+  }
+
+  endLoading(): void {
+    this.#loading?.end();
+    this.#loading = undefined;
+  }
+
+  /** Counts the caches, and drops them or lets the budget do so if they are not needed. */
+  settle(): void {
+    this.#count();
+    if (this.#length === 0 || this.#loading !== undefined || this.#host.gate.hasTurnsOf(this.#stream)) return;
+    if (this.isFull) this.drop();
+    else this.#host.rowBudget.offer(this);
+  }
+
+  /** Keeps only the sizes. */
+  drop(): void {
+    for (const [name, { size }] of this.#cache) this.#cache.set(name, new KnownRows(size));
+    this.#host.rowBudget.keep(this);
+    this.#count();
+  }
+
+  #count(): void {
+    const before = this.#length;
+    this.#length = 0;
+    for (const { length } of this.#cache.values()) this.#length += length;
+    this.#host.rowBudget.resized(this.#length - before);
+  }
+}
+
+function sizeIn(stored: readonly StoredCollection[], name: string): number {
+  return stored.find((collection) => collection.name === name)?.size ?? 0;
+}

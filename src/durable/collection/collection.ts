@@ -1,0 +1,197 @@
+/**
+ * The class that users declare, and its link to the current run of a handler.
+ * @module
+ */
+
+import type { JsonSafe } from "../kind.ts";
+import { COLLECTION_NAME_LENGTH_MAX, ROWS_PER_READ_MAX } from "../limits.ts";
+import {
+  type CollectionKey,
+  decodeKey,
+  encodeKey,
+  encodePrefix,
+  END,
+  isCollectionName,
+  NEXT,
+} from "../store/row_keys.ts";
+import type { RowRun } from "./row_run.ts";
+
+/**
+ * The beginning of a key: that of a string, or the first parts of an array.
+ *
+ * @typeParam K The key.
+ */
+export type KeyPrefix<K> = K extends string ? string
+  : K extends readonly [...infer Head, unknown] ? Readonly<K> | KeyPrefix<Head>
+  : K extends readonly unknown[] ? Readonly<K>
+  : never;
+
+/**
+ * Options of {@linkcode Collection.range}. An array sorts just before the longer ones that begin with it, so
+ * `{ after: [10], before: [20] }` selects the keys whose first part is at least 10 and less than 20.
+ *
+ * @typeParam K The key.
+ */
+export interface RangeOptions<K> {
+  /** The maximum number of rows, up to 10,000. */
+  readonly limit: number;
+  /** Only keys that begin with this string, or with these parts. */
+  readonly prefix?: KeyPrefix<K> | undefined;
+  /** Only keys greater than this one, also with `reverse`. */
+  readonly after?: K | KeyPrefix<K> | undefined;
+  /** Only keys less than this one, also with `reverse`. */
+  readonly before?: K | KeyPrefix<K> | undefined;
+  /**
+   * Whether to begin with the greatest key.
+   *
+   * @default {false}
+   */
+  readonly reverse?: boolean | undefined;
+}
+
+/** The collections of one instance of an actor. */
+export interface Declared {
+  readonly names: string[];
+  /** Set while they can be used. */
+  run: RowRun | undefined;
+}
+
+const declared: WeakMap<object, Declared> = new WeakMap();
+
+/** The collections that an actor has declared; undefined if there are none. */
+export function declaredBy(actor: object): Declared | undefined {
+  return declared.get(actor);
+}
+
+/**
+ * An ordered map that belongs to a durable actor, and is stored row by row. Neither a change nor a load costs more
+ * because it is large. Its changes are stored atomically with the rest of the turn, or discarded with it.
+ *
+ * A handler that reads a row which is not in memory is stopped, and runs again from its start once the row is loaded.
+ * So it must have no effects outside its actor and its context, and must not read keys that it draws at random.
+ *
+ * @typeParam K The keys: strings, finite numbers, or arrays of those.
+ * @typeParam V The values: anything that JSON can carry.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem, type Message } from "@cinema/cinema";
+ * import { Collection, DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * interface Post extends Message<string[]> {
+ *   type: "post";
+ *   text: string;
+ * }
+ * const Rooms = entity<Post>("room");
+ * class Room extends DurableActor<Post, { last: number }> {
+ *   readonly lines = new Collection<number, string>(this, "lines");
+ *
+ *   post({ text }: Post): string[] {
+ *     this.lines.set(++this.state.last, text);
+ *     return this.lines.range({ reverse: true, limit: 50 }).map(([, line]) => line);
+ *   }
+ * }
+ *
+ * await using system = new ActorSystem();
+ * await using entities = await Entities.open(system, { store: new MemoryStore() });
+ * entities.host(Rooms, () => new Room({ last: 0 }));
+ * const lobby = entities.at(Rooms, "lobby");
+ * await lobby.send({ type: "post", text: "Hello" });
+ * assertEquals(await lobby.send({ type: "post", text: "Hi" }), ["Hi", "Hello"]);
+ * ```
+ */
+export class Collection<K extends CollectionKey, V> {
+  readonly #declared: Declared;
+  readonly #name: string;
+
+  /**
+   * Declares a collection, in a field or the constructor of its actor. Its rows are stored under `name`, so keep that.
+   *
+   * @throws {TypeError} If the name is invalid, or the actor has another collection with it.
+   */
+  constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>) {
+    if (typeof actor !== "object" || actor === null) {
+      throw new TypeError('A collection needs its actor and a name, as in new Collection(this, "lines")');
+    }
+    if (!isCollectionName(name)) {
+      const rule = `the name must have 1 to ${COLLECTION_NAME_LENGTH_MAX} ASCII letters, digits, "_", "." or "-"`;
+      throw new TypeError(`Cannot name a collection "${String(name).slice(0, 100)}": ${rule}`);
+    }
+    this.#declared = declared.get(actor) ?? { names: [], run: undefined };
+    if (this.#declared.names.includes(name)) {
+      throw new TypeError(`Cannot declare the collection "${name}" twice: keep it in one field of its actor`);
+    }
+    this.#declared.names.push(this.#name = name);
+    declared.set(actor, this.#declared);
+  }
+
+  /** The exact number of rows. It has to read the keys that the turn has written so far. */
+  get size(): number {
+    return this.#run.size(this.#name);
+  }
+
+  /** The value of a key. Changes to it are stored, until the handler returns. */
+  get(key: K): V | undefined {
+    return this.#run.getMany(this.#name, [encodeKey(key)])[0] as V | undefined;
+  }
+
+  /**
+   * Like `get` for each key, but loads the rows together.
+   *
+   * @throws {RangeError} If there are more than 10,000 keys.
+   */
+  getMany(keys: readonly K[]): (V | undefined)[] {
+    this.#checkCount("the number of keys", keys.length);
+    return this.#run.getMany(this.#name, Array.from(keys, encodeKey)) as (V | undefined)[];
+  }
+
+  /** Adds or replaces a row. The value is stored as it is when the handler returns. */
+  set(key: K, value: V): void {
+    if (value === undefined) throw new TypeError(`Cannot store undefined in "${this.#name}": use delete(), or null`);
+    this.#run.write(this.#name, encodeKey(key), value);
+  }
+
+  /** Removes a row, if there is one. */
+  delete(key: K): void {
+    this.#run.write(this.#name, encodeKey(key), undefined);
+  }
+
+  /** Removes all rows, in constant time. */
+  clear(): void {
+    this.#run.clear(this.#name);
+  }
+
+  /**
+   * Keys with their values, in the order of the keys. Changes to the values are stored, as with `get`.
+   *
+   * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
+   */
+  range(options: RangeOptions<K>): [key: K, value: V][] {
+    this.#checkCount("the limit", options?.limit);
+    const { limit, prefix, after, before, reverse = false } = options;
+    const start = prefix === undefined ? "" : encodePrefix(prefix);
+    const from = after === undefined ? "" : encodeKey(after) + NEXT;
+    const to = before === undefined ? END : encodeKey(before);
+    const span = { low: from > start ? from : start, high: to < start + END ? to : start + END };
+    return this.#run.range(this.#name, { ...span, isReverse: Boolean(reverse), limit })
+      .map(([key, value]) => [decodeKey(key) as K, value as V]);
+  }
+
+  get #run(): RowRun {
+    const { run } = this.#declared;
+    if (run?.has(this.#name)) return run;
+    throw new TypeError(
+      `Cannot use the collection "${this.#name}" here: declare it as a field of every actor of its kind, and use it ` +
+        "only while a handler runs, not in a constructor, a hook or a callback. For names that vary, use array keys",
+    );
+  }
+
+  #checkCount(what: string, count: number): void {
+    if (Number.isInteger(count) && count >= 0 && count <= ROWS_PER_READ_MAX) return;
+    throw new RangeError(
+      `Cannot read "${this.#name}": ${what} must be a whole number from 0 to ${ROWS_PER_READ_MAX}, but is ${count}. ` +
+        "Read more rows in pages",
+    );
+  }
+}

@@ -1,0 +1,149 @@
+/**
+ * Loads what the runs of one handler miss, until one of them has all that it reads.
+ * @module
+ */
+
+import {
+  LOADS_ADVISED,
+  LOADS_MAX,
+  PAGE_LENGTH,
+  PAGE_ROWS,
+  READ_AHEAD_LENGTH_MAX,
+  READ_AHEAD_ROWS,
+  REREAD_ROWS_MAX,
+  ROWS_LENGTH_MAX,
+  SMALL_LOAD_LENGTH,
+  UNSETTLED_RUNS_MAX,
+} from "../limits.ts";
+import { END, NEXT } from "../store/row_keys.ts";
+import type { CollectionRow, RowStore, Span } from "../store/rows.ts";
+import type { KnownRows } from "./known_rows.ts";
+import type { RowBudget } from "./row_budget.ts";
+import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
+
+/** Where the rows of an actor come from. */
+export interface RowSource {
+  readonly store: RowStore & { readonly forgets: boolean };
+  readonly rowBudget: RowBudget;
+}
+
+/** The loads for one turn. It must be ended. */
+export class Loading {
+  /** How often the handler has missed something. */
+  loads = 0;
+  readonly #source: RowSource;
+  readonly #stream: string;
+  /** The permits that it holds: none, one of `loadings`, or also one of `largeLoadings`. */
+  #permits = 0;
+  /** The characters that were loaded, and how many that may become with the current load. */
+  #length = 0;
+  #lengthMax = 0;
+  /** Up to that length the current load may read rows that nobody has asked for yet. */
+  #aheadLengthMax = 0;
+  #rereadRows = 0;
+  #unsettledRuns = 0;
+  #last: Miss | undefined;
+  readonly #lastOf: Map<string, Miss> = new Map();
+
+  constructor(source: RowSource, stream: string) {
+    this.#source = source;
+    this.#stream = stream;
+  }
+
+  /** Counts a run that has missed rows. Returns the error of its turn if that must not load any more. */
+  refusal({ miss, rows, length }: RowRun, messageType: string): RangeError | undefined {
+    const { name, reads } = miss!;
+    if (this.#length > this.#lengthMax) return tooManyReads(name);
+    this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;
+    // Each load takes a handler past the read that missed, unless it now reads something else.
+    if (reads <= (this.#last?.reads ?? 0) && ++this.#unsettledRuns >= UNSETTLED_RUNS_MAX) {
+      return new RangeError(
+        `Cannot handle "${messageType}": each run of its handler needs other keys of "${name}". Take the keys that ` +
+          "it reads, or sets before it reads size, from the message, the state or ctx.now, not from chance or the clock",
+      );
+    }
+    this.#last = miss;
+    if (++this.loads <= LOADS_MAX && (this.#rereadRows += rows) <= REREAD_ROWS_MAX) {
+      const isEager = this.loads > LOADS_ADVISED && !this.#source.store.forgets;
+      this.#aheadLengthMax = isEager ? Math.min(length + READ_AHEAD_LENGTH_MAX, this.#lengthMax / 2) : 0;
+      return undefined;
+    }
+    return new RangeError(
+      `Cannot handle "${messageType}": its handler has run ${this.loads} times, and still needs rows of "${name}". ` +
+        "Read them together with getMany() or range(), or use several messages",
+    );
+  }
+
+  /** Loads the rows of a miss into the cache of their collection. Stops early at the limit of a turn. */
+  async load(miss: Miss, known: KnownRows): Promise<void> {
+    const { name, span } = miss;
+    const keys = [...new Set(miss.keys)].sort();
+    const last = this.#lastOf.get(name);
+    this.#lastOf.set(name, miss);
+    // A handler that walks through a collection gets twice as many rows as the last load was good for.
+    const ahead = this.#aheadLengthMax > this.#length ? 2 * Math.max(0, miss.rows - (last?.rows ?? 0)) : 0;
+    if (span !== undefined) {
+      return await this.#loadSpan(name, known, span, Math.max(ahead, this.#source.store.forgets ? 0 : READ_AHEAD_ROWS));
+    }
+    if (keys.length !== 1) return await this.#loadKeys(name, known, keys);
+    // For a key without a row this also finds the gap behind it, so the next append needs no load.
+    const key = keys[0]!;
+    const isReverse = ahead > 0 && key < (last?.keys?.[0] ?? "");
+    const bounds = isReverse ? { low: "", high: key + NEXT } : { low: key, high: END };
+    await this.#loadSpan(name, known, { ...bounds, isReverse, limit: 1 }, ahead);
+  }
+
+  /** Returns its permits. */
+  end(): void {
+    const { loadings, largeLoadings } = this.#source.rowBudget;
+    if (this.#permits > 0) loadings.release();
+    if (this.#permits > 1) largeLoadings.release();
+    this.#permits = 0;
+  }
+
+  async #loadKeys(name: string, known: KnownRows, keys: readonly string[]): Promise<void> {
+    for (let at = 0; at < keys.length && this.#length <= this.#lengthMax;) {
+      const asked = keys.slice(at, at + PAGE_ROWS);
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsAt(this.#stream, name, asked, max));
+      const before = known.length;
+      let next = 0;
+      for (const key of asked) {
+        if (isCut && next === rows.length) break;
+        known.fill(key, rows[next]?.key === key ? rows[next++]! : null);
+        at++;
+      }
+      this.#length += known.length - before;
+    }
+  }
+
+  async #loadSpan(name: string, known: KnownRows, { low, high, isReverse, limit }: Span, ahead: number): Promise<void> {
+    for (let needed = limit; needed + ahead > 0 && low < high;) {
+      const span = { low, high, isReverse, limit: Math.min(needed + ahead, PAGE_ROWS) };
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsIn(this.#stream, name, span, max));
+      const before = known.length;
+      for (const row of rows) if (known.fill(row.key, row)) needed--;
+      if (rows.length < span.limit && !isCut) low = high;
+      else if (isReverse) high = rows.at(-1)!.key;
+      else low = rows.at(-1)!.key + NEXT;
+      if (low === high) known.cover(span.low, span.high);
+      else known.cover(isReverse ? high : span.low, isReverse ? span.high : low);
+      this.#length += known.length - before;
+      if (this.#length > (needed > 0 ? this.#lengthMax : this.#aheadLengthMax)) return;
+    }
+  }
+
+  /** Reads a page, and says whether its length has ended it. Only a few turns at a time read long pages. */
+  async #read(
+    read: (lengthMax: number) => Promise<readonly CollectionRow[]>,
+  ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {
+    const { loadings, largeLoadings } = this.#source.rowBudget;
+    const isLarge = this.#length >= SMALL_LOAD_LENGTH;
+    for (; this.#permits < (isLarge ? 2 : 1); this.#permits++) {
+      const queued = (this.#permits === 0 ? loadings : largeLoadings).acquire();
+      if (queued !== undefined) await queued;
+    }
+    const lengthMax = isLarge ? PAGE_LENGTH : SMALL_LOAD_LENGTH;
+    const rows = await read(lengthMax);
+    return { rows, isCut: rows.reduce((length, { text }) => length + text.length, 0) >= lengthMax };
+  }
+}

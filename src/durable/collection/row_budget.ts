@@ -1,0 +1,58 @@
+/**
+ * The memory that the collections of all actors of one `Entities` share.
+ * @module
+ */
+
+import { Semaphore } from "../../internal/semaphore.ts";
+import { LARGE_LOADINGS_MAX, LOADINGS_MAX } from "../limits.ts";
+
+/** The cache of an actor. */
+export interface Droppable {
+  /** Forgets all rows, and reports that with `resized`. */
+  drop(): void;
+}
+
+/** Bounds the caches of rows. Of those that are not in use, the one that was used longest ago is dropped first. */
+export class RowBudget {
+  /** A turn that loads rows keeps them until it ends, so the number of such turns is limited. */
+  readonly loadings: Semaphore = new Semaphore(LOADINGS_MAX);
+  readonly largeLoadings: Semaphore = new Semaphore(LARGE_LOADINGS_MAX);
+  readonly #lengthMax: number;
+  readonly #resting: Set<Droppable> = new Set();
+  #length = 0;
+
+  constructor(lengthMax: number) {
+    this.#lengthMax = lengthMax;
+  }
+
+  /** Whether the caches that are in use have more than the budget. */
+  get isExceeded(): boolean {
+    return this.#length > this.#lengthMax;
+  }
+
+  /** A cache has grown by this many characters, or shrunk. */
+  resized(by: number): void {
+    this.#length += by;
+    if (by > 0) this.#trim();
+  }
+
+  /** A cache must not be dropped from now on. */
+  keep(cache: Droppable): void {
+    this.#resting.delete(cache);
+  }
+
+  /** A cache may be dropped from now on, also at once. */
+  offer(cache: Droppable): void {
+    this.#resting.add(cache);
+    this.#trim();
+  }
+
+  #trim(): void {
+    if (!this.isExceeded) return;
+    for (const cache of this.#resting) {
+      this.#resting.delete(cache);
+      cache.drop();
+      if (!this.isExceeded) return;
+    }
+  }
+}

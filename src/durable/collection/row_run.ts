@@ -1,0 +1,293 @@
+/**
+ * The collections as one run of a handler sees them.
+ * @module
+ */
+
+import { HeldBy } from "../actor/recovery.ts";
+import { encode } from "../actor/storable.ts";
+import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../limits.ts";
+import { decodeKey } from "../store/row_keys.ts";
+import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
+import { type KnownRow, KnownRows } from "./known_rows.ts";
+
+/** What a run has asked for that only the store knows. */
+export interface Miss {
+  readonly name: string;
+  readonly keys?: readonly string[];
+  readonly span?: Span;
+  readonly needsSize?: boolean;
+  /** How many reads the run had made, with this one, and how many rows of this collection it had used. */
+  readonly reads: number;
+  readonly rows: number;
+}
+
+/** The code of a kind, as far as its rows depend on it. */
+export interface RowCodec {
+  /** The version of rows that are written now. */
+  readonly version: number;
+  /** Applies the migrations that a row needs. Returns its text itself if there are none. */
+  migrateRow(name: string, row: CollectionRow): string;
+}
+
+/** Made once, because a stack trace would cost more than the read. */
+const NOT_LOADED = new Error("The rows are not loaded yet. This run is discarded, and the handler will run again");
+
+/** Stands in the cache for a row that the run has set. Its text is made when the run ends. */
+const UNWRITTEN: CollectionRow = { key: "", version: 0, text: "" };
+
+/** A row that the run has used. */
+interface Used {
+  /** Undefined if there is no such row. */
+  value: unknown;
+  /** The JSON that the run has read, or "" for no row; undefined once it has written the key. */
+  read: string | undefined;
+  readonly before: KnownRow;
+}
+
+/** What the run has done to one collection. */
+class Draft {
+  readonly known: KnownRows;
+  readonly isCleared: boolean;
+  readonly used: Map<string, Used> = new Map();
+  /** The written keys of which nothing was known. Without them, `added` is the change of the size. */
+  readonly blind: string[] = [];
+  added = 0;
+  written = 0;
+
+  constructor(known: KnownRows, isCleared: boolean) {
+    this.known = known;
+    this.isCleared = isCleared;
+  }
+
+  rollBack(): void {
+    for (const [key, { read, before }] of this.used) if (read === undefined) this.known.put(key, before);
+  }
+}
+
+/**
+ * Reads from an actor's cache, and writes into it. It ends with `finish` or `rollBack`; otherwise the cache must not be
+ * used again. Keys are encoded.
+ */
+export class RowRun {
+  /** Once this or `held` is set the run is void, whatever its handler catches, returns or throws. */
+  miss: Miss | undefined;
+  held: HeldBy | undefined;
+  /** The keys that it has read, and the characters of those and of their rows. */
+  rows = 0;
+  length = 0;
+  /** Whether the handler has changed a collection; known after `finish`. */
+  hasChanged = false;
+  readonly #cache: Map<string, KnownRows>;
+  readonly #codec: RowCodec;
+  readonly #drafts: Map<string, Draft> = new Map();
+  #reads = 0;
+  #written = 0;
+  #stops = 0;
+
+  /** `cache` has an entry for each declared collection. */
+  constructor(cache: Map<string, KnownRows>, codec: RowCodec) {
+    this.#cache = cache;
+    this.#codec = codec;
+  }
+
+  /** Whether the actor's kind has a collection of this name. */
+  has(name: string): boolean {
+    return this.#cache.has(name);
+  }
+
+  getMany(name: string, keys: readonly string[]): unknown[] {
+    const draft = this.#toRead(name);
+    const unknown = keys.filter((key) => draft.known.get(key) === undefined);
+    if (unknown.length > 0) this.#missed(name, { keys: unknown });
+    return keys.map((key) => this.#valueOf(name, draft, key));
+  }
+
+  range(name: string, span: Span): [key: string, value: unknown][] {
+    if (span.low >= span.high) return [];
+    const draft = this.#toRead(name);
+    const { keys, rest } = draft.known.range(span);
+    if (rest !== undefined && this.miss !== undefined) this.#stop(NOT_LOADED);
+    else if (rest !== undefined) {
+      // The load does not know of the rows that this run has deleted, and counts them.
+      const deleted = [...draft.used].filter(([key, { value, before }]) =>
+        value === undefined && before !== null && key >= rest.low && key < rest.high
+      );
+      this.#missed(name, { span: { ...rest, limit: rest.limit + deleted.length } });
+    }
+    return keys.map((key) => [key, this.#valueOf(name, draft, key)]);
+  }
+
+  size(name: string): number {
+    const { known: { size }, blind, added } = this.#toRead(name);
+    if (size === undefined || blind.length > 0) this.#missed(name, { keys: blind, needsSize: size === undefined });
+    return (size ?? 0) + added;
+  }
+
+  /** Sets a row; `undefined` deletes it. A write never needs the store. */
+  write(name: string, key: string, value: unknown): void {
+    const draft = this.#draftOf(name);
+    const old = draft.known.get(key);
+    const used = draft.used.get(key);
+    if (used === undefined || used.read !== undefined) {
+      if (this.#written === ROWS_PER_TURN_MAX) throw tooManyWrites(name);
+      this.#written++;
+      draft.written++;
+    }
+    if (old === undefined) draft.blind.push(key);
+    else draft.added += Number(value !== undefined) - Number(old !== null);
+    draft.used.set(key, { value, read: undefined, before: used === undefined ? old : used.before });
+    draft.known.put(key, value === undefined ? null : UNWRITTEN);
+  }
+
+  clear(name: string): void {
+    const draft = this.#draftOf(name);
+    draft.rollBack();
+    this.#written -= draft.written;
+    this.#drafts.set(name, new Draft(new KnownRows(0), draft.isCleared || draft.known.size !== 0));
+  }
+
+  /** Takes back all writes. */
+  rollBack(): void {
+    for (const draft of this.#drafts.values()) draft.rollBack();
+  }
+
+  /** Ends a run that deletes its actor. */
+  finishDeleted(): void {
+    for (const name of this.#cache.keys()) this.#cache.set(name, new KnownRows(0));
+  }
+
+  /**
+   * Ends the run, and returns what it has written or changed in place.
+   *
+   * @throws {TypeError | RangeError} If that cannot be stored. The run can then still be rolled back.
+   */
+  finish(): Map<string, RowWrites> | undefined {
+    const writes = new Writes(this.#codec.version);
+    const migrated: [name: string, key: string, text: string][] = [];
+    for (const [name, { isCleared, used }] of this.#drafts) {
+      if (isCleared) writes.clear(name);
+      for (const [key, { value, read, before }] of used) {
+        const text = read !== undefined && typeof value !== "object" ? read : textOf(name, key, value);
+        const isSame = text === undefined ? before === null : text === (read ?? this.#currentText(before));
+        if (!isSame) {
+          if (!writes.add(name, key, text)) throw tooManyWrites(name);
+        } else if (read && read !== before?.text) migrated.push([name, key, read]);
+      }
+    }
+    this.hasChanged = writes.all !== undefined;
+    // A migration may draw a value, which must stay as the run has seen it.
+    for (const [name, key, text] of migrated) writes.add(name, key, text);
+    this.rollBack();
+    for (const [name, { known, blind, added }] of this.#drafts) {
+      writes.all?.get(name)?.rows.forEach((row, key) => known.put(key, row));
+      known.size = known.size === undefined || blind.length > 0 ? undefined : known.size + added;
+      this.#cache.set(name, known);
+    }
+    return writes.all;
+  }
+
+  #currentText(row: KnownRow): string | undefined {
+    return row?.version === this.#codec.version ? row.text : undefined;
+  }
+
+  #valueOf(name: string, { known, used }: Draft, key: string): unknown {
+    const earlier = used.get(key);
+    if (earlier !== undefined) return earlier.value;
+    const row = known.get(key);
+    if (row === undefined) return undefined;
+    this.rows++;
+    this.length += ROW_OVERHEAD + key.length + (row?.text.length ?? 0);
+    if (this.length > ROWS_LENGTH_MAX) throw tooManyReads(name);
+    try {
+      const read = row === null ? "" : this.#codec.migrateRow(name, row);
+      const value: unknown = row === null ? undefined : JSON.parse(read);
+      used.set(key, { value, read, before: row });
+      return value;
+    } catch (cause) {
+      this.#stop(this.held ??= new HeldBy(rowName(name, key), cause));
+      return undefined;
+    }
+  }
+
+  #toRead(name: string): Draft {
+    this.#reads++;
+    return this.#draftOf(name);
+  }
+
+  #draftOf(name: string): Draft {
+    let draft = this.#drafts.get(name);
+    if (draft === undefined) this.#drafts.set(name, draft = new Draft(this.#cache.get(name)!, false));
+    return draft;
+  }
+
+  #missed(name: string, wanted: Pick<Miss, "keys" | "span" | "needsSize">): void {
+    if (this.held === undefined) {
+      const rows = this.#draftOf(name).used.size;
+      this.miss ??= { ...wanted, keys: wanted.keys?.slice() ?? [], name, reads: this.#reads, rows };
+    }
+    this.#stop(NOT_LOADED);
+  }
+
+  /** Throws, unless the handler keeps catching that: a loop that retries would never end. The run is void anyway. */
+  #stop(error: Error): void {
+    if (this.#stops++ < STOPS_MAX) throw error;
+  }
+}
+
+/** The writes of a turn, within its limits. */
+class Writes {
+  all: Map<string, RowWrites> | undefined;
+  readonly #version: number;
+  #count = 0;
+  #length = 0;
+
+  constructor(version: number) {
+    this.#version = version;
+  }
+
+  clear(name: string): void {
+    (this.all ??= new Map()).set(name, { isCleared: true, rows: new Map() });
+  }
+
+  /** Adds a row, or without a text its deletion. Returns whether there was room for it. */
+  add(name: string, key: string, text: string | undefined): boolean {
+    this.#length += key.length + (text?.length ?? 0);
+    if (++this.#count > ROWS_PER_TURN_MAX || this.#length > ROWS_LENGTH_MAX) return false;
+    let writes = this.all?.get(name);
+    if (writes === undefined) (this.all ??= new Map()).set(name, writes = { isCleared: false, rows: new Map() });
+    writes.rows.set(key, text === undefined ? null : { key, version: this.#version, text });
+    return true;
+  }
+}
+
+/** How errors name a row. */
+export function rowName(name: string, key: string): string {
+  return `the row ${JSON.stringify(decodeKey(key))} of "${name}"`;
+}
+
+function textOf(name: string, key: string, value: unknown): string | undefined {
+  let text: string | undefined;
+  try {
+    text = encode(value, "a row");
+  } catch (error) {
+    // Naming the row costs more than encoding it, so it is only done for an error.
+    encode(value, rowName(name, key));
+    throw error;
+  }
+  if (text === undefined || text.length <= ROW_LENGTH_MAX) return text;
+  throw new RangeError(
+    `Cannot store ${rowName(name, key)}, which has ${text.length} characters: the limit is ${ROW_LENGTH_MAX}. ` +
+      "Split it into several rows",
+  );
+}
+
+function tooManyWrites(name: string): RangeError {
+  const limit = `${ROWS_PER_TURN_MAX} rows and ${ROWS_LENGTH_MAX} characters`;
+  return new RangeError(`Cannot write more of "${name}": one turn may write ${limit}. Use several messages`);
+}
+
+/** The error of a turn that reads too much. */
+export function tooManyReads(name: string): RangeError {
+  const limit = `${ROWS_LENGTH_MAX} characters, and each row counts ${ROW_OVERHEAD} more than it has`;
+  return new RangeError(`Cannot read more of "${name}": one turn may read ${limit}. Use several messages`);
+}
