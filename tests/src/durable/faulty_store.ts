@@ -11,12 +11,14 @@ export type Fault = "full" | "refused" | "lost before" | "lost after" | "late";
 
 const LOST = new Error("The answer was lost");
 
-const SLOW_READS = ["load", "eventsAfter", "answered", "dueTimers", "tells"];
+const SLOW_READS = ["load", "eventsAfter", "answered", "dueTimers", "tells", "collections", "rowsAt", "rowsIn"];
 
 /** Puts faults between an engine and its store. */
 export class FaultyStore implements Store {
   /** Asked before each commit. */
   fault: (batch: Batch) => Fault | undefined = () => undefined;
+  /** Asked before each read; `true` fails it. */
+  failsRead: (method: string) => boolean = () => false;
   /** How long each answer takes, besides a few ms. */
   pauseMs = 0;
   readonly "~engine": unknown;
@@ -42,7 +44,10 @@ export class FaultyStore implements Store {
         return fault === "lost after" ? { kind: "unknown", error: LOST } : stored;
       },
       // What was read may have changed when the answer comes.
-      call: (call, method) => SLOW_READS.includes(method) ? call().finally(pause) : call(),
+      call: (call, method) => {
+        if (!SLOW_READS.includes(method)) return call();
+        return (this.failsRead(method) ? Promise.reject(new Error("The read has failed")) : call()).finally(pause);
+      },
     })["~engine"];
   }
 
