@@ -8,8 +8,11 @@ import type { InspectedState } from "./inspector.ts";
 /** A part of a value as JSON has it, and where it is cut short. */
 export type Excerpt = Pick<InspectedState, "value" | "omitted">;
 
-/** Characters that an item gets at least, so that a long list shows a few whole items instead of many stumps. */
-const SHARE_MIN = 1_000;
+/** Characters that an item gets while there is room, so that a long list shows a few whole items, not many stumps. */
+const SHARE = 1_000;
+
+/** An item of this many characters is not worth cutting. */
+const SHORT = 100;
 
 /** No stored value is deeper. Events can build a circle, though. */
 const DEPTH_MAX = 1_000;
@@ -57,7 +60,7 @@ class Copier {
     for (; at < total && this.#length < end && this.#path.length < DEPTH_MAX; at++) {
       const name = names?.[at] ?? `${at}`;
       const left = end - this.#length;
-      const share = this.#sharesRoom ? Math.max(left / (total - at), Math.min(left / 2, SHARE_MIN)) : left;
+      const share = this.#sharesRoom ? Math.max(left / (total - at), Math.min(left / 2, SHARE), SHORT) : left;
       this.#length += names === undefined ? 1 : name.length + 4;
       this.#path.push(name);
       parts.push([name, this.#copy((value as Record<string, unknown>)[name], share)]);
