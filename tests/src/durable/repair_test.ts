@@ -36,16 +36,18 @@ Deno.test("an operator finds and repairs troubles from a node that hosts nothing
   const sim = new Simulation({ seed: 1 });
   const store = new MemoryStore({ shards: 8 });
   const nodes: Entities[] = [];
+  let pause!: () => Promise<void>;
   for (const host of ["a", "b", "c"]) {
     const entities = await sim.start(host, async (process) => {
       const system = new ActorSystem({ ...process, onUnobservedFailure: () => {} });
+      pause = () => new Promise((resolve) => void system.clock.schedule(10, resolve));
       const node = new ClusterNode(process.host, process.addr, process);
       await node.join(["a:7000"], { firstAfter: 2_000 });
       return await Entities.open(system, { store: process.reach(store), node });
     });
     nodes.push(entities);
   }
-  await sim.run(repairStory(store, nodes, () => new Promise((resolve) => sim.clock.schedule(10, () => resolve(0)))));
+  await sim.run(repairStory(store, nodes, pause));
 });
 
 Deno.test("a held actor shows its stored state and events, reading writes nothing, and its timer can be dropped", async () => {
