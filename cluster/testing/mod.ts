@@ -6,12 +6,14 @@
  */
 
 export {
+  checkHistories,
   given,
   type GivenActor,
   type Handled,
   killEverywhere,
   type KillOptions,
   ManualClock,
+  type Misfit,
   type ReceiveOptions,
   type RunOptions,
   SeededRandom,

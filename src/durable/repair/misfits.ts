@@ -6,6 +6,10 @@
 import { systemClock } from "../../clock.ts";
 import { isHandled } from "../actor/durable_actor.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
+import { HeldBy } from "../actor/recovery.ts";
+import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
+import { decodeKey, END, NEXT } from "../store/row_keys.ts";
+import type { RowStore } from "../store/rows.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { describe, HeldError } from "../workflow/errors.ts";
@@ -46,8 +50,40 @@ export function actorMisfit(kind: HostedKind): Judge {
         return `It has no handler for its timer "${message.type}"`;
       }
     }
+    for (const { name } of await (store as Partial<RowStore>).collections?.(stream) ?? []) {
+      const error = await unreadableRow(kind, stream, name, store);
+      if (error !== undefined) return error;
+    }
     return undefined;
   };
+}
+
+async function unreadableRow(
+  kind: HostedKind,
+  stream: string,
+  name: string,
+  store: ShardStore,
+): Promise<string | undefined> {
+  if (!kind.collections.includes(name)) {
+    return `It has rows in the collection "${name}", which the code does not declare`;
+  }
+  for (let low = "";;) {
+    const rows = await (store as never as RowStore).rowsIn(stream, name, {
+      low,
+      high: END,
+      isReverse: false,
+      limit: PAGE_ROWS,
+    }, PAGE_LENGTH);
+    if (rows.length === 0) return undefined;
+    for (const row of rows) {
+      try {
+        JSON.parse(kind.migrateRow(name, row));
+      } catch (cause) {
+        return describe(new HeldBy(`the row ${JSON.stringify(decodeKey(row.key))} of "${name}"`, cause));
+      }
+    }
+    low = rows.at(-1)!.key + NEXT;
+  }
 }
 
 /** Does what a `Run` does when it wakes, up to where that would store the reaction of the code. */

@@ -4,9 +4,18 @@ import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects } f
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
 import { ActorSystem } from "../../../mod.ts";
-import { ActorHeldError, Entities, MemoryStore, SqliteStore, type Store } from "../../../src/durable/mod.ts";
+import {
+  ActorHeldError,
+  Collection,
+  DurableActor,
+  Entities,
+  entity,
+  MemoryStore,
+  SqliteStore,
+  type Store,
+} from "../../../src/durable/mod.ts";
 import { interceptedStore } from "../../../src/testing/intercepted_store.ts";
-import { killEverywhere, ManualClock } from "../../../src/testing/mod.ts";
+import { checkHistories, killEverywhere, ManualClock } from "../../../src/testing/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
 import { Cart, Carts, repairStory } from "./repairs.ts";
@@ -91,6 +100,39 @@ Deno.test("a large state is read in parts", () =>
     assertEquals(first[0]! + (await cart.state(text)).value, items[0]);
     assertEquals((await cart.state(list)).value, items.slice(first.length));
   }));
+
+Deno.test("the rows of a collection are read in pages, and checked against new code", async () => {
+  const Shelves = entity<{ type: "fill" }>("shelf");
+  class Shelf extends DurableActor<{ type: "fill" }, object> {
+    readonly books: Collection<[string, number], number>;
+    constructor(name = "books") {
+      super({});
+      this.books = new Collection(this, name);
+    }
+    fill(): void {
+      for (let n = 0; n < 1_200; n++) this.books.set(["a", n], n);
+    }
+  }
+  const store = new MemoryStore({ forgets: false });
+  await live(store, async (entities) => {
+    entities.host(Shelves, () => new Shelf());
+    await entities.at(Shelves, "top").send({ type: "fill" });
+    const shelf = entities.inspect(Shelves, "top");
+    assertEquals((await shelf.state()).collections, [{ name: "books", size: 1_200 }]);
+    assertEquals((await Array.fromAsync(shelf.rows("books"))).length, 1_200);
+    assertEquals(await Array.fromAsync(shelf.rows("books", { after: ["a", 9], limit: 1 })), [{
+      key: ["a", 10],
+      value: 10,
+    }]);
+  });
+  const migrations = [{ collections: { books: (n: number) => n === 1_100 ? JSON.parse("") : n } }];
+  const [unreadable] = await checkHistories(store, Shelves, () => new Shelf(), { migrations });
+  assertMatch(unreadable!.error, /^Cannot read the row \["a",1100\] of "books"/);
+  assertMatch(
+    (await checkHistories(store, Shelves, () => new Shelf("tomes")))[0]!.error,
+    /"books", which the code does not/,
+  );
+});
 
 Deno.test("a tell that is dropped stays so after a kill, and those behind it arrive", async () => {
   await killEverywhere({
