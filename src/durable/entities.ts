@@ -31,11 +31,14 @@ import { troublesOf } from "./repair/deliveries.ts";
 import { inspect } from "./repair/inspect.ts";
 import type { Inspector, Trouble } from "./repair/inspector.ts";
 import { Reporter } from "./reporter.ts";
+import { scheduleRef } from "./schedule/ref.ts";
+import type { Schedule } from "./schedule/schedule.ts";
+import { SCHEDULES } from "./schedule/scheduler.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
 import { ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
-import { streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
+import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
 import { WorkflowClient } from "./workflow/client.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
 import { planOf, WorkflowProcess } from "./workflow/plan.ts";
@@ -357,6 +360,35 @@ export class Entities implements AsyncDisposable {
       after = page.at(-1);
       left -= page.length;
     }
+  }
+
+  /**
+   * The schedule of this name, which starts workflows of a kind. It exists from `set` until `delete`, and goes on in
+   * every process that hosts the kind.
+   *
+   * @throws {TypeError | RangeError} If the name is invalid, or there is no `node` and the kind is not hosted here.
+   */
+  schedule<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, name: string): Schedule<I> {
+    this.#check("reach a schedule");
+    if (!isWorkflow(kind) || !this.#home.isStored) {
+      throw new TypeError(`Cannot schedule "${kind.name}": a schedule needs a kind of workflow, and a store`);
+    }
+    if (!this.#isClustered && !this.#hosted.has(kind.name)) {
+      throw new TypeError(`Cannot schedule "${kind.name}": host it first`);
+    }
+    const schedule = scheduleRef(this.#home, kind.name, name);
+    this.#builtIns.need(SCHEDULES);
+    return schedule as Schedule<I>;
+  }
+
+  /** Lists the names of the schedules of a kind of workflow, as {@linkcode Entities.keys} lists keys. */
+  async *schedules(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
+    const { prefix = "", after } = options;
+    const range = {
+      prefix: streamOf(kind.name, prefix),
+      after: after === undefined ? after : streamOf(kind.name, after),
+    };
+    for await (const key of this.keys(SCHEDULES, { ...options, ...range })) yield keyOf(key);
   }
 
   /**

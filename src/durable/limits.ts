@@ -307,6 +307,27 @@ export const RUN_ERROR_LENGTH_MAX = 1_000;
 /** Journals that are loaded at a time to fill the `run` table. They leave most of `RECOVERIES_MAX` to callers. */
 export const BACKFILLS_MAX = 100;
 
+/** Characters in the name of a schedule. The keys of its runs add their instant. */
+export const SCHEDULE_NAME_LENGTH_MAX = 800;
+
+/** Characters of a cron text: enough to list every second, minute, hour and day. */
+export const CRON_LENGTH_MAX = 1_000;
+
+/** Characters of the input of a schedule. One turn may store it for `SCHEDULED_RUNS_MAX` runs. */
+export const SCHEDULE_INPUT_LENGTH_MAX = 16_384;
+
+/** Runs of a schedule that wait, and running ones that it remembers. All of them are in its state. */
+export const SCHEDULED_RUNS_MAX = 1_000;
+
+/** Ms of delay from which `missed: "none"` drops an instant: more than a restart, or the takeover of a shard. */
+export const SCHEDULE_LATE_MS = 60_000;
+
+/** Missed instants that a schedule skips in one turn. Finding them takes about 20 ms. */
+export const SKIPS_PER_TURN_MAX = 1_000;
+
+/** Parsed cron texts, and time zones, that a process keeps. Parsing one takes as long as a tick. */
+export const CALENDARS_KEPT_MAX = 1_000;
+
 /** Steps of a kind of workflow that run at a time: thousands that wake at once must not call a service all together. */
 export const STEPS_MAX = 100;
 

@@ -79,6 +79,7 @@ export type {
   StateOptions,
   Trouble,
 } from "./repair/inspector.ts";
+export type { Schedule, ScheduledRun, ScheduleOptions, ScheduleRules, ScheduleStatus } from "./schedule/schedule.ts";
 export type { EntityNode } from "./sharding/peers.ts";
 export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";

@@ -67,6 +67,12 @@ export class Reporter {
   }
 }
 
+const SKIP_REASONS = {
+  busy: "an earlier run has not ended",
+  missed: "no process ran it in time",
+  replaced: "a later one was due",
+} as const;
+
 /** The failure that an event stands for, if any. */
 function failureOf(event: DurableEvent): Failure | undefined {
   switch (event.kind) {
@@ -87,6 +93,13 @@ function failureOf(event: DurableEvent): Failure | undefined {
     }
     case "held":
       return { stream: streamOf(event.workflow, event.key), text: "The workflow is held", cause: event.error };
+    case "schedule-skipped": {
+      const { workflow, name, reason, from, to, count } = event;
+      const [first, last] = [new Date(from).toISOString(), new Date(to).toISOString()];
+      const runs = count === 1 ? `its run of ${first}` : `${count} runs from ${first} to ${last}`;
+      const text = `The schedule "${name}" has skipped ${runs}, because ${SKIP_REASONS[reason]}`;
+      return { stream: streamOf(workflow, name), text, cause: undefined };
+    }
     case "projection-failed":
       return { stream: `~projection/${event.name}`, text: `Stuck at event ${event.id}`, cause: event.error };
     case "projection-incomplete": {

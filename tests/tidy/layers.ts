@@ -40,6 +40,7 @@ export const LAYERS: readonly Layer[] = [
   { path: "src/testing/", files: ["src/"], packages: [] },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
   { path: "src/durable/store/sqlite/", files: ["src/"], except: ["src/testing/"], packages: ["node:sqlite"] },
+  { path: "src/durable/schedule/", files: ["src/"], except: ["src/testing/"], packages: ["croner"] },
   { path: "src/", files: ["src/"], except: ["src/testing/"], packages: [] },
   { path: "remote/wire/", files: ["remote/wire/", "src/spi.ts", "proto/gen/"], packages: ["protobufjs"] },
   {

@@ -42,9 +42,13 @@ interface ReceiveOptions {
 }
 
 /** The context for the workflow with this key. */
-export function contextFor(key: string, sink: CommandSink): WorkflowContext<unknown, AnyMessage> {
+export function contextFor(
+  { key, scheduledAt }: Pick<WorkflowContext<never>, "key" | "scheduledAt">,
+  sink: CommandSink,
+): WorkflowContext<unknown, AnyMessage> {
   return {
     key,
+    scheduledAt,
     step: (name, run, options = {}) => {
       const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options;
       if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {

@@ -29,6 +29,7 @@ export interface ForkPage {
   /** How many of all entries the code had processed. The later ones are outcomes of what was running then. */
   readonly heard: number;
   readonly input: string | undefined;
+  readonly scheduledAt?: number | undefined;
   readonly labels: Labels;
   /** Tells the original from a later workflow with its key. */
   readonly endedAt: number | undefined;
@@ -46,14 +47,14 @@ export interface ForkCopy {
  * @throws {Rejection} If that part cannot be copied.
  */
 export function forkPage(key: string, history: History, from: string | undefined, after: number): ForkPage {
-  const { isStarted, isOver, input, shown, tags, endedAt } = history;
+  const { isStarted, isOver, input, scheduledAt, shown, tags, endedAt } = history;
   if (!isStarted) refuse("it has not begun, or was deleted");
   if (!isOver) refuse("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
   const { all, heard } = from === undefined ? { all: [], heard: 0 } : copiedBefore(history, from);
   let to = after;
   for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(all[to]!) + key.length;
   const entries = all.slice(after, to).map((entry) => copyOf(entry, key));
-  return { after, total: all.length, entries, heard, input, labels: { shown, tags }, endedAt };
+  return { after, total: all.length, entries, heard, input, scheduledAt, labels: { shown, tags }, endedAt };
 }
 
 /** Forks the workflow `source` to `target`. Returns `false` if that key was started already. */

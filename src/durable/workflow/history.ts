@@ -101,6 +101,8 @@ export class History {
 
   // Most workflows have few of the following, so they are absent until they are set.
   declare startedAt: number | undefined;
+  /** The instant for which a schedule has started it. */
+  declare scheduledAt: number | undefined;
   declare endedAt: number | undefined;
   declare isTerminated: boolean | undefined;
   /** Whether it has an event that a node of format 1 does not know. */
@@ -148,13 +150,14 @@ export class History {
   /** The ids of the calls whose search for a cycle has branched here. */
   declare searches: Record<string, true> | undefined;
 
-  started({ input, version, trace, now, parent, ancestors }: Beginning & Origin): void {
+  started({ input, version, trace, now, parent, ancestors, scheduledAt }: Beginning & Origin): void {
     this.isStarted = true;
     this.input = input;
     this.version = version;
     this.trace = trace;
     this.startedAt = now;
     if (parent !== undefined) Object.assign(this, { parent, ancestors });
+    if (scheduledAt !== undefined) this.scheduledAt = scheduledAt;
     unset(this, "copy", "earlyCancel");
   }
   /** The code has processed all earlier entries, and produced these. */
@@ -335,7 +338,7 @@ interface Beginning {
 }
 
 /** When, and by whom, a workflow was started. */
-type Origin = { readonly now?: number } & Partial<Pick<History, "trace" | "parent" | "ancestors">>;
+type Origin = { readonly now?: number } & Partial<Pick<History, "trace" | "parent" | "ancestors" | "scheduledAt">>;
 
 function unset(
   history: History,

@@ -73,7 +73,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // ------------------------------------------------------------------------------------------------- from clients
 
   start(request: Request.Start, ctx: TurnContext): boolean {
-    const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors } = request;
+    const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors, scheduledAt } = request;
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) return false;
     if (this.#history.copy !== undefined) ctx.cancelLater("forget");
@@ -81,7 +81,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const trace = this.#host.began(ctx.key, starter, parentTrace);
     if (earlyCancel !== undefined || inbox.length > 0 || watchers !== undefined) ctx.cancelLater("forget");
     this.#change(ctx, () => {
-      this.persist({ type: "started", version, input, trace, parent, ancestors, now: Math.floor(ctx.now) });
+      this.persist({
+        type: "started",
+        version,
+        input,
+        trace,
+        parent,
+        ancestors,
+        scheduledAt,
+        now: Math.floor(ctx.now),
+      });
       if (earlyCancel === undefined || sentAt > (earlyCancel.until ?? Infinity)) return;
       this.persist({ type: "cancelled", reason: earlyCancel.reason });
     });
@@ -180,7 +189,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   writeFork({ origin, page }: Request.WriteFork, ctx: TurnContext): boolean {
-    const { after, total, entries, heard, input, labels } = page;
+    const { after, total, entries, heard, input, scheduledAt, labels } = page;
     if (this.#history.isStarted) return this.#history.origin?.id === origin.id;
     if (isNextPage(this.#history.copy, origin, page)) {
       this.persist({ type: "copied", id: origin.id, entries: [...entries] });
@@ -192,7 +201,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#label(labels);
     });
     ctx.cancelLater("forget");
-    return this.start({ type: "start", input }, ctx);
+    return this.start({ type: "start", input, scheduledAt }, ctx);
   }
 
   // ---------------------------------------------------------------------------------------------- from other actors
@@ -521,9 +530,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 }
 
-function beginningOf({ version, input, trace, heard, givenUp, undone, tries, admitted }: History): Beginning {
+function beginningOf(history: History): Beginning {
+  const { version, input, trace, scheduledAt, heard, givenUp, undone, tries, admitted } = history;
   const copies = { givenUp: [...givenUp], undone: [...undone], tries: tries && { ...tries } };
-  return { version, input, trace, heard, admitted, ...copies };
+  return { version, input, trace, scheduledAt, heard, admitted, ...copies };
 }
 
 /** Whether a node of format 1 would misread the entry. */

@@ -73,6 +73,11 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
   /** The key by which the workflow is reached. */
   readonly key: string;
   /**
+   * If a schedule has started the workflow: its instant, in ms since 1970, however late it runs. For a run of
+   * `trigger`, the time of that call.
+   */
+  readonly scheduledAt: number | undefined;
+  /**
    * Calls `run` until it returns a result, and stores the result. A `Rejection` from `run` means that the step was
    * refused and had no effect: it is stored and rethrown here. Any other error leaves the outcome unknown, so the step
    * is retried, by default with a back-off from one second to one minute.

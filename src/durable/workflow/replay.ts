@@ -40,6 +40,7 @@ export interface ReplayOptions {
   readonly code: AnyCode;
   readonly key: string;
   readonly input: string | undefined;
+  readonly scheduledAt: number | undefined;
   readonly clock: Clock;
   /** Reports that the code has run while it should have been waiting, such as for a step within a step. */
   readonly misplaced: (error: HeldError) => void;
@@ -318,8 +319,8 @@ export class Replay implements CommandSink {
   // --------------------------------------------------------------------------------------------------- running it
 
   #begin(): void {
-    const { code, key, input } = this.#options;
-    const start = async () => await code(decodeValue(input), contextFor(key, this));
+    const { code, key, input, scheduledAt } = this.#options;
+    const start = async () => await code(decodeValue(input), contextFor({ key, scheduledAt }, this));
     // Stored histories depend on how many microtasks these take.
     start()
       .then((result) => this.#mainSettled(() => ({ value: encodeValue(result, "its result") })))

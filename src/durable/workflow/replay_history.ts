@@ -12,7 +12,7 @@ import type { AnyCode, Version, Versions } from "./versions.ts";
 
 /** A whole history. */
 export interface StoredHistory extends Pick<Progress, "summary" | "hasCodeEnded" | "entries"> {
-  readonly beginning: Pick<Beginning, "version" | "input" | "heard">;
+  readonly beginning: Pick<Beginning, "version" | "input" | "scheduledAt" | "heard">;
 }
 
 /**
@@ -22,13 +22,13 @@ export interface StoredHistory extends Pick<Progress, "summary" | "hasCodeEnded"
  */
 export async function replayHistory(
   versions: Versions,
-  { beginning: { version, input, heard }, entries: all, summary, hasCodeEnded }: StoredHistory,
-  { key, clock, misplaced }: Omit<ReplayOptions, "code" | "input">,
+  { beginning: { version, input, scheduledAt, heard }, entries: all, summary, hasCodeEnded }: StoredHistory,
+  { key, clock, misplaced }: Omit<ReplayOptions, "code" | "input" | "scheduledAt">,
   moved?: (version: Version) => void,
 ): Promise<Replay> {
   const entries = all.slice(0, heard);
   const replay = (code: AnyCode, entries: readonly Entry[]) =>
-    Replay.run({ code, key, input, clock, misplaced }, entries);
+    Replay.run({ code, key, input, scheduledAt, clock, misplaced }, entries);
   const { step, cancel, end } = summary;
   // A workflow that is cancelled before its first step has nothing to undo, so it ends even if its code is broken.
   if (step === undefined && hasCodeEnded) return await replay(never, []);

@@ -19,6 +19,7 @@ export interface Beginning {
   readonly version: Version;
   readonly input?: string | undefined;
   readonly trace?: string | undefined;
+  readonly scheduledAt?: number | undefined;
   readonly heard: number;
   readonly givenUp: readonly string[];
   readonly undone: readonly string[];
@@ -52,6 +53,8 @@ export interface Start extends Message<boolean> {
   readonly trace?: string | undefined;
   /** The time of the turn, if a durable actor has sent it. */
   readonly sentAt?: number | undefined;
+  /** The instant, if a schedule has sent it. */
+  readonly scheduledAt?: number | undefined;
   /** If a workflow has sent it: that workflow, and its trace context. */
   readonly parent?: Watcher | undefined;
   readonly parentTrace?: string | undefined;

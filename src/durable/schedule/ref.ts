@@ -1,0 +1,93 @@
+/**
+ * The address of a schedule: checks the arguments of its calls, and sends them to its actor.
+ * @module
+ */
+
+import { KeyedRef } from "../entity_ref.ts";
+import type { Routes } from "../host/routes.ts";
+import { checkKey } from "../kind.ts";
+import { CRON_LENGTH_MAX, SCHEDULE_INPUT_LENGTH_MAX, SCHEDULE_NAME_LENGTH_MAX } from "../limits.ts";
+import { streamOf } from "../store/turn.ts";
+import { decodeValue, encodeValue } from "../workflow/values.ts";
+import { Calendar } from "./calendar.ts";
+import type { Schedule, ScheduleOptions } from "./schedule.ts";
+import { type Plan, type SchedulerMessage, SCHEDULES } from "./scheduler.ts";
+
+const BUSY = ["skip", "wait", "replace", "allow"] as const;
+const MISSED = ["last", "all", "none"] as const;
+
+/** The end of the year 9999, and of cron texts. */
+const TIME_MAX = Date.UTC(10_000, 0) - 1;
+
+/**
+ * The schedule of this name for a kind of workflow.
+ *
+ * @throws {TypeError | RangeError} If the name is invalid.
+ */
+export function scheduleRef(routes: Routes, kind: string, name: string): Schedule<unknown> {
+  if (checkKey(name).length > SCHEDULE_NAME_LENGTH_MAX) {
+    throw new RangeError(
+      `Cannot name a schedule with ${name.length} characters: the limit is ${SCHEDULE_NAME_LENGTH_MAX}`,
+    );
+  }
+  const stream = streamOf(SCHEDULES.name, streamOf(kind, name));
+  const actor = KeyedRef.of<SchedulerMessage>(routes, stream);
+  return {
+    name,
+    set: async (schedule, options) => {
+      const plan = planOf(schedule);
+      if (await actor.send({ type: "set", plan }, options)) return;
+      throw new RangeError(`Cannot use "${plan.cron}" as a cron text: it names no time in the future`);
+    },
+    pause: (options) => actor.send({ type: "pause" }, options),
+    resume: (options) => actor.send({ type: "resume" }, options),
+    trigger: async ({ idempotencyKey, ...options } = {}) => {
+      if (idempotencyKey !== undefined) checkKey(idempotencyKey);
+      return await KeyedRef.of<SchedulerMessage>(routes, stream, idempotencyKey).send({ type: "trigger" }, options);
+    },
+    backfill: async (first, last, options) => {
+      const [from, to] = [timeOf(first), timeOf(last)];
+      if (from > to) throw new RangeError("Cannot backfill a range that ends before it begins");
+      return await actor.send({ type: "backfill", from, to }, options);
+    },
+    status: async (options) => {
+      const status = await actor.send({ type: "status" }, options);
+      return status && { ...status, input: decodeValue(status.input) };
+    },
+    delete: (options) => actor.send({ type: "remove" }, options),
+  };
+}
+
+function planOf(schedule: ScheduleOptions<unknown>): Plan {
+  const { cron, timeZone = "UTC", busy = "skip", missed = "last", input: value, ...rest } = schedule ?? {};
+  if (typeof cron !== "string" || typeof timeZone !== "string") {
+    throw new TypeError('Cannot set a schedule: cron and timeZone must be strings, as in { cron: "30 2 * * *" }');
+  }
+  // With `timezone`, say, it would run at the wrong time.
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined) {
+    throw new TypeError(`Cannot set a schedule with "${unknown}": its options are cron, timeZone, input, busy, missed`);
+  }
+  if (cron.length > CRON_LENGTH_MAX) {
+    throw new RangeError(`Cannot use a cron text of ${cron.length} characters: the limit is ${CRON_LENGTH_MAX}`);
+  }
+  Calendar.of(cron, timeZone);
+  const input = encodeValue(value, "the input");
+  if (input !== undefined && input.length > SCHEDULE_INPUT_LENGTH_MAX) {
+    throw new RangeError(
+      `Cannot schedule an input of ${input.length} characters: the limit is ${SCHEDULE_INPUT_LENGTH_MAX}`,
+    );
+  }
+  return { cron, timeZone, busy: oneOf(BUSY, "busy", busy), missed: oneOf(MISSED, "missed", missed), input };
+}
+
+function oneOf<T extends string>(choices: readonly T[], option: string, value: T): T {
+  if (choices.includes(value)) return value;
+  throw new RangeError(`Cannot set a schedule: ${option} must be one of "${choices.join('", "')}", but is "${value}"`);
+}
+
+function timeOf(time: Date | number): number {
+  const ms = time instanceof Date ? time.getTime() : time;
+  if (typeof ms === "number" && ms >= 0 && ms <= TIME_MAX) return ms;
+  throw new RangeError(`Cannot backfill from or to ${time}: pass a Date or ms, between the years 1970 and 9999`);
+}

@@ -1,0 +1,273 @@
+/**
+ * The durable actor that is one schedule. It has one timer, for its next instant, and starts and watches its runs by
+ * tells, which are stored in the same turn as the next timer.
+ * @module
+ */
+
+import { Rejection } from "../../errors.ts";
+import type { Message } from "../../message.ts";
+import { randomUuid } from "../../random.ts";
+import { DurableActor } from "../actor/durable_actor.ts";
+import { HostedKind } from "../actor/hosted_kind.ts";
+import type { TurnContext } from "../actor/turn_context.ts";
+import type { BuiltIn } from "../built_ins.ts";
+import type { DurableEvent } from "../events.ts";
+import { RUN_ERROR_LENGTH_MAX, SCHEDULE_LATE_MS, SCHEDULED_RUNS_MAX, SKIPS_PER_TURN_MAX } from "../limits.ts";
+import { keyOf, kindOf } from "../store/turn.ts";
+import { textOfRefusal } from "../workflow/refusal.ts";
+import { cancelByTell, watch, type WorkflowEnded } from "../workflow/watchers.ts";
+import { Calendar } from "./calendar.ts";
+import type { ScheduledRun, ScheduleStatus } from "./schedule.ts";
+
+/** The kind of all schedules. The key of one is `<kind of workflow>/<name>`. */
+export const SCHEDULES: BuiltIn = {
+  name: "cinema.schedule",
+  host: ({ emit }) => new HostedKind(SCHEDULES.name, () => new Scheduler(emit) as never, { isBuiltIn: true }),
+};
+
+/** The checked options of a schedule. `input` is encoded. */
+export type Plan = Pick<ScheduleStatus, "cron" | "timeZone" | "busy" | "missed"> & {
+  readonly input?: string | undefined;
+};
+
+/** A status whose input is still encoded. */
+export type EncodedStatus = Omit<ScheduleStatus, "input"> & Plan;
+
+/** What a schedule is sent. The reply to `set` is `false` if the plan has no instant in the future. */
+export type SchedulerMessage =
+  | (Message<boolean> & { readonly type: "set"; readonly plan: Plan })
+  | (Message<boolean> & { readonly type: "pause" })
+  | (Message<boolean> & { readonly type: "resume" })
+  | (Message<string | undefined> & { readonly type: "trigger" })
+  | (Message<string[]> & { readonly type: "backfill"; readonly from: number; readonly to: number })
+  | (Message<EncodedStatus | undefined> & { readonly type: "status" })
+  | (Message<boolean> & { readonly type: "remove" })
+  | (Message & { readonly type: "tick" })
+  | WorkflowEnded;
+
+/** A run that waits, or has begun. */
+interface Run {
+  readonly at: number;
+  /** Sets the key of a triggered run apart from that of an instant. */
+  readonly id?: string;
+  /** Whether somebody has asked for it, so that it also begins during a pause. */
+  readonly isManual?: true;
+  isCancelled?: true;
+}
+
+/** The stored state. Do not rename its fields. */
+interface State {
+  plan?: Plan;
+  isPaused: boolean;
+  /** The first instant that has not been dealt with. */
+  next?: number | undefined;
+  /** The last one that has. No earlier one follows, even if the clock is set back. */
+  previous?: number;
+  waiting: Run[];
+  running: Run[];
+  last?: ScheduledRun;
+  skipped: number;
+}
+
+type Skip = Extract<DurableEvent, { kind: "schedule-skipped" }>;
+
+/** Turns the instants of its plan into runs, and reports each one that it does not run. */
+class Scheduler extends DurableActor<SchedulerMessage, State> {
+  /** The class name shown by the observer. */
+  static override readonly name: string = "Schedule";
+  readonly #emit: (event: DurableEvent) => void;
+
+  constructor(emit: (event: DurableEvent) => void) {
+    super({ isPaused: false, waiting: [], running: [], skipped: 0 });
+    this.#emit = emit;
+  }
+
+  set({ plan }: { plan: Plan }, ctx: TurnContext): boolean {
+    const before = this.state.plan;
+    const isMoved = plan.cron !== before?.cron || plan.timeZone !== before.timeZone;
+    if (isMoved && Calendar.of(plan.cron, plan.timeZone).next(ctx.now) === undefined) return false;
+    if (isMoved) this.#catchUp(ctx);
+    this.state.plan = plan;
+    if (isMoved) this.#planNext(ctx);
+    this.#startWaiting(ctx);
+    return true;
+  }
+
+  pause(_: unknown, ctx: TurnContext): boolean {
+    if (this.state.plan === undefined || this.state.isPaused) return false;
+    this.#catchUp(ctx);
+    this.state.isPaused = true;
+    this.#planNext(ctx);
+    return true;
+  }
+
+  resume(_: unknown, ctx: TurnContext): boolean {
+    if (!this.state.isPaused) return false;
+    this.state.isPaused = false;
+    this.#planNext(ctx);
+    this.#startWaiting(ctx);
+    return true;
+  }
+
+  trigger(_: unknown, ctx: TurnContext): string | undefined {
+    this.#checkExists("trigger", ctx);
+    const run = { at: Math.floor(ctx.now), id: randomUuid().slice(0, 8), isManual: true } as const;
+    return this.#offer(run, ctx) ? runKey(run, ctx) : undefined;
+  }
+
+  backfill({ from, to }: { from: number; to: number }, ctx: TurnContext): string[] {
+    this.#checkExists("backfill", ctx);
+    const instants = this.#calendar.between(from, Math.min(to, ctx.now), SCHEDULED_RUNS_MAX + 1);
+    const { waiting, running } = this.state;
+    const known = new Set([...waiting, ...running].map((run) => runKey(run, ctx)));
+    const runs = instants.map((at): Run => ({ at, isManual: true })).filter((run) => !known.has(runKey(run, ctx)));
+    if (instants.length > SCHEDULED_RUNS_MAX || waiting.length + runs.length > SCHEDULED_RUNS_MAX) {
+      throw new Rejection(
+        `Cannot backfill the schedule ${ctx.key}: more than ${SCHEDULED_RUNS_MAX} runs would wait. Pass a shorter range`,
+      );
+    }
+    waiting.push(...runs);
+    this.#startWaiting(ctx);
+    return instants.map((at) => runKey({ at }, ctx));
+  }
+
+  status(_: unknown, ctx: TurnContext): EncodedStatus | undefined {
+    const { plan, isPaused, next, last, running, waiting, skipped } = this.state;
+    return plan && {
+      ...plan,
+      isPaused,
+      ...next !== undefined && { next },
+      ...last && { last: { ...last } },
+      running: running.map((run) => runKey(run, ctx)),
+      waiting: waiting.length,
+      skipped,
+    };
+  }
+
+  remove(_: unknown, ctx: TurnContext): boolean {
+    if (this.state.plan === undefined) return false;
+    ctx.delete();
+    return true;
+  }
+
+  tick(_: unknown, ctx: TurnContext): void {
+    this.#handleDue(ctx);
+    this.#setTimer(ctx);
+  }
+
+  workflowEnded({ key, outcome: { refusal }, at }: WorkflowEnded, ctx: TurnContext): void {
+    const { plan, running, last } = this.state;
+    if (plan === undefined) return;
+    this.state.running = running.filter((run) => runKey(run, ctx) !== key);
+    if (last?.key === key && last.outcome === undefined) {
+      const error = refusal && { error: textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX) };
+      this.state.last = { ...last, outcome: error ? "undone" : "done", endedAt: Math.floor(at), ...error };
+    }
+    this.#startWaiting(ctx);
+  }
+
+  get #calendar(): Calendar {
+    const { cron, timeZone } = this.state.plan!;
+    return Calendar.of(cron, timeZone);
+  }
+
+  #checkExists(action: string, ctx: TurnContext): void {
+    if (this.state.plan === undefined) throw new Rejection(`Cannot ${action} the schedule ${ctx.key}: set() it first`);
+  }
+
+  #planNext(ctx: TurnContext): void {
+    const { isPaused, previous = -Infinity } = this.state;
+    this.state.next = isPaused ? undefined : this.#calendar.next(Math.max(ctx.now, previous));
+    this.#setTimer(ctx);
+  }
+
+  #setTimer(ctx: TurnContext): void {
+    const { next } = this.state;
+    if (next === undefined) ctx.cancelLater("tick");
+    else ctx.runLater(next - ctx.now, { type: "tick" });
+  }
+
+  /** Deals with all instants up to now, before a change would drop them. As a rule the timer has done so. */
+  #catchUp(ctx: TurnContext): void {
+    while ((this.state.next ?? Infinity) <= ctx.now) this.#handleDue(ctx);
+  }
+
+  /** Runs or skips the instants that are due. Of very many, it only skips the oldest, so that the turn stays short. */
+  #handleDue(ctx: TurnContext): void {
+    const { plan, next } = this.state;
+    if (next === undefined || next > ctx.now) return;
+    const { missed } = plan!;
+    const kept = missed === "all" ? SCHEDULED_RUNS_MAX : 1;
+    // The first is due even if the rules of its zone have changed since it was planned.
+    const due = [next, ...this.#calendar.between(next + 1, ctx.now, SKIPS_PER_TURN_MAX + kept)];
+    const areMoreDue = due.length > SKIPS_PER_TURN_MAX + kept;
+    if (areMoreDue) due.length = SKIPS_PER_TURN_MAX;
+    const latest = this.state.previous = due.at(-1)!;
+    this.state.next = this.#calendar.next(latest);
+    const runs = due.map((at): Run => ({ at }));
+    if (areMoreDue || (missed === "none" && ctx.now - latest >= SCHEDULE_LATE_MS)) {
+      return this.#skip(runs, "missed", ctx);
+    }
+    this.#skip(runs.splice(0, runs.length - kept), "missed", ctx);
+    // With `busy`, all but one of them would be dropped.
+    if (runs.length > 1) this.#enqueue(runs, ctx);
+    else this.#offer(runs[0]!, ctx);
+  }
+
+  /** Applies `busy` to a new run. Returns `false` if it is skipped. */
+  #offer(run: Run, ctx: TurnContext): boolean {
+    const { plan, running, waiting } = this.state;
+    if (plan!.busy === "skip" && running.length > 0) {
+      this.#skip([run], "busy", ctx);
+      return false;
+    }
+    if (plan!.busy === "replace") {
+      this.#skip(waiting.splice(0), "replaced", ctx);
+      for (const earlier of running.filter(({ isCancelled }) => !isCancelled)) {
+        earlier.isCancelled = true;
+        const reason = `The schedule has replaced it with ${runKey(run, ctx)}`;
+        cancelByTell(ctx, { kind: kindOf(ctx.key), key: runKey(earlier, ctx) }, reason);
+      }
+    }
+    return this.#enqueue([run], ctx);
+  }
+
+  /** Puts runs in line, and skips those for which there is no room. Returns whether there was room for all. */
+  #enqueue(runs: readonly Run[], ctx: TurnContext): boolean {
+    const room = SCHEDULED_RUNS_MAX - this.state.waiting.length;
+    this.state.waiting.push(...runs.slice(0, room));
+    this.#skip(runs.slice(room), "busy", ctx);
+    this.#startWaiting(ctx);
+    return runs.length <= room;
+  }
+
+  #startWaiting(ctx: TurnContext): void {
+    const { plan, isPaused, waiting, running } = this.state;
+    while (plan!.busy === "allow" || running.length === 0) {
+      const place = waiting.findIndex(({ isManual }) => isManual || !isPaused);
+      if (place < 0) return;
+      const run = waiting.splice(place, 1)[0]!;
+      const [key, scheduledAt] = [runKey(run, ctx), run.at];
+      const start = { input: plan!.input, sentAt: ctx.now, scheduledAt };
+      watch(ctx, { kind: kindOf(ctx.key), key }, { kind: SCHEDULES.name, key: ctx.key }, start);
+      if (running.push(run) > SCHEDULED_RUNS_MAX) running.shift();
+      const { last } = this.state;
+      if (last === undefined || (scheduledAt >= last.scheduledAt && key !== last.key)) {
+        this.state.last = { key, scheduledAt };
+      }
+    }
+  }
+
+  #skip(runs: readonly Run[], reason: Skip["reason"], ctx: TurnContext): void {
+    if (runs.length === 0) return;
+    this.state.skipped += runs.length;
+    const instants = runs.map(({ at }) => at);
+    const [workflow, name, from, to] = [kindOf(ctx.key), keyOf(ctx.key), Math.min(...instants), Math.max(...instants)];
+    this.#emit({ kind: "schedule-skipped", workflow, name, reason, from, to, count: runs.length });
+  }
+}
+
+/** The key of a run's workflow. */
+function runKey({ at, id }: Run, ctx: TurnContext): string {
+  return `${keyOf(ctx.key)}@${new Date(at).toISOString()}${id === undefined ? "" : `~${id}`}`;
+}

@@ -1,0 +1,237 @@
+// Schedules as users write them: through kills, downtime and changes of clocks.
+
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { killEverywhere } from "../../../../cluster/testing/mod.ts";
+import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
+import { type Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";
+import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { at, type Code, Counters, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+
+const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const hourly = { cron: "0 * * * *" };
+const keyAt = (hours: number): string => `s@${new Date(hours * HOUR).toISOString()}`;
+const scheduleOf = (entities: Entities) => entities.schedule(Jobs, "s");
+
+/** Code that takes `ms`, and logs the hours at which it was planned, and has begun. */
+function logging(log: string[], clock: ManualClock, ms = 0): Code {
+  return async (_, { step, sleep, scheduledAt }) => {
+    await step("work", () => void log.push(`${scheduledAt! / HOUR}@${+(clock.now() / HOUR).toFixed(2)}`));
+    await sleep(ms);
+  };
+}
+
+/** Lets a story wait until a time, in whichever process. */
+const Alarms = workflow<number>("alarm");
+async function until(entities: Entities, hours: number): Promise<void> {
+  await entities.at(Alarms, `${hours}`).start(hours * HOUR);
+  await entities.at(Alarms, `${hours}`).result();
+}
+
+for (
+  const [busy, expected] of Object.entries({
+    skip: "+1 -1 +3 -3",
+    wait: "+1 -1 +2 -2 +3 -3",
+    replace: "+1 undo1 +2 undo2 +3 -3",
+    allow: "+1 +2 -1 +3 -2 -3",
+  })
+) {
+  test(`busy: "${busy}" treats runs that take longer than the interval as documented, wherever it is killed`, async () => {
+    let log = new Set<string>();
+    await killEverywhere({
+      before: () => log = new Set(),
+      run: async (entities) => {
+        entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
+        entities.host(Jobs, async (_, { step, sleep, scheduledAt }) => {
+          const hour = scheduledAt! / HOUR;
+          await step("begin", () => void log.add(`+${hour}`), { undo: () => log.add(`undo${hour}`) });
+          await sleep(1.25 * HOUR);
+          await step("end", () => void log.add(`-${hour}`));
+        });
+        await scheduleOf(entities).set({ cron: "0 0 1-3 1 1 * 1970", busy: busy as ScheduleRules["busy"] });
+      },
+      after: () => assertEquals([...log].join(" "), expected),
+    }, { maxPoints: 25 });
+  });
+}
+
+test("pause, trigger, backfill, resume and delete run each instant once, wherever they are killed", async () => {
+  let [runs, phase] = [new Map<string, number>(), 0];
+  await killEverywhere({
+    before: () => [runs, phase] = [new Map(), 0],
+    run: async (entities) => {
+      entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
+      entities.host(
+        Jobs,
+        (_, { step, scheduledAt }) =>
+          step("work", ({ idempotencyKey }) => void runs.set(idempotencyKey, scheduledAt! / HOUR)),
+      );
+      const schedule = scheduleOf(entities);
+      const phases = [
+        () => schedule.set(hourly),
+        () => until(entities, 1.5),
+        () => schedule.pause(),
+        () => schedule.set(hourly),
+        () => until(entities, 4.5),
+        async () => at(entities, await schedule.trigger({ idempotencyKey: "click" })).result(),
+        async () => assertEquals(await schedule.backfill(HOUR, new Date(3 * HOUR)), [1, 2, 3].map(keyAt)),
+        () => schedule.resume(),
+        () => until(entities, 5.5),
+        () => schedule.delete(),
+      ];
+      for (; phase < phases.length; phase++) await phases[phase]!();
+    },
+    after: () => assertEquals([...runs.values()], [1, 4.5, 2, 3, 5]),
+  }, { maxPoints: 60 });
+});
+
+test("after a week of downtime, a process that never calls set runs what missed says, and reports the rest", async () => {
+  const week = "from 1970-01-01T02:00:00.000Z to 1970-01-0";
+  for (
+    const [missed, count, first, report] of [
+      ["last", 1, "169@169.5", `167 runs ${week}8T00:00:00.000Z, because no process ran it in time`],
+      ["none", 0, undefined, `168 runs ${week}8T01:00:00.000Z`],
+      ["all", 168, "2@169.5", undefined],
+    ] as const
+  ) {
+    const world = newWorld();
+    await liveAndDie(logging([], world.clock), async (_, clock, entities) => {
+      await scheduleOf(entities).set({ ...hourly, missed });
+      await clock.advance(1.5 * HOUR);
+    }, world);
+    await world.clock.advance(7 * DAY);
+    const [log, failures] = [[] as string[], [] as UnobservedFailure[]];
+    await live(logging(log, world.clock), (_, clock) => clock.advance(HOUR), { ...world, failures });
+    assertEquals([log.pop(), log.length, log[0]], ["170@170", count, first]);
+    assertEquals(failures.length, report === undefined ? 0 : 1);
+    if (report !== undefined) assertStringIncludes(String(failures[0]!.error), report);
+  }
+});
+
+test("every missed instant is counted, and a short outage drops none", async () => {
+  const world = newWorld();
+  const log: string[] = [];
+  const code = logging(log, world.clock);
+  await live(code, (_, __, entities) => scheduleOf(entities).set({ cron: "* * * * *", missed: "none" }), world);
+  await world.clock.advance(2 * DAY + 59_000);
+  const status = await live(
+    code,
+    (_, clock, entities) => clock.advance(100).then(() => scheduleOf(entities).status()),
+    world,
+  );
+  assertEquals([log, status!.skipped], [["48@48.02"], 2 * 24 * 60 - 1]);
+});
+
+test("a change takes effect at once, a failed run does not end the schedule, and its status says so", async () => {
+  await live((input) => Promise.reject(new Rejection(`no ${input}`)), async (_, clock, entities) => {
+    const schedule = scheduleOf(entities);
+    assertEquals([await schedule.status(), await schedule.pause(), await schedule.delete()], [undefined, false, false]);
+    await schedule.set({ cron: "@daily", input: "a" });
+    await schedule.set({ cron: "0 * * * *", timeZone: "Asia/Kolkata", input: "b" });
+    await clock.advance(2 * HOUR);
+    assertEquals(await schedule.status(), {
+      ...{ cron: "0 * * * *", timeZone: "Asia/Kolkata", busy: "skip", missed: "last", input: "b" } as const,
+      ...{ isPaused: false, next: 2.5 * HOUR, running: [], waiting: 0, skipped: 0 },
+      last: { key: keyAt(1.5), scheduledAt: 1.5 * HOUR, outcome: "undone", endedAt: 1.5 * HOUR, error: "no b" },
+    });
+    for (const name of ["t", "u/1", "u/2"]) await entities.schedule(Jobs, name).set({ cron: "@yearly" });
+    await entities.schedule(Jobs, "t").delete();
+    assertEquals(await Array.fromAsync(entities.schedules(Jobs)), ["s", "u/1", "u/2"]);
+    assertEquals(await Array.fromAsync(entities.schedules(Jobs, { prefix: "u/", after: "u/1" })), ["u/2"]);
+  });
+});
+
+test("a held run keeps its schedule busy, each skip is an event, and a fork keeps the instant", async () => {
+  let isFixed = false;
+  const code: Code = (_, { scheduledAt }) =>
+    isFixed ? Promise.resolve(scheduledAt) : Promise.reject(new Error("a bug"));
+  await live(code, async (_, clock, entities) => {
+    const events = Array.fromAsync(entities.events);
+    const schedule = scheduleOf(entities);
+    await schedule.set(hourly);
+    await clock.advance(3.5 * HOUR);
+    assertEquals([(await schedule.status())!.running, await schedule.trigger()], [[keyAt(1)], undefined]);
+    isFixed = true;
+    await at(entities, keyAt(1)).terminate();
+    await at(entities, keyAt(1)).fork("again");
+    await clock.advance(HOUR);
+    assertEquals([await at(entities, "again").result(), await at(entities, keyAt(4)).result()], [HOUR, 4 * HOUR]);
+    await entities.close();
+    const skips = (await events).filter((event) => event.kind === "schedule-skipped");
+    assertEquals(skips.map(({ reason, from }) => `${reason} ${from / HOUR}`), ["busy 2", "busy 3", "busy 3.5"]);
+  });
+});
+
+test("wrong options are refused, and change nothing", async () => {
+  await live(() => Promise.resolve(), async (_, clock, entities) => {
+    const schedule = scheduleOf(entities);
+    for (
+      const [options, text] of [
+        [{ cron: "61 * * * *" }, 'Cannot use "61 * * * *" as a cron text: Invalid value for minute'],
+        [{ cron: "2031-01-01T00:00:00" }, "as a cron text"],
+        [{ cron: "0 0 30 2 *" }, "it names no time in the future"],
+        [{ ...hourly, timeZone: "Berlin" }, 'Cannot use "Berlin" as a time zone'],
+        [{ ...hourly, timezone: "Europe/Berlin" }, 'with "timezone"'],
+        [{ ...hourly, busy: "queue" }, "busy must be one of"],
+        [{ ...hourly, input: "x".repeat(20_000) }, "the limit is 16384"],
+        ["0 * * * *", "must be strings"],
+      ] as const
+    ) await assertRejects(() => schedule.set(options as never), Error, text);
+    await assertRejects(() => schedule.trigger(), Rejection, "set() it first");
+    assertEquals(await Array.fromAsync(entities.schedules(Jobs)), []);
+    await clock.advance(DAY);
+    await schedule.set({ cron: "* * * * *" });
+    await assertRejects(() => schedule.backfill(0, DAY), Rejection, "more than 1000 runs");
+    await assertRejects(() => schedule.backfill(new Date("?"), DAY), RangeError);
+    assertThrows(() => entities.schedule(Counters as never, "s"), TypeError, "a kind of workflow");
+    assertThrows(() => entities.schedule(Alarms, "s"), TypeError, "host it first");
+  });
+});
+
+test("at a change of clocks a time of day runs once, and an hourly text keeps its pace", async () => {
+  for (
+    const [cron, timeZone, from, expected] of [
+      ["30 2 * * *", "Europe/Berlin", "2027-03-27T00:00", "27T01:30 28T01:00 29T00:30"],
+      ["30 2 * * *", "Europe/Berlin", "2027-10-30T00:00", "30T00:30 31T00:30 01T01:30"],
+      ["30 2 * * *", "Europe/Berlin", "2027-10-31T01:10", "01T01:30"],
+      ["30 2,14 * * *", "Europe/Berlin", "2027-03-28T00:00", "28T01:00 28T12:30"],
+      ["0 */2 * * *", "Europe/Berlin", "2027-10-30T23:00", "31T00:00 31T03:00"],
+      ["*/30 * * * *", "Europe/Berlin", "2027-10-30T23:45", "31T00:00 31T00:30 31T01:00 31T01:30 31T02:00"],
+      ["*/30 * * * *", "Europe/Berlin", "2027-03-28T00:15", "28T00:30 28T01:00 28T01:30"],
+      ["30 1 * * *", "America/New_York", "2027-11-07T00:00", "07T05:30 08T06:30"],
+      ["0 0 * * *", "America/Santiago", "2024-09-06T12:00", "07T04:00 08T04:00 09T03:00"],
+      ["30 23 * * *", "America/Nuuk", "2024-03-30T00:00", "30T01:30 31T01:00 01T00:30"],
+      ["15 2 * * *", "Australia/Lord_Howe", "2027-10-02T00:00", "02T15:30 03T15:15"],
+      ["0 12 * * *", "Pacific/Apia", "2011-12-29T00:00", "29T22:00 30T10:00 30T22:00"],
+    ] as const
+  ) {
+    const instants: string[] = [];
+    const code: Code = (_, { step, key }) => step("work", () => void instants.push(key.slice(10, 18)));
+    await live(code, async (_, clock, entities) => {
+      await scheduleOf(entities).set({ cron, timeZone });
+      while (instants.length < expected.split(" ").length) {
+        await clock.advance((await scheduleOf(entities).status())!.next! - clock.now());
+      }
+    }, { clock: new ManualClock(Date.parse(`${from}Z`)) });
+    assertEquals(instants.join(" "), expected, `${cron} in ${timeZone}`);
+  }
+});
+
+test("the next instant is the same from wherever it is asked for", async () => {
+  const changes = {
+    "Europe/Berlin": "2027-10-31T01:00Z",
+    "Australia/Lord_Howe": "2027-04-03T15:00Z",
+    "America/Havana": "2027-03-14T05:00Z",
+  };
+  for (const [timeZone, change] of Object.entries(changes)) {
+    for (const cron of ["10 * * * *", "*/20 0-2 * * *", "45 1 * * *", "0 * 31 * *"]) {
+      const calendar = Calendar.of(cron, timeZone);
+      const first = Date.parse(change) - 3 * HOUR;
+      const all = calendar.between(first, Infinity, 30);
+      for (let time = first; time < first + 6 * HOUR; time += 5 * MINUTE) {
+        assert(calendar.next(time) === all.find((instant) => instant > time), `${cron} in ${timeZone} at ${time}`);
+      }
+    }
+  }
+  await Promise.resolve();
+});
