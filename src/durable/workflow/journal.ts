@@ -23,7 +23,7 @@ import {
 } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
-import { History, isClosed, type StepFailure, type Summary, summaryOf, taskKey } from "./history.ts";
+import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
 import { hasWork, isOpen, withWaits } from "./open.ts";
