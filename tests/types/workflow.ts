@@ -130,6 +130,28 @@ types("the input and the result are those of the kind", (entities: Entities) => 
   return Cart;
 });
 
+types("a workflow reaches others by their types", (entities: Entities) => {
+  entities.host(Orders, async (_, { key, call, start, tell, cancel }) => {
+    const user = await call(SignUps, key, "ada", { undo: ({ id }) => void id, timeout: 1_000 });
+    same<typeof user, { id: number }>(true);
+    await tell(SignUps, key, { type: "click", at: "noon" });
+    await tell(Counters, key, { type: "add", n: 1 });
+    await cancel(SignUps, key);
+    // @ts-expect-error: another input
+    await call(SignUps, key, 1);
+    // @ts-expect-error: another input
+    await start(Orders, key, {});
+    // @ts-expect-error: another result
+    await call(SignUps, key, "ada", { undo: (id: number) => id });
+    // @ts-expect-error: an actor is told
+    await call(Counters, key, 1);
+    // @ts-expect-error: an actor cannot be cancelled
+    await cancel(Counters, key);
+    // @ts-expect-error: it takes no such message
+    await tell(SignUps, key, { type: "add", n: 1 });
+  });
+});
+
 types("an actor and a workflow are no substitute for each other", (entities: Entities) => {
   // @ts-expect-error: an actor where a workflow belongs
   entities.host(SignUps, () => new Counter({ total: 0 }));

@@ -174,6 +174,21 @@ Deno.test("what a step asks for is below its span, and a workflow that is held i
   assertEquals(otel.metric("cinema.workflow.unfinished"), { order: [0], job: [1] });
 });
 
+Deno.test("the spans of children stand under their parent's", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  await run(async (n, { call, start, step }) => {
+    if (n === 1) await call(Orders, "2", 2);
+    else if (n === 2) await start(Orders, "3", 3);
+    else await step("ship", () => {});
+  }, async (entities) => {
+    await entities.at(Orders, "1").start(1);
+    await entities.at(Orders, "3").result();
+  });
+  const line = [...otel.spans.filter(({ name }) => name === "workflow order"), otel.span("step ship")];
+  assertEquals(line.slice(1).map(({ parentId }) => parentId), line.slice(0, 3).map(({ id }) => id));
+});
+
 Deno.test("a workflow that a durable actor starts in its turn is linked with the trace of that turn", async () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();

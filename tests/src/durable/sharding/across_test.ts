@@ -160,6 +160,27 @@ Deno.test("a workflow runs on a node that hosts it, goes on elsewhere when that 
   assertEquals(await nodes.run(Promise.all(results)), keys.map((key) => `${key} ended on b`));
 });
 
+Deno.test("children run on other nodes, and each runs once when one of those is killed", async () => {
+  await using nodes = new Nodes();
+  const ended = new Set<string>();
+  const open = (entities: Entities) =>
+    entities.host(Trips, async (name, { call, sleep, step }) => {
+      await sleep(100);
+      const parts = name.length === 3 ? [name] : [..."xyz"].map((leg) => call(Trips, name + leg, name + leg));
+      const route = (await Promise.all(parts)).join();
+      await step("end", ({ idempotencyKey }) => void ended.add(idempotencyKey));
+      return route;
+    });
+  const a = await nodes.start("a", open);
+  await nodes.start("b", open);
+  await nodes.run(a.at(Trips, "t").start("t"));
+  await nodes.clock.advance(210);
+  nodes.network.kill("b");
+  nodes.stop("b");
+  await nodes.clock.advance(20_000);
+  assertEquals([await nodes.run(a.at(Trips, "t").result()), ended.size], ["txx,txy,txz,tyx,tyy,tyz,tzx,tzy,tzz", 13]);
+});
+
 Deno.test("a workflow that newer code has begun waits for a node with that code", async () => {
   await using nodes = new Nodes();
   const old = (entities: Entities) => entities.host(Trips, async (name, { step }) => await step("old", () => name));

@@ -1,6 +1,6 @@
 // Children of workflows. Each story is killed at every commit.
 
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Message, Rejection } from "../../../../mod.ts";
 import {
   DurableActor,
@@ -12,7 +12,8 @@ import {
   type WorkflowContext,
 } from "../../../../src/durable/mod.ts";
 import { killEverywhere } from "../../../../src/testing/mod.ts";
-import { at, hang, Jobs, live, newWorld, type Note, test } from "./jobs.ts";
+import type { Call, Withdraw } from "../../../../src/durable/workflow/requests.ts";
+import { at, type Code, Counters, hang, Jobs, live, newWorld, type Note, outcomeOf, test } from "./jobs.ts";
 
 const HOUR = 3_600_000;
 const Orders = workflow<number, unknown, Note>("order" as never);
@@ -270,7 +271,7 @@ test("a call waits for its kind to be hosted, is reported, and has timed out by 
 
 test("code that calls another key after a deployment is held, and the child's result is kept for it", async () => {
   const world = newWorld();
-  const code = (child: string): Parameters<typeof live>[0] => (n, { call, sleep }) =>
+  const code = (child: string): Code => (n, { call, sleep }) =>
     n === 1 ? call(Jobs, child, 2) : sleep(HOUR).then(() => "done");
   await live(code("b"), (job, clock) => job.start(1).then(() => clock.advance(1)), world);
   await live(code("c"), async (job, clock) => {
@@ -284,7 +285,7 @@ test("a child that has ended before a deadline wins the race, however late its p
   for (const [ms, winner] of [[HOUR, "child"], [3 * HOUR, "deadline"]] as const) {
     const world = newWorld();
     let isBroken = false;
-    const code: Parameters<typeof live>[0] = async (n, { call, sleep }) => {
+    const code: Code = async (n, { call, sleep }) => {
       if (n === 2) return await sleep(ms).then(() => "child");
       if (isBroken) throw new Error("A bad deployment");
       return await Promise.race([call(Jobs, "b", 2), sleep(2 * HOUR).then(() => "deadline")]);
@@ -311,6 +312,34 @@ test("a fork keeps the result of a child whose key came from the original's", as
     await job.fork("b", { from: "then" });
     assertEquals(await at(entities, "b").result(), ["a-1", "b", "b-2"]);
   });
+});
+
+test("a parent's cancel may overtake its call", async () => {
+  let steps = 0;
+  await live((_, { step }) => step("pack", () => steps++), async (job, clock, entities) => {
+    // After a node of format 1 has refused both, they are retried in any order.
+    const journal = entities.at(entity<Call | Withdraw>("job" as never), "a");
+    const caller = { kind: "job", key: "parent", note: "id call job/a", isCall: true } as const;
+    await journal.send({ type: "withdraw", caller, reason: "Too late" });
+    await journal.send({ type: "call", caller, start: { input: "1" } });
+    await clock.advance(HOUR);
+    await assertRejects(() => job.result(), Rejection, "Too late");
+    assertEquals(steps, 0);
+  });
+});
+
+test("bad arguments hold the workflow before anything is sent", async () => {
+  const cases: [Code, string][] = [
+    [(_, { call }) => call(Counters as never, "b", 1), `Cannot call "counter": the first argument must be a kind from`],
+    [(_, { start }) => start(Jobs, 17 as never, 1), "A key must be a well-formed string"],
+    [(_, { call }) => call(Jobs, "b", 1, { timeout: NaN }), "Cannot wait NaN ms for /job/b"],
+    [(_, { call }) => call(Jobs, "b", new Map()), "Cannot store the input"],
+    [(_, { tell }) => tell(Jobs, "b", "note" as never), "A message must be an object"],
+    [(_, { step, call }) => step("a", () => call(Jobs, "b", 1) as never), `calls "call job/b" within a step`],
+  ];
+  for (const [code, error] of cases) {
+    assertMatch(await outcomeOf(code), new RegExp(`^held: .*${error}`));
+  }
 });
 
 test("tells wait for room in a full inbox", async () => {
