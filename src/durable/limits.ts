@@ -250,6 +250,9 @@ export const INDEXED_COMMANDS_MIN = 32;
 /** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
 export const ERROR_LENGTH_MAX = 2_000;
 
+/** Ms for which an operator's call waits for the node of a shard: long enough for another to take it over. */
+export const OPERATION_TIMEOUT_MS = 30_000;
+
 /** Held actors that a shard lists among its troubles. A bad deployment may hold millions. */
 export const HELD_ACTORS_MAX = 1_000;
 

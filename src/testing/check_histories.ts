@@ -91,7 +91,8 @@ export async function checkHistories(
     : actorMisfit(await unrecorded(new HostedKind(name, code as () => AnyDurable, options as HostOptions), source));
   const misfits: Misfit[] = [];
   let checked = 0;
-  for (let after: string | undefined;;) {
+  let after: string | undefined;
+  for (;;) {
     signal?.throwIfAborted();
     const page = await source.keys(name, { prefix: "", after, limit: PAGE_ROWS });
     const journals = isWorkflow(kind) ? await source.shardOf("").journals(name, after) : [];

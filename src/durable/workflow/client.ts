@@ -11,7 +11,7 @@ import { Semaphore } from "../../internal/semaphore.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { DurableEvent } from "../events.ts";
 import type { Routes } from "../host/routes.ts";
-import { POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
+import { OPERATION_TIMEOUT_MS, POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
 import type { ActorOperation } from "../repair/operations.ts";
 import { kindOf } from "../store/turn.ts";
 import type { ForkOrigin, ForkPage } from "./fork.ts";
@@ -35,6 +35,9 @@ export type Operation =
   | { readonly name: "writeFork"; readonly origin: ForkOrigin; readonly page: ForkPage }
   | { readonly name: "terminate"; readonly reason: string }
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
+
+/** The operations that by default wait for as long as it takes until a node hosts their kind. */
+const UNTIMED: readonly Operation["name"][] = ["status", "retry", "move", "terminate", "skip"];
 
 /** Where workflows live. */
 export interface WorkflowHome extends Routes {
@@ -75,7 +78,9 @@ export class WorkflowClient {
    * @throws {TypeError} If the node of the workflow does not know the operation.
    */
   async operate<R>(stream: string, operation: Operation, options?: SendOptions): Promise<R> {
-    const reply = await this.#paced(stream, options, () => this.#home().operate(stream, operation, options));
+    const timeout = options?.timeout ?? (UNTIMED.includes(operation.name) ? undefined : OPERATION_TIMEOUT_MS);
+    const timed = timeout === undefined ? options : { ...options, timeout };
+    const reply = await this.#paced(stream, options, () => this.#home().operate(stream, operation, timed));
     return (operation.name === "retry" ? reply : understood(reply, stream, operation)) as R;
   }
 

@@ -20,6 +20,9 @@ Deno.test("workflows of format 1 continue in every status, and repeat no step th
     await using entities = await Entities.open(system, { store });
     const effects: string[] = [];
     entities.host(Orders, orderCode(effects, false));
+    // What that release has not recorded is absent: here, all that its snapshot covers.
+    const { startedAt, entries } = (await entities.at(Orders, "long").history({ limit: 1 }))!;
+    assertEquals([startedAt, entries], [undefined, [{ index: 0, kind: "step", name: "charge", status: "done" }]]);
     // As in that release, the loser of the race takes the first message.
     for (const key of ["waiting", "long", "again", "raced", "raced"]) {
       await entities.at(Orders, key).send({ type: "go" });
@@ -56,6 +59,15 @@ Deno.test("workflows of format 1 continue in every status, and repeat no step th
       "giving up": ['"call" got no answer after 1 tries', "hang up", "refund"],
     });
   }));
+
+Deno.test("a paused workflow has an event at which a node of format 1 holds it", async () => {
+  const store = new MemoryStore();
+  await live((_, { sleep }) => sleep(1_000), async (job) => {
+    await job.start(1);
+    await job.pause();
+  }, { store });
+  assertEquals((await engineOf(store).eventsAfter("job/a", 0)).at(-1)!.name, "pauseChanged");
+});
 
 Deno.test("only a history that uses something new has a new event, and then a snapshot that format 1 skips", async () => {
   const known = ["started", "advanced", "arrived", "taken"];

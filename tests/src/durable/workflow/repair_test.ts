@@ -66,7 +66,7 @@ test("a history shows what was skipped, cancelled and undone, and why a workflow
   await live(async (_, { step, sleep }) => {
     await step("a", () => 1, { undo: () => refuse("Too late") });
     await step("b", hang, { undo: () => {} });
-    await step("c", () => refuse("No")).catch(() => {});
+    await step("c", () => refuse("No")).catch(String);
     await sleep(DAY);
   }, async (job, clock, entities) => {
     const repairs = repairsOf(entities);
