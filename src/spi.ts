@@ -19,6 +19,7 @@ export { workflow } from "./durable/workflow/kind.ts";
 export { StoreError } from "./durable/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/events.ts";
+export type { Push } from "./durable/feed/protocol.ts";
 export type { PeerResponse } from "./durable/sharding/peer_response.ts";
 export type { PeerRequest, Peers, PeersListener } from "./durable/sharding/peers.ts";
 export { CinemaError } from "./errors.ts";

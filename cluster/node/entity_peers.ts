@@ -5,7 +5,7 @@
 
 import type { Message } from "../../mod.ts";
 import { type Codec, type Protocol, protocol } from "../../remote/mod.ts";
-import type { PeerRequest, PeerResponse, Peers, PeersListener } from "../../src/spi.ts";
+import type { PeerRequest, PeerResponse, Peers, PeersListener, Push } from "../../src/spi.ts";
 import type { NodeStart, Service, Services } from "./services.ts";
 
 /** A request of one type, as the wire has it. */
@@ -30,6 +30,13 @@ const EntityProtocol: Protocol<AnyAsked> = protocol<AnyAsked>({
   released: { name: "cinema.entity.Released", request: text(), reply: text() },
 });
 
+type Pushed = Message & Push;
+
+const FeedProtocol: Protocol<Pushed> = protocol<Pushed>({
+  updates: { name: "cinema.feed.Updates", request: text() },
+  left: { name: "cinema.feed.Left", request: text() },
+});
+
 /** Gives the entities of a node their peers. */
 export function peersOf(services: Services, members: () => readonly string[]): (listener: PeersListener) => Peers {
   return (listener) => new NodePeers(services, members, listener);
@@ -38,6 +45,7 @@ export function peersOf(services: Services, members: () => readonly string[]): (
 class NodePeers implements Peers {
   readonly isAlone = false;
   readonly #service: Service<AnyAsked>;
+  readonly #feeds: Service<Pushed>;
   readonly #members: () => readonly string[];
   /** The latest known run of each node. */
   readonly #starts: Map<string, NodeStart> = new Map();
@@ -45,7 +53,7 @@ class NodePeers implements Peers {
   constructor(
     services: Services,
     members: () => readonly string[],
-    { isStored, receive, changed, leaving }: PeersListener,
+    { isStored, receive, pushed, changed, leaving }: PeersListener,
   ) {
     this.#members = members;
     this.#service = services.open<AnyAsked>({
@@ -72,6 +80,9 @@ class NodePeers implements Peers {
       },
       leaving,
     });
+    // A service of their own keeps pushes apart from messages that wait for a mailbox.
+    const name = isStored ? "feeds" : "feeds in memory";
+    this.#feeds = services.open<Pushed>({ name, protocol: FeedProtocol, receive: pushed });
   }
 
   /** Drops the runs of former members. If each pod has a unique name, the map would otherwise grow without bound. */
@@ -92,6 +103,10 @@ class NodePeers implements Peers {
 
   trySend(node: string, request: PeerRequest): ReturnType<Peers["trySend"]> {
     return this.#service.tryTell(node, request as AnyAsked, { key: keyOf(request) });
+  }
+
+  push(node: string, push: Push): ReturnType<Peers["push"]> {
+    return this.#feeds.tryTell(node, push, { key: "" });
   }
 
   offer(kind: string, version: number): void {
@@ -117,6 +132,7 @@ class NodePeers implements Peers {
 
   close(): void {
     this.#service.close();
+    this.#feeds.close();
   }
 }
 

@@ -121,6 +121,8 @@ function troubleOf(
       return { kind, about: idText(event.name), error: `event ${event.id}: ${errorText(event.error)}` };
     case "projection-incomplete":
       return { kind, about: idText(event.name), error: `has missed the compacted events of ${event.actors} actors` };
+    case "follow-failed":
+      return { kind, about: idText(`/${event.entity}/${event.key}`), error: errorText(event.error) };
     case "delivery-failed":
       return {
         kind,

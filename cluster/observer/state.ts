@@ -241,6 +241,7 @@ export interface DurableTroubleState {
     | "unreadable"
     | "projection-failed"
     | "projection-incomplete"
+    | "follow-failed"
     | "delivery-failed"
     | "scan-failed"
     | "step-failed"

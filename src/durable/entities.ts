@@ -12,12 +12,14 @@ import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
 import type { AnyMessage } from "../message.ts";
 import { type ActorSystem, runtimeOf } from "../system.ts";
-import type { AnyDurable, DurableHandlers } from "./actor/durable_actor.ts";
+import type { AnyDurable, DurableHandlers, EventOf } from "./actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
 import { BuiltIns } from "./built_ins.ts";
 import { RowBudget } from "./collection/row_budget.ts";
 import { type AtOptions, type EntityRef, KeyedRef } from "./entity_ref.ts";
 import type { DurableEvent } from "./events.ts";
+import { Feeds } from "./feed/feeds.ts";
+import { type Followed, type FollowOptions, followStream } from "./feed/stream.ts";
 import type { EntitiesHome, HomeContext } from "./host/home.ts";
 import { type AnyActor, type InMemoryOptions, KeyedKind } from "./host/keyed_actors.ts";
 import { LocalHome } from "./host/local_home.ts";
@@ -154,6 +156,7 @@ export class Entities implements AsyncDisposable {
     if (event.kind === "committed") this.#view.committed(event.turns);
     // An orderly shutdown needs no attention from an operator.
     if (event.kind === "closed" && this.#closing !== undefined) return;
+    if (event.kind === "closed") this.#feeds.fail(event.error);
     this.#reporter.emit(event);
   };
   #home!: EntitiesHome;
@@ -165,6 +168,7 @@ export class Entities implements AsyncDisposable {
   readonly #recordings: Promise<void>[] = [];
   readonly #process: WorkflowProcess = new WorkflowProcess();
   readonly #workflows: WorkflowClient;
+  readonly #feeds: Feeds;
   #builtIns!: BuiltIns;
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
@@ -173,6 +177,8 @@ export class Entities implements AsyncDisposable {
     this.#isClustered = isClustered;
     this.#clock = system.clock;
     this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered, this.#emit);
+    const parts = { home: () => this.#home, hosted: this.#hosted, emit: this.#emit };
+    this.#feeds = new Feeds({ entities: this, system, isClustered, ...parts });
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
       entities: this,
@@ -213,6 +219,7 @@ export class Entities implements AsyncDisposable {
       recoveries: entities.#recoveries,
       rowBudget,
       builtIns: entities.#builtIns,
+      feeds: entities.#feeds,
     };
     entities.#home = await homeOf(context, options);
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);
@@ -340,6 +347,25 @@ export class Entities implements AsyncDisposable {
       return workflowRef(this.#workflows, kind.name, checkKey(key), idempotencyKey);
     }
     return KeyedRef.of(this.#home, streamOf(kind.name, checkKey(key)), idempotencyKey);
+  }
+
+  /**
+   * A stream of the stored events of one actor, each once and in order, on whichever node the actor is. It goes on with
+   * new events until it is cancelled or the entities close. A slow reader falls behind, and delays nobody.
+   *
+   * @param state The class of the state, whose methods are the events.
+   * @throws {TypeError} If the kind has no events, or the key or the cursor is invalid.
+   * @throws {RangeError} If the key is too long, or `last` is not a whole number >= 0.
+   */
+  follow<S extends object>(
+    kind: Kind,
+    key: string,
+    state: abstract new (...args: never) => S,
+    options: FollowOptions = {},
+  ): ReadableStream<Followed<EventOf<S>>> {
+    this.#check("follow an actor");
+    this.#feeds.checkFollowable(kind, state);
+    return followStream(this.#feeds, kind, key, options);
   }
 
   /**
@@ -507,6 +533,7 @@ export class Entities implements AsyncDisposable {
   async #close(timeoutMs: number): Promise<void> {
     if (timeoutMs > 0) await this.#drainSteps(timeoutMs);
     await this.#home.close();
+    this.#feeds.close();
     await Promise.all(this.#recordings);
     this.#reporter.events.close();
     this.#shown?.[Symbol.dispose]();

@@ -21,6 +21,8 @@
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes;
  * - `"projection-incomplete"`: the new projection `name` cannot get the early events of `actors` actors of the kind
  *   `entity`, because they were compacted. It goes on with the events that are left;
+ * - `"follow-failed"`: this node has failed for 15 s to follow the actor `key`, and others of its shard, lastly with
+ *   `error`. Their readers wait, and it keeps trying;
  * - `"step-failed"`: a workflow's step, or its undo, has failed `tries` times, the last with `error`. The first two
  *   failures are not reported. It also reports a try that succeeds after its step was given up, and a failed message
  *   that the step did not await;
@@ -72,6 +74,7 @@ export type DurableEvent =
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }
   | { readonly kind: "projection-incomplete"; readonly name: string; readonly entity: string; readonly actors: number }
+  | { readonly kind: "follow-failed"; readonly entity: string; readonly key: string; readonly error: unknown }
   | {
     readonly kind: "step-failed";
     readonly workflow: string;

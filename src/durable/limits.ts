@@ -388,6 +388,54 @@ export const TRIED_MAX = 1_000;
  */
 export const STRAGGLERS_MS = 1_000;
 
+/** Ms for which an owner pushes the changes of an actor to a node that follows it. Two renewals may be lost. */
+export const FOLLOW_LEASE_MS = 15_000;
+
+/** Ms between two renewals of such a lease: the longest that a reader waits for an event whose push was lost. */
+export const FOLLOW_RENEW_MS = 5_000;
+
+/** The pauses of a follower whose owner fails to answer. */
+export const FOLLOW_RETRY: Backoff = { minMs: 50, maxMs: 1_000 };
+
+/** Actors whose leases one request renews. Handling them takes about 1 ms. */
+export const LEASE_KEYS_MAX = 1_000;
+
+/** Characters of keys and presence values after which such a request, or its reply, ends earlier. */
+export const LEASE_LENGTH_MAX = 1_048_576;
+
+/** Pages that a node reads at a time for the followers of one shard, so that they leave room on its connections. */
+export const FOLLOW_READS_MAX = 16;
+
+/** Characters of an actor's events that go with one push. Followers read larger ones from the store. */
+export const PUSH_LENGTH_MAX = 262_144;
+
+/** Ms after which a push is tried again if the connection had no room. */
+export const PUSH_RETRY_MS = 50;
+
+/** Characters after which a batch of events ends. A reader that stalls holds one batch. */
+export const BATCH_LENGTH_MAX = 262_144;
+
+/** The latest events of an actor that a node keeps for its readers. Slower readers read from the store. */
+export const FOLLOW_CACHE_ROWS_MAX = 1_024;
+
+/** Characters of events that a node keeps for all of its readers. */
+export const FOLLOW_CACHE_LENGTH_MAX = 67_108_864;
+
+/** Bytes of an event on its way to a follower on another node: what fits into a frame. */
+export const FOLLOWED_EVENT_BYTES_MAX = 15_000_000;
+
+/** Characters of a presence value as JSON. Each change goes to everybody who is present. */
+export const PRESENCE_LENGTH_MAX = 1_024;
+
+/** The entries that are listed as present at one actor. Further ones are only counted. */
+export const PRESENCE_ENTRIES_MAX = 1_000;
+
+/** Ms between two announcements of who is present at an actor. */
+export const PRESENCE_GAP_MS = 100;
+
+/** Ms that nodes have to tell a new owner who is present, before the others count as gone. */
+export const PRESENCE_GRACE_MS = 1_000;
+
 /** Shards per in-memory kind. They cost nothing until they are used. */
 export const SHARDS_IN_MEMORY = 256;
 

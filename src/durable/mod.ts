@@ -52,6 +52,7 @@ export {
   StoreLostError,
 } from "./errors.ts";
 export type { DurableEvent } from "./events.ts";
+export type { Followed, FollowOptions } from "./feed/stream.ts";
 export type { HostOptions } from "./actor/hosted_kind.ts";
 export type { MigratedEvent, Migration, StoredFields } from "./actor/migration.ts";
 export type { InMemoryOptions } from "./host/keyed_actors.ts";

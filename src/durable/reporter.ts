@@ -83,6 +83,8 @@ function failureOf(event: DurableEvent): Failure | undefined {
     }
     case "unreadable":
       return { stream: streamOf(event.entity, event.key), text: `Cannot read ${event.what}`, cause: event.error };
+    case "follow-failed":
+      return { stream: streamOf(event.entity, event.key), text: "Its followers are waiting", cause: event.error };
     case "step-failed": {
       const { workflow, key, step, isUndo, tries, error: cause } = event;
       return {

@@ -10,8 +10,12 @@ export const LABEL: unique symbol = Symbol("label");
 /** Shown instead of the actor's class name. */
 export const CLASS_NAME: unique symbol = Symbol("class name");
 
-/** Internal spawn options that set the display names. */
+/** Called after each turn that does not answer an ask: that of a tell, a timer or a stream. */
+export const AFTER_TURN: unique symbol = Symbol("after turn");
+
+/** Internal spawn options. */
 export interface Described {
   readonly [LABEL]?: string;
   readonly [CLASS_NAME]?: string;
+  readonly [AFTER_TURN]?: () => void;
 }

@@ -7,6 +7,7 @@ import type { ClockTimer } from "../clock.ts";
 import type { Wrapper } from "../mailbox.ts";
 import { openAsksOf } from "./ask.ts";
 import type { Cell } from "./cell.ts";
+import { AFTER_TURN } from "./described.ts";
 
 /** Messages do not reset the timer. They only record the time, which the timer checks when it fires. */
 export class IdleTimer {
@@ -24,12 +25,14 @@ export class IdleTimer {
   /** The actor has done something. */
   touch(): void {
     this.#idleSince = this.#cell.runtime.clock.now();
-    if (this.#timer === undefined) this.#arm(this.#timeoutMs);
+    if (this.#timer === undefined && this.#timeoutMs !== Infinity) this.#arm(this.#timeoutMs);
   }
 
   /** A turn has ended. Ticks of the actor's own timers do not count. */
-  ranAfter({ message, turn }: Pick<Wrapper, "message" | "turn">): void {
+  ranAfter({ message, turn, ask }: Pick<Wrapper, "message" | "turn" | "ask">): void {
     if (turn === undefined || message === undefined) this.touch();
+    // Called from here so that the loop of other actors has nothing further to check.
+    if (ask === undefined) this.#cell.options[AFTER_TURN]?.();
   }
 
   /** The actor has ended. */

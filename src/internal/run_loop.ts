@@ -28,6 +28,7 @@ import {
   Suspension,
 } from "./control_lane.ts";
 import { Delay } from "./delay.ts";
+import { AFTER_TURN } from "./described.ts";
 import { tellHandlerOf } from "./dispatch.ts";
 import { IdleTimer } from "./idle_timer.ts";
 import { classNameOf, Incarnation, unhandled } from "./incarnation.ts";
@@ -349,8 +350,8 @@ export class RunLoop implements Resumable, Waiting {
     incarnation.hasStarted = true;
     if (this.restarts > 0) probeOf(this.#cell)?.restarted();
     this.#cell.emit(this.restarts === 0 ? "started" : "restarted");
-    const { idleTimeout = Infinity } = this.#cell.options;
-    if (idleTimeout !== Infinity) (this.#idle ??= new IdleTimer(this.#cell, idleTimeout)).touch();
+    const { idleTimeout = Infinity, [AFTER_TURN]: afterTurn } = this.#cell.options;
+    if (idleTimeout !== Infinity || afterTurn) (this.#idle ??= new IdleTimer(this.#cell, idleTimeout)).touch();
   }
 
   /** Applies the supervision strategy to a failure. */

@@ -66,6 +66,26 @@ export function isUnawaited(received: AnyMessage | Delivery): boolean {
   return Unawaited.has(received);
 }
 
+/** The same sort of mark, for a message whose turn must not write. */
+class Query extends Existing {
+  readonly #isQuery = true;
+
+  static has(message: object): boolean {
+    return #isQuery in message;
+  }
+}
+
+/** Marks the engine's own copy of a message as a query, which must leave its actor as it is. */
+export function markQuery(message: AnyMessage): AnyMessage {
+  if (!Query.has(message)) new Query(message);
+  return message;
+}
+
+/** Whether a message has that mark. */
+export function isQuery(message: AnyMessage | Delivery): boolean {
+  return Query.has(message);
+}
+
 /** A message that must be handled only once, with its origin. */
 export class Delivery {
   /** The type of the message. */

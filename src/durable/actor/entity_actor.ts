@@ -12,7 +12,7 @@ import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import { LateReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";
-import { type MessageError, UnhandledMessageError } from "../../message_errors.ts";
+import { type MessageError, MessageRefusedError, UnhandledMessageError } from "../../message_errors.ts";
 import { ActorRows, type RowHost } from "../collection/actor_rows.ts";
 import type { RowRun } from "../collection/row_run.ts";
 import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
@@ -25,7 +25,7 @@ import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION 
 import { adviseOfLargeState, adviseOfLoads, type Adviser, reportRenamed } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
-import { Delivery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
+import { Delivery, isQuery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
 import type { Hook } from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import { type ActorOwner, LoadedActor } from "./loaded_actor.ts";
@@ -470,6 +470,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     let result: TurnResult | undefined;
     try {
       result = this.#actor.handle(message, context, rows);
+      if (result?.kind === "reply" && !this.#actor.hasOnlyRead && isQuery(message)) throw this.#queryError(message);
       if (result?.kind === "reply" && context.turn?.timers) (this.#timers ??= new Timers()).check(context.turn);
     } catch (failure) {
       context.close();
@@ -681,6 +682,13 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       `Cannot tell whether "${messageType}" for ${target} was stored: ${textOf(cause)}`,
       options,
     );
+  }
+
+  #queryError({ type: messageType }: AnyMessage): MessageError {
+    const target = `/${this.#stream}`;
+    const text =
+      `Cannot use "${messageType}" as a live question to ${target}: its handler must change and send nothing`;
+    return new MessageRefusedError(text, { target, messageType });
   }
 
   #unhandled({ type: messageType }: AnyMessage, received: AnyMessage | Delivery): LateReply<unknown> {

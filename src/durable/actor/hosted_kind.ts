@@ -129,6 +129,11 @@ export class HostedKind {
     return !this.isBuiltIn && (this.initial.drawn.length > 0 || !this.hasEvents);
   }
 
+  /** Why its actors have no events to follow; undefined if they may have some. */
+  get whyNoEvents(): string | undefined {
+    return hasEventMethods(Object.getPrototypeOf(this.initial.sample)) ? undefined : NO_EVENT_METHODS;
+  }
+
   /** Whether a migration asks to rebuild a state of this version from its events. */
   rebuilds(version: number): boolean {
     return this.#migrations.some(({ rebuild }, index) => rebuild === true && index >= version);
@@ -158,6 +163,17 @@ export class HostedKind {
     if (row.version === this.version) return void applyEvent(state, row.name, JSON.parse(row.text));
     for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, copyOf(fields));
   }
+}
+
+/** Why a kind has no events. */
+export const NO_EVENT_METHODS = "its state has no events; make it a class with a method for each, and call persist()";
+
+/** Whether the prototype of a state has a method that could be an event. */
+export function hasEventMethods(prototype: object | null | undefined): boolean {
+  if (prototype === null || prototype === undefined || prototype === Object.prototype) return false;
+  const members = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+  return members.some(([name, { value }]) => name !== "constructor" && typeof value === "function") ||
+    hasEventMethods(Object.getPrototypeOf(prototype));
 }
 
 /** Returns the idle timeout, or throws if it is invalid. */

@@ -12,6 +12,7 @@ import type { BuiltIns } from "../built_ins.ts";
 import type { RowBudget } from "../collection/row_budget.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
+import type { Feeds } from "../feed/feeds.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import type { Operation } from "../workflow/client.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
@@ -32,6 +33,7 @@ export interface HomeContext {
   readonly recoveries: Semaphore;
   readonly rowBudget: RowBudget;
   readonly builtIns: BuiltIns;
+  readonly feeds: Feeds;
 }
 
 /** Runs the hosted kinds, and routes messages to their actors. */
@@ -58,6 +60,8 @@ export interface EntitiesHome extends Routes {
   sendersTo(stream: string): Promise<readonly string[]>;
   /** A stream by which an operation reaches the shard with this id; undefined if any will do, or there is no such. */
   streamIn(shard: string): string | undefined;
+  /** A name that the actors of one shard have in common. */
+  shardOf(stream: string): string;
   /** The next page of the keys of a kind, in their order. */
   keys(kind: string, range: KeyRange): Promise<readonly string[]>;
   /** Drains the actors, and stores their changes. */

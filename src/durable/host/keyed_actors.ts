@@ -5,15 +5,15 @@
 
 import type { Actor } from "../../actor.ts";
 import type { Addr } from "../../addr.ts";
-import { type Described, LABEL } from "../../internal/described.ts";
+import { AFTER_TURN, type Described, LABEL } from "../../internal/described.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
-import type { ActorSystem } from "../../system.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { checkKey } from "../kind.ts";
 import { IDLE_TIMEOUT_MS } from "../limits.ts";
 import { keyOf } from "../store/turn.ts";
+import type { HomeContext } from "./home.ts";
 
 /**
  * How a kind of ordinary actors by key is run.
@@ -68,13 +68,14 @@ export class KeyedKind {
   }
 
   /** Starts the actor of a stream. */
-  start(system: ActorSystem, stream: string): Addr<AnyMessage> {
+  start({ system, feeds: { publisher } }: Pick<HomeContext, "system" | "feeds">, stream: string): Addr<AnyMessage> {
     const key = keyOf(stream);
     const isKept = this.always.includes(key);
     const options: SpawnOptions<AnyMessage> & Described = {
       ...this.#options,
       ...isKept ? { idleTimeout: Infinity } : {},
       [LABEL]: stream,
+      [AFTER_TURN]: () => publisher.changed(stream),
     };
     const make = (): AnyActor => {
       const actor = this.#make(key);
@@ -84,7 +85,10 @@ export class KeyedKind {
     // The signature of `hostInMemory` has checked the handlers.
     const addr: Addr<AnyMessage> = system.spawn<AnyMessage>(make as never, options);
     this.loaded++;
-    addr.closed.then(() => this.loaded--);
+    addr.closed.then(() => {
+      this.loaded--;
+      publisher.changed(stream);
+    });
     return addr;
   }
 }

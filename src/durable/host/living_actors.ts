@@ -14,12 +14,15 @@ import type { AnyMessage } from "../../message.ts";
 import { ActorFailedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { Terminated } from "../../watch.ts";
-import { Delivery, markUnawaited } from "../actor/delivery.ts";
+import { Delivery, isQuery, markUnawaited } from "../actor/delivery.ts";
+import type { Publisher } from "../feed/publisher.ts";
 import { RETRY } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { KeyRange } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { Activations } from "../workflow/activations.ts";
+import type { HomeContext } from "./home.ts";
+import type { KeyedKind } from "./keyed_actors.ts";
 import type { Mailboxes } from "./routes.ts";
 
 /** Actors that are told to stop between two turns of the event loop. */
@@ -171,7 +174,17 @@ export class DurableActors extends LivingActors {
 
 /** Ordinary actors by key. They store no answers, so they receive messages without their idempotency keys. */
 export class InMemoryActors extends LivingActors {
+  readonly #publisher: Publisher;
+
+  /** Runs the actors of a kind. */
+  constructor(kind: KeyedKind, context: HomeContext) {
+    super((stream) => kind.start(context, stream));
+    this.#publisher = context.feeds.publisher;
+  }
+
   override send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    // A query that this causes comes after the message.
+    if (!isQuery(message)) this.#publisher.changed(stream);
     return super.send(stream, unwrap(message), options);
   }
 

@@ -5,6 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { virtualTimes } from "../../internal/virtual_time.ts";
+import { isFeedOperation } from "../feed/protocol.ts";
 import type { Claim, ExclusiveStore, KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
@@ -73,8 +74,8 @@ export class LocalHome implements EntitiesHome {
   }
 
   hostInMemory(kind: KeyedKind): void {
-    const { system, clock } = this.#context;
-    const actors = new InMemoryActors((stream) => kind.start(system, stream));
+    const { clock } = this.#context;
+    const actors = new InMemoryActors(kind, this.#context);
     this.#keyed.set(kind.name, actors);
     for (const key of kind.always) actors.keep(streamOf(kind.name, key), clock);
   }
@@ -84,7 +85,13 @@ export class LocalHome implements EntitiesHome {
   }
 
   operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
-    return this.#shard!.operate(stream, operation, options);
+    const keyed = this.#keyed.get(kindOf(stream));
+    if (keyed === undefined || !isFeedOperation(operation)) return this.#shard!.operate(stream, operation, options);
+    return this.#context.feeds.publisher.answer(keyed, stream, operation, options);
+  }
+
+  shardOf(stream: string): string {
+    return kindOf(stream);
   }
 
   sendersTo(): Promise<readonly string[]> {

@@ -12,12 +12,15 @@ import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";
 import { type ActorSystem, runtimeOf } from "../../system.ts";
-import { Delivery, type TellOrigin } from "../actor/delivery.ts";
+import { Delivery, isQuery, type TellOrigin } from "../actor/delivery.ts";
 import { type EntityHost, runEntity } from "../actor/entity_actor.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { BuiltIns } from "../built_ins.ts";
 import type { RowBudget } from "../collection/row_budget.ts";
 import type { DurableEvent } from "../events.ts";
+import type { Feeds } from "../feed/feeds.ts";
+import { isFeedOperation } from "../feed/protocol.ts";
+import type { Publisher } from "../feed/publisher.ts";
 import {
   CROWD,
   CROWDED_IDLE_MS,
@@ -88,6 +91,7 @@ export interface ShardOptions {
   /** Telemetry, if enabled. */
   readonly probe: DurableProbe | undefined;
   readonly builtIns: BuiltIns;
+  readonly feeds: Feeds;
   /** Nothing can be stored any more. */
   readonly closed: (cause: unknown) => void;
 }
@@ -119,6 +123,7 @@ export class Shard implements EntityHost {
   /** The actors that were found to be held, by stream; the latest `HELD_ACTORS_MAX` of them. */
   readonly heldActors: Map<string, { readonly tries: number; readonly error: unknown }> = new Map();
   readonly #options: ShardOptions;
+  readonly #publisher: Publisher;
   readonly #unhosted: Unhosted;
   readonly #dueTimers: Semaphore;
   /** Aborts when nothing can be stored any more. */
@@ -131,6 +136,7 @@ export class Shard implements EntityHost {
     const { store, clock, now, claim, emit, probe, shared } = options;
     const { kinds } = this;
     this.#options = options;
+    this.#publisher = options.feeds.publisher;
     this.store = store;
     this.clock = clock;
     this.recoveries = options.recoveries;
@@ -158,6 +164,7 @@ export class Shard implements EntityHost {
         this.#closeWorkflows();
         this.#stopDeliveries();
         this.#ended.abort();
+        this.#publisher.moved(this);
         this.earlierTells?.busy.delete(this.tells);
         options.closed(cause);
       },
@@ -192,6 +199,7 @@ export class Shard implements EntityHost {
   /** Continues under a new claim after an import. */
   imported(claim: Claim): void {
     this.gate.imported(claim);
+    this.#publisher.moved(this);
     this.#deliverPending();
     this.#wakeProjections();
     for (const { index } of this.workflows.values()) index.refresh();
@@ -244,8 +252,9 @@ export class Shard implements EntityHost {
     return projection;
   }
 
-  /** Runs an operation on a workflow, or one of an inspector. */
+  /** Runs an operation on a workflow, or one of an inspector or a follower. */
   async operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    if (isFeedOperation(operation)) return await this.#publisher.answer(this, stream, operation, options);
     if (isActorOperation(operation)) return await perform(this, stream, operation);
     const workflows = this.workflows.get(kindOf(stream));
     if (workflows === undefined) throw notWorkflowError(stream);
@@ -260,8 +269,9 @@ export class Shard implements EntityHost {
       return this.actors.send(stream, received, { timeout: Infinity, signal });
     }
     // A tell or a step's result may rest on turns that the store has lost, so it goes back to its sender. Everybody who
-    // sends to a workflow waits for the answer, and can send again.
-    const isReturned = this.workflows.size > 0 || (received instanceof Delivery && received.origin.kind === "tell");
+    // sends to a workflow waits for the answer, and can send again. A query would lose its mark on the way.
+    const isReturned = this.workflows.size > 0 || isQuery(received) ||
+      (received instanceof Delivery && received.origin.kind === "tell");
     return isReturned
       ? Promise.reject(closedError(stream, "its shard has moved"))
       : shared.forward(stream, received, signal);
@@ -278,7 +288,9 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.stored}. */
-  stored({ stream, tells, timers, run }: Turn, position: number): void {
+  stored(turn: Turn, position: number): void {
+    const { stream, tells, timers, run } = turn;
+    this.#publisher.stored(this, turn);
     if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
     if (tells !== undefined) this.tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
     timers?.forEach((timer) => timer && this.timers.add(stream, timer));

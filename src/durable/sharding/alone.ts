@@ -49,6 +49,7 @@ function peersOf(self: string): Peers {
       return Promise.reject(new MailboxClosedError(text, { target: node, messageType: request.type }));
     },
     trySend: () => "closed",
+    push: () => "closed",
     offer: (kind, version) => void versions.set(kind, version),
     withdraw: (kind) => void versions.delete(kind),
     hosts: (kind) => new Map(versions.has(kind) ? [[self, versions.get(kind)!]] : []),

@@ -3,12 +3,14 @@
  * @module
  */
 
-import type { Clock } from "../../clock.ts";
-import type { ActorSystem } from "../../system.ts";
+import type { SendOptions } from "../../addr.ts";
+import { isFeedOperation } from "../feed/protocol.ts";
+import type { HomeContext } from "../host/home.ts";
 import type { KeyedKind } from "../host/keyed_actors.ts";
 import { InMemoryActors } from "../host/living_actors.ts";
 import { notWorkflowError } from "../host/shard.ts";
 import { streamOf } from "../store/turn.ts";
+import type { Operation } from "../workflow/client.ts";
 import type { LocalShard } from "./own_shards.ts";
 
 /** This node's hold on an in-memory shard. Nothing is stored, so only the lease keeps other nodes out. */
@@ -23,32 +25,34 @@ export interface Tenure {
 export class InMemoryShard implements LocalShard {
   readonly actors: InMemoryActors;
   readonly forwards = false;
-  readonly #system: ActorSystem;
+  readonly #context: HomeContext;
   readonly #tenure: Tenure;
 
   /** Starts the actors that always run. */
   constructor(
-    { system, clock }: { readonly system: ActorSystem; readonly clock: Clock },
+    context: HomeContext,
     kind: KeyedKind,
     isHere: (key: string) => boolean,
     tenure: Tenure,
   ) {
-    this.#system = system;
+    this.#context = context;
     this.#tenure = tenure;
-    this.actors = new InMemoryActors((stream) => kind.start(system, stream));
-    for (const key of kind.always) if (isHere(key)) this.actors.keep(streamOf(kind.name, key), clock);
+    this.actors = new InMemoryActors(kind, context);
+    for (const key of kind.always) if (isHere(key)) this.actors.keep(streamOf(kind.name, key), context.clock);
   }
 
   get isOpen(): boolean {
     return !this.actors.isClosed && this.#tenure.holds();
   }
 
-  operate(stream: string): Promise<never> {
-    return Promise.reject(notWorkflowError(stream));
+  operate(stream: string, operation: Operation, options?: SendOptions): Promise<unknown> {
+    if (!isFeedOperation(operation)) return Promise.reject(notWorkflowError(stream));
+    return this.#context.feeds.publisher.answer(this.actors, stream, operation, options);
   }
 
   async close(): Promise<void> {
-    await this.actors.close(this.#system);
+    await this.actors.close(this.#context.system);
+    this.#context.feeds.publisher.moved(this.actors);
     await this.#tenure.release();
   }
 }

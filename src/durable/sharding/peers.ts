@@ -7,6 +7,7 @@
 import type { SendOptions, TrySendResult } from "../../addr.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { Origin } from "../actor/delivery.ts";
+import type { Push } from "../feed/protocol.ts";
 import type { Operation } from "../workflow/client.ts";
 import type { PeerResponse } from "./peer_response.ts";
 
@@ -60,6 +61,8 @@ export interface PeersListener {
   readonly isStored: boolean;
   /** Another node asks. For a tell the answer is discarded. */
   receive(request: PeerRequest, call: Call): Promise<PeerResponse>;
+  /** Another node pushes something to the feeds of this one. */
+  pushed(push: Push): void;
   /** A node has started or stopped hosting a kind, or has ended. */
   changed(): void;
   /** This node is about to leave the cluster, and waits until this has settled. */
@@ -86,6 +89,8 @@ export interface Peers {
   ask(node: string, request: PeerRequest, options: AskOptions): Promise<PeerResponse>;
   /** Tells a node if there is room now. */
   trySend(node: string, request: PeerRequest): TrySendResult;
+  /** Tells the feeds of a node if there is room now. Pushes and requests do not delay each other. */
+  push(node: string, push: Push): TrySendResult;
   /** Lets others know that this node hosts a kind, with code of a version above 0. */
   offer(kind: string, version: number): void;
   /** Announces that this node no longer hosts a kind. */

@@ -52,13 +52,17 @@ export class ShardedHome implements EntitiesHome {
     const peers = openPeers(node, {
       isStored: store !== undefined,
       receive: (request, call) => this.#receive(request, call),
-      changed: () => this.#balancer.nodesChanged(),
+      pushed: (push) => context.feeds.publisher.receive(push),
+      changed: () => {
+        this.#balancer.nodesChanged();
+        context.feeds.nodesChanged();
+      },
       leaving: () => this.close(),
     });
     const stored = store && { store, heartbeat: new Heartbeat(store, peers.self, context.clock, context.emit) };
     const shards = store?.shards ?? SHARDS_IN_MEMORY;
     this.#context = context;
-    this.#peers = peers;
+    this.#peers = context.feeds.publisher.peers = peers;
     this.#stored = stored;
     this.#shards = shards;
     this.#claims = new Claims({
@@ -152,6 +156,10 @@ export class ShardedHome implements EntitiesHome {
     return streamOf(kindOf(shard), `${key}`);
   }
 
+  shardOf(stream: string): string {
+    return streamOf(kindOf(stream), `${shardOf(keyOf(stream), this.#shards)}`);
+  }
+
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     if (!(this.#hosted.get(kind) instanceof KeyedKind)) {
       if (!this.#isLeaving) await this.#stored?.heartbeat.checkLease();
@@ -177,6 +185,7 @@ export class ShardedHome implements EntitiesHome {
     await this.#stored?.heartbeat.end();
     await stopped;
     await Promise.all(this.#kinds.values().map((kind) => kind.flush()));
+    this.#context.feeds.close();
     this.#closeKinds();
     this.#peers.close();
   }

@@ -10,6 +10,7 @@ import { backoffMs } from "../../internal/backoff.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { DurableEvent } from "../events.ts";
+import type { FeedOperation } from "../feed/protocol.ts";
 import type { Routes } from "../host/routes.ts";
 import { OPERATION_TIMEOUT_MS, POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
 import type { ActorOperation } from "../repair/operations.ts";
@@ -21,6 +22,7 @@ import type { TimelineRange } from "./timeline_pages.ts";
 /** An operation that only the process with the shard of a workflow, or of an actor, can perform. */
 export type Operation =
   | ActorOperation
+  | FeedOperation
   | { readonly name: "status" }
   /** Waits for the end, and returns the summary. May return earlier, in which case the caller asks again. */
   | { readonly name: "wait" }

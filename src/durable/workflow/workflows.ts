@@ -9,6 +9,7 @@ import type { Deadlines } from "../../internal/deadlines.ts";
 import type { Runtime } from "../../internal/runtime.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import type { DurableEvent } from "../events.ts";
+import type { FeedOperation } from "../feed/protocol.ts";
 import { RunIndex } from "../host/run_index.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
@@ -163,7 +164,11 @@ export class Workflows implements RunHost {
   }
 
   /** Performs an operation on a workflow of this shard. `signal` ends a wait early. */
-  async operate(key: string, operation: Exclude<Operation, ActorOperation>, signal?: AbortSignal): Promise<unknown> {
+  async operate(
+    key: string,
+    operation: Exclude<Operation, ActorOperation | FeedOperation>,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
     const stream = streamOf(this.plan.name, key);
     switch (operation.name) {
       case "status":

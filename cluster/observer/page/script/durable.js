@@ -155,6 +155,7 @@ function whatText({ kind, about }) {
     "unreadable": "unreadable",
     "projection-failed": "projection failed",
     "projection-incomplete": "projection incomplete",
+    "follow-failed": "followers wait",
     "delivery-failed": "delivery failed",
     "scan-failed": "scan failed",
     "step-failed": "step failed",

@@ -7,7 +7,9 @@ import {
   MailboxClosedError,
   type Random,
   type SendOptions,
+  type TrySendResult,
 } from "../../../../mod.ts";
+import type { Push } from "../../../../src/durable/feed/protocol.ts";
 import type { PeerResponse } from "../../../../src/durable/sharding/peer_response.ts";
 import type { EntityNode, PeerRequest, Peers, PeersListener } from "../../../../src/durable/sharding/peers.ts";
 
@@ -25,6 +27,8 @@ interface Machine {
 export class Network {
   /** Ms that a message takes at most. */
   latencyMs = 2;
+  /** What becomes of each push. */
+  pushFate: (push: Push) => "sent" | "lost" | "full" = () => "sent";
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #machines: Map<string, Machine> = new Map();
@@ -99,6 +103,7 @@ export class Network {
         this.#ask(machine, node, listener.isStored, request, {}, false).catch(isNobodysConcern);
         return "sent";
       },
+      push: (node, push) => this.#push(machine, node, listener.isStored, push),
       offer: (kind, version) => {
         machine.offers.set(nameOf(kind), this.#unversioned.has(machine.id) ? 0 : version);
         this.#changed();
@@ -116,6 +121,20 @@ export class Network {
       hasEnded: (node) => this.#machines.get(node)?.fate === "ended",
       close: () => void machine.listeners.delete(listener.isStored),
     };
+  }
+
+  #push(from: Machine, to: string, isStored: boolean, push: Push): TrySendResult {
+    const other = this.#machines.get(to);
+    if (other === undefined || !this.#hears(from, other)) return "closed";
+    const fate = this.pushFate(push);
+    if (fate === "full") return fate;
+    const [text, way, now] = [JSON.stringify(push), `${from.id} pushes ${to}`, this.#clock.now()];
+    const arrival = Math.max(now + this.#random.next() * this.latencyMs, this.#arrivals.get(way) ?? 0);
+    this.#arrivals.set(way, arrival);
+    this.#clock.schedule(arrival - now, () => {
+      if (fate === "sent" && this.#hears(from, other)) other.listeners.get(isStored)?.pushed(JSON.parse(text));
+    });
+    return "sent";
   }
 
   async #ask(

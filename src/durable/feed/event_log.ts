@@ -1,0 +1,168 @@
+/**
+ * The events of one actor, as its owner reads them for followers.
+ * @module
+ */
+
+import { textOf } from "../../internal/error_text.ts";
+import type { Semaphore } from "../../internal/semaphore.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
+import { notesOf } from "../actor/state_codec.ts";
+import { FOLLOWED_EVENT_BYTES_MAX, PAGE_LENGTH } from "../limits.ts";
+import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
+import { DELETED, type EventRow, type Turn } from "../store/turn.ts";
+import { NO_EVENT, type Position } from "./cursor.ts";
+import { lengthOf, type Page, type Read, type Row } from "./protocol.ts";
+
+/** Where events are read. */
+export interface EventSource {
+  readonly store: ShardStore;
+  /** Limits how many actors are read concurrently. */
+  readonly recoveries: Semaphore;
+}
+
+/** Stored events without a gap, and the one before them if the store has it. */
+interface Stretch {
+  readonly anchor: Position;
+  readonly own: EventRow | undefined;
+  readonly events: readonly EventRow[];
+}
+
+/** Knows where the events of an actor begin and end, without loading the actor. */
+export class EventLog {
+  /** The last event; undefined until it is known. */
+  head: Position | undefined;
+  readonly #source: EventSource;
+  readonly #kind: HostedKind;
+  readonly #stream: string;
+  /** The last event that a deletion or a compaction has made obsolete. The store may still have it. */
+  #floor = 0;
+  #isCompacted = false;
+  #isLoaded = false;
+  #loading: Promise<void> | undefined;
+
+  constructor(source: EventSource, kind: HostedKind, stream: string) {
+    this.#source = source;
+    this.#kind = kind;
+    this.#stream = stream;
+  }
+
+  /** Reads the head from the store. Returns nothing once that is done. */
+  load(): Promise<void> | undefined {
+    if (this.#isLoaded) return undefined;
+    return this.#loading ??= this.#source.recoveries.run(() => this.#load()).finally(() => this.#loading = undefined);
+  }
+
+  /** Notes a stored turn. Returns `false` if its events do not follow the head, as when numbering starts again. */
+  stored({ events, state, isDeleted, isCompacted }: Turn): boolean {
+    if (events === undefined) return true;
+    const isNext = this.head === undefined || events[0]!.seq === this.head.seq + 1;
+    if (events[0]!.seq === 1) this.#floor = 0;
+    const { seq, at } = events.at(-1)!;
+    this.head = { seq, at };
+    if (isDeleted || isCompacted) [this.#floor, this.#isCompacted] = [state!.seq, !isDeleted];
+    return isNext;
+  }
+
+  /** The rows of stored events, with migrations applied. */
+  rowOf(event: EventRow): Row {
+    const { seq, at, name, text, version } = event;
+    if (version !== this.#kind.version && name !== DELETED) {
+      return { seq, at, parts: this.#kind.readEvent(event).map((part) => [part.type, JSON.stringify(part)]) };
+    }
+    // The stored text is an object without the type, and need not be parsed.
+    return { seq, at, parts: [[name, `{"type":${JSON.stringify(name)}${text === "{}" ? "}" : `,${text.slice(1)}`}`]] };
+  }
+
+  /** The next page for a reader. `isRemote` says that it must fit into a message. */
+  async read({ after, isTrusted, isPartial, last }: Read, isRemote: boolean): Promise<Page> {
+    await this.load();
+    const isAtStart = after?.at === NO_EVENT;
+    if (after !== undefined && (isTrusted || !isAtStart)) {
+      const stretch = await this.#after(after, isTrusted);
+      if (stretch !== undefined && (!isPartial || stretch.own !== undefined)) {
+        return this.#pageOf(stretch, { isReset: false, isPartial, isRemote });
+      }
+    }
+    // A reader that has begun, but has no event yet, must get all that have happened since.
+    const isWhole = isAtStart && !isTrusted;
+    for (;;) {
+      const floor = this.#floor;
+      const isCompacted = floor > 0 && this.#isCompacted;
+      const count = isWhole && !isCompacted ? undefined : last;
+      const seq = Math.max(floor, this.head!.seq - (count ?? Infinity));
+      const stretch = await this.#after({ seq, at: NO_EVENT }, true);
+      if (stretch !== undefined && (seq === floor || stretch.own !== undefined)) {
+        const anchor = seq === floor ? stretch.anchor : { seq, at: stretch.own!.at };
+        const isReset = after === undefined ? isCompacted && last === undefined : !isWhole || isCompacted;
+        return this.#pageOf({ ...stretch, anchor }, { isReset, isPartial: false, isRemote });
+      }
+      this.#setFloor(await this.#source.recoveries.run(() => this.#source.store.load(this.#stream)));
+      if (this.#floor === floor) return { kind: "failed", why: `the store lacks its events after number ${seq}` };
+    }
+  }
+
+  async #load(): Promise<void> {
+    const { store } = this.#source;
+    const loaded = await store.load(this.#stream);
+    const seq = (loaded.snapshot ?? loaded.state)?.seq ?? 0;
+    let page = loaded.events.length > 0 || seq === 0 ? loaded.events : await store.eventsAfter(this.#stream, seq - 1);
+    let last = page.at(-1);
+    while (!isLastPage(page) && this.head === undefined) {
+      page = await store.eventsAfter(this.#stream, last!.seq);
+      last = page.at(-1) ?? last;
+    }
+    // A turn that was stored meanwhile knows better.
+    this.head ??= { seq: last?.seq ?? seq, at: last?.at ?? NO_EVENT };
+    this.#setFloor(loaded);
+    this.#isLoaded = true;
+  }
+
+  #setFloor({ state }: Loaded): void {
+    if (state === undefined || state.seq <= this.#floor) return;
+    this.#floor = state.seq;
+    this.#isCompacted = state.text !== "" && notesOf(state).isOrigin !== true;
+  }
+
+  /** The events that follow a position; undefined if it is not in this history, or the next event is gone. */
+  async #after(anchor: Position, isTrusted: boolean): Promise<Stretch | undefined> {
+    const { store } = this.#source;
+    const { seq, at } = anchor;
+    const isBehind = seq < this.head!.seq;
+    let page = await store.eventsAfter(this.#stream, Math.max(0, seq - 1));
+    const own = page[0]?.seq === seq ? page[0] : undefined;
+    if (own === undefined ? !isTrusted : at !== NO_EVENT && own.at !== at) return undefined;
+    if (own !== undefined) {
+      page = page.length > 1 || !isBehind ? page.slice(1) : await store.eventsAfter(this.#stream, seq);
+    }
+    // Obsolete events are removed in no particular order.
+    const gap = page.findIndex((event, index) => event.seq !== seq + index + 1);
+    if (gap === 0 || (page.length === 0 && isBehind)) return undefined;
+    return { anchor, own, events: gap < 0 ? page : page.slice(0, gap) };
+  }
+
+  #pageOf({ anchor, own, events }: Stretch, as: Record<"isReset" | "isPartial" | "isRemote", boolean>): Page {
+    const rows: Row[] = [];
+    let length = 0;
+    for (const event of as.isPartial ? [own!, ...events] : events) {
+      if (rows.length > 0 && (length += event.text.length) > PAGE_LENGTH) break;
+      try {
+        const row = this.rowOf(event);
+        if (as.isRemote) checkFits(row);
+        rows.push(row);
+      } catch (error) {
+        // The reader gets the events before it first.
+        if (rows.length > 0) break;
+        return { kind: "failed", why: `event ${event.seq} ("${event.name}") cannot be read: ${textOf(error)}` };
+      }
+    }
+    const parts = as.isPartial ? rows.shift()!.parts : undefined;
+    return { kind: "page", anchor, parts, rows, isReset: as.isReset };
+  }
+}
+
+function checkFits(row: Row): void {
+  if (lengthOf(row) <= PAGE_LENGTH) return;
+  const bytes = new TextEncoder().encode(JSON.stringify(row)).length;
+  if (bytes <= FOLLOWED_EVENT_BYTES_MAX) return;
+  throw new RangeError(`It takes ${bytes} bytes between nodes, and the limit is ${FOLLOWED_EVENT_BYTES_MAX}`);
+}

@@ -1,0 +1,180 @@
+/**
+ * What one node knows of an actor that it follows, for all of its subscriptions together.
+ * @module
+ */
+
+import { queueInRootContext } from "../../internal/root_context.ts";
+import { kindOf } from "../store/turn.ts";
+import { type Cache, Segment } from "./cache.ts";
+import type { Presence } from "./presence.ts";
+import type { Interest, Page, Read, Status, Update } from "./protocol.ts";
+import type { CachedPage, Reader, ReaderFeed, Sink } from "./reader.ts";
+
+/** Learns that an actor may have changed. */
+export interface ChangeSink extends Sink {
+  /** Called once when the lease stands, and after that whenever a question may have another answer. */
+  changed(): void;
+}
+
+/** How a feed reaches the owner of its actor. */
+export interface FeedOwner {
+  /** Renews the lease of a feed now. */
+  renew(feed: Feed): void;
+  /** Reads a page. Never rejects: after a failure it pauses, and says that the run is stale. */
+  read(feed: Feed, request: Omit<Read, "name" | "node">): Promise<Page>;
+}
+
+/** Holds one lease, however many subscriptions there are. Pushes only fill its cache: the store is the truth. */
+export class Feed implements ReaderFeed {
+  readonly stream: string;
+  readonly readers: Set<Reader> = new Set();
+  /** Whether each has been told that the lease stands. */
+  readonly watchers: Map<ChangeSink, boolean> = new Map();
+  presence: Presence | undefined;
+  /** Empty until the first lease. */
+  run = "";
+  tail: Segment | undefined;
+  readonly #cache: Cache;
+  readonly #owner: FeedOwner;
+  #changes = 0;
+  /** The reads under way, which readers in step share. */
+  #reads: Map<string, Promise<CachedPage>> | undefined;
+  #pages: Set<Segment> | undefined;
+  #isQueued = false;
+  #hasChanged = false;
+
+  constructor(stream: string, cache: Cache, owner: FeedOwner) {
+    this.stream = stream;
+    this.#cache = cache;
+    this.#owner = owner;
+  }
+
+  /** Whether it has no subscriptions. */
+  get isIdle(): boolean {
+    return this.readers.size === 0 && this.watchers.size === 0 && this.presence === undefined;
+  }
+
+  /** Its part of the next lease. */
+  interest(): Interest {
+    return {
+      stream: this.stream,
+      wantsEvents: this.readers.size > 0 || undefined,
+      presence: this.presence?.interest(),
+    };
+  }
+
+  /** Takes the owner's reply to `interest`. */
+  granted(status: Status): void {
+    if (status.run !== this.run) {
+      this.run = status.run;
+      this.#changes = -1;
+      this.dropEvents();
+    }
+    if (status.lacksEntries) this.presence?.resend();
+    if (!this.#apply(status) || status.lacksEntries) this.#owner.renew(this);
+    if (status.refusal === undefined) return;
+    const error = new TypeError(`Cannot follow "${kindOf(this.stream)}": ${status.refusal}`);
+    for (const reader of [...this.readers]) reader.end(error);
+  }
+
+  /** Takes what the owner has pushed. */
+  pushed(update: Update): void {
+    if (update.run !== this.run || !this.#apply(update) || update.isMoved) this.#owner.renew(this);
+  }
+
+  /** See {@linkcode ReaderFeed.read}. */
+  read(request: Parameters<ReaderFeed["read"]>[0]): Promise<CachedPage> {
+    const { run } = this;
+    const id = run + JSON.stringify(request);
+    const reads = this.#reads ??= new Map();
+    const known = reads.get(id);
+    if (known !== undefined) return known;
+    const read = this.#owner.read(this, { ...request, run }).then((page): CachedPage => {
+      reads.delete(id);
+      if (page.kind !== "page") return page;
+      if (this.readers.size === 0) return { kind: "stale" };
+      const { rows, ...rest } = page;
+      this.#dropPages(({ readers }) => readers === 0);
+      const segment = new Segment(this.#cache, page.anchor);
+      segment.append(rows);
+      (this.#pages ??= new Set()).add(segment);
+      return { ...rest, segment, run };
+    });
+    reads.set(id, read);
+    return read;
+  }
+
+  /** Tells the subscriptions what is new in a microtask, so that one commit makes one batch. */
+  notify(): void {
+    if (this.#isQueued) return;
+    this.#isQueued = true;
+    queueInRootContext(() => this.#notifyNow());
+  }
+
+  /** Drops the pages that no reader has used since the last call. */
+  tidy(): void {
+    if (this.#pages === undefined) return;
+    this.#dropPages(({ isUsed }) => !isUsed);
+    for (const page of this.#pages) page.isUsed = false;
+  }
+
+  /** Empties its part of the cache. */
+  dropEvents(): void {
+    for (const segment of [this.tail, ...this.#pages ?? []]) segment?.empty();
+    this.tail = this.#pages = undefined;
+  }
+
+  /** Gives the readers what the cache has, and ends all subscriptions. */
+  end(error: Error | undefined): void {
+    for (const reader of this.readers) reader.advance();
+    const sinks = [...this.watchers.keys(), ...this.presence?.sinks.keys() ?? []];
+    this.watchers.clear();
+    this.presence?.sinks.clear();
+    this.presence?.close();
+    for (const reader of [...this.readers]) reader.end(error);
+    this.dropEvents();
+    for (const sink of sinks) sink.ended(error);
+  }
+
+  #dropPages(isSpent: (page: Segment) => boolean): void {
+    for (const page of this.#pages ?? []) if (isSpent(page) && this.#pages!.delete(page)) page.empty();
+  }
+
+  /** Returns `false` if something is missing that only a renewal brings. */
+  #apply({ changes, head, rows = [], presence }: Omit<Update, "stream">): boolean {
+    // A push and a reply may overtake each other.
+    const isNew = changes > this.#changes;
+    if (head !== undefined && this.readers.size > 0 && changes >= this.#changes) this.#extend(head, rows);
+    if (isNew) {
+      this.#changes = changes;
+      this.#hasChanged = true;
+      this.notify();
+    }
+    return presence === undefined || (this.presence?.apply(this.run, presence) ?? true);
+  }
+
+  #extend(head: NonNullable<Status["head"]>, rows: NonNullable<Update["rows"]>): void {
+    const end = this.tail?.end.seq;
+    if (end !== undefined && head.seq <= end) return;
+    const fresh = rows.filter(({ seq }) => seq > (end ?? 0));
+    if (fresh[0]?.seq === (end ?? NaN) + 1) this.tail!.append(fresh);
+    else {
+      this.tail?.empty();
+      this.tail = new Segment(this.#cache, head);
+    }
+    this.notify();
+  }
+
+  #notifyNow(): void {
+    const hasChanged = this.#hasChanged;
+    this.#isQueued = this.#hasChanged = false;
+    for (const reader of this.readers) reader.advance();
+    this.presence?.greet();
+    if (this.run === "") return;
+    for (const [sink, isTold] of this.watchers) {
+      if (isTold && !hasChanged) continue;
+      this.watchers.set(sink, true);
+      sink.changed();
+    }
+  }
+}

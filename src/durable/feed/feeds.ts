@@ -1,0 +1,299 @@
+/**
+ * The follower's side of following: the subscriptions of this node to actors on any node. Their events, who is present
+ * at them, and that they have changed all come under one lease for each actor.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import type { ClockTimer } from "../../clock.ts";
+import { CinemaError } from "../../errors.ts";
+import { textOf } from "../../internal/error_text.ts";
+import { queueInRootContext } from "../../internal/root_context.ts";
+import type { AnyMessage } from "../../message.ts";
+import { type ActorSystem, runtimeOf } from "../../system.ts";
+import { hasEventMethods, HostedKind, NO_EVENT_METHODS } from "../actor/hosted_kind.ts";
+import { KeyedRef } from "../entity_ref.ts";
+import type { DurableEvent } from "../events.ts";
+import type { EntitiesHome } from "../host/home.ts";
+import { KeyedKind } from "../host/keyed_actors.ts";
+import type { Mailboxes } from "../host/routes.ts";
+import type { Hosting } from "../host/shard.ts";
+import { checkKey, isWorkflow, type Kind } from "../kind.ts";
+import { FOLLOW_RENEW_MS } from "../limits.ts";
+import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { Cache } from "./cache.ts";
+import { decodeCursor } from "./cursor.ts";
+import { type ChangeSink, Feed } from "./feed.ts";
+import { Leases, type LeasesHost } from "./leases.ts";
+import { checkPresence, Presence, type PresenceChange, type PresenceSink } from "./presence.ts";
+import { IN_MEMORY, Publisher, shortId } from "./publisher.ts";
+import { type EventSink, Reader } from "./reader.ts";
+
+/** Its sink is never called synchronously, and not at all after `close`. */
+export interface Subscription {
+  close(): void;
+}
+
+/** A subscription to events. */
+export interface EventSubscription extends Subscription {
+  /** Says that the sink has more room. */
+  wake(): void;
+}
+
+/** A subscription to presence. */
+export interface PresenceSubscription extends Subscription {
+  /** The id of its entry. */
+  readonly id: string;
+  /** Sets the JSON of its entry. */
+  set(text: string): void;
+  /** The list as it is now, for a sink that has skipped changes. */
+  whole(): PresenceChange;
+}
+
+/** Where a subscription to events begins. */
+export interface Start {
+  readonly after?: string | undefined;
+  readonly last?: number | undefined;
+}
+
+/** What feeds need of their entities. */
+export interface FeedsHost {
+  readonly entities: object;
+  readonly system: ActorSystem;
+  readonly home: () => EntitiesHome;
+  readonly hosted: ReadonlyMap<string, Hosting | KeyedKind>;
+  /** Whether other nodes may host what this one does not. */
+  readonly isClustered: boolean;
+  readonly emit: (event: DurableEvent) => void;
+}
+
+const FEEDS: WeakMap<object, Feeds> = new WeakMap();
+
+/** The feeds of an `Entities`. */
+export function feedsOf(entities: object): Feeds {
+  return FEEDS.get(entities)!;
+}
+
+/** Both sides of following on one node. Nothing runs until something is followed. */
+export class Feeds {
+  readonly publisher: Publisher;
+  readonly cache: Cache = new Cache();
+  readonly #host: FeedsHost;
+  readonly #leasesHost: LeasesHost;
+  /** By shard. */
+  readonly #leases: Map<string, Leases> = new Map();
+  #renewal: ClockTimer | undefined;
+  #shutdown: Disposable | undefined;
+  #id: string | undefined;
+  #entries = 0;
+  #isClosed = false;
+
+  constructor(host: FeedsHost) {
+    const { system: { clock }, home, emit } = host;
+    FEEDS.set(host.entities, this);
+    this.#host = host;
+    this.publisher = new Publisher(clock);
+    this.publisher.receiver = (updates) => {
+      for (const update of updates) {
+        this.#leases.get(home().shardOf(update.stream))?.feeds.get(update.stream)?.pushed(update);
+      }
+    };
+    this.#leasesHost = {
+      clock,
+      self: () => this.publisher.self,
+      operate: (stream, operation, options) => home().operate(stream, operation, options),
+      failed: (stream, error) => emit({ kind: "follow-failed", entity: kindOf(stream), key: keyOf(stream), error }),
+    };
+  }
+
+  /**
+   * Checks that a kind has events, as far as this node can tell. Its owner checks the rest.
+   *
+   * @throws {TypeError} If it has none, or `state` is not the class of its state.
+   */
+  checkFollowable(kind: Kind, state: abstract new (...args: never) => object): void {
+    const hosting = this.#host.hosted.get(kind.name);
+    let why: string | undefined;
+    if (isWorkflow(kind)) why = "it is a workflow; use at(kind, key).output()";
+    else if (hosting instanceof KeyedKind) why = IN_MEMORY;
+    else if (hosting instanceof HostedKind && hosting.whyNoEvents !== undefined) why = hosting.whyNoEvents;
+    else if (typeof state !== "function") why = "the third argument must be the class of its state";
+    else if (!hasEventMethods(state.prototype)) why = NO_EVENT_METHODS;
+    else if (hosting instanceof HostedKind && !(hosting.initial.sample instanceof state)) {
+      why = `its state is not an instance of ${state.name}`;
+    }
+    if (why !== undefined) throw new TypeError(`Cannot follow "${kind.name}": ${why}`);
+  }
+
+  /**
+   * Subscribes to the events of an actor.
+   *
+   * @throws {TypeError | RangeError} If the key, the cursor or `last` is invalid.
+   */
+  follow(kind: Kind, key: string, { after, last }: Start, sink: EventSink): EventSubscription {
+    const cursor = after === undefined ? undefined : decodeCursor(after);
+    if (last !== undefined && last !== Infinity && !(Number.isSafeInteger(last) && last >= 0)) {
+      throw new RangeError(`Cannot follow "${kind.name}": last must be a whole number >= 0, but is ${last}`);
+    }
+    const [feed, leases] = this.#open(kind, key);
+    const reader = new Reader(feed, sink, { cursor, last: last === Infinity ? undefined : last }, () => {
+      feed.readers.delete(reader);
+      if (feed.readers.size > 0) return;
+      feed.dropEvents();
+      this.#release(feed, leases);
+    });
+    if (feed.readers.add(reader).size === 1) leases.renew(feed);
+    let isQueued = false;
+    const wake = (): void => {
+      if (isQueued) return;
+      isQueued = true;
+      queueInRootContext(() => {
+        isQueued = false;
+        reader.advance();
+      });
+    };
+    wake();
+    return { wake, close: () => reader.close() };
+  }
+
+  /**
+   * Subscribes to who is present at an actor. With `text`, the JSON of a value, the subscription is one of them.
+   *
+   * @throws {TypeError | RangeError} If the key is invalid, or the text is too long.
+   */
+  join(kind: Kind, key: string, text: string | undefined, sink: PresenceSink): PresenceSubscription {
+    if (text !== undefined) checkPresence(text);
+    const [feed, leases] = this.#open(kind, key);
+    const presence = feed.presence ??= new Presence(this.#host.system.clock);
+    const id = `${this.#id ??= shortId()}.${(this.#entries++).toString(36)}`;
+    const set = (text: string | undefined): void => {
+      presence.set(id, text);
+      leases.renewSoon(feed);
+    };
+    presence.sinks.set(sink, false);
+    set(text);
+    feed.notify();
+    return {
+      id,
+      set: (text) => void (presence.sinks.has(sink) && set(checkPresence(text))),
+      whole: () => presence.whole(),
+      close: () => {
+        if (!presence.sinks.delete(sink)) return;
+        if (presence.sinks.size > 0) return set(undefined);
+        presence.close();
+        feed.presence = undefined;
+        this.#release(feed, leases);
+      },
+    };
+  }
+
+  /**
+   * Subscribes to the changes of any kind of actor.
+   *
+   * @throws {TypeError | RangeError} If the key is invalid.
+   */
+  watch(kind: Kind, key: string, sink: ChangeSink): Subscription {
+    const [feed, leases] = this.#open(kind, key);
+    feed.watchers.set(sink, false);
+    feed.notify();
+    return { close: () => void (feed.watchers.delete(sink) && feed.isIdle && this.#release(feed, leases)) };
+  }
+
+  /**
+   * Sends a message that only reads, and so does not count as a change. If the turn of a durable actor would write, it
+   * is rolled back, and this rejects with a `MessageRefusedError`.
+   */
+  async query(kind: Kind, key: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
+    const { system, home } = this.#host;
+    const { timeout = runtimeOf(system).askTimeoutMs, signal } = options;
+    const send: Mailboxes["send"] = (stream, copy) =>
+      home().operate(stream, { name: "feed.query", message: copy }, { timeout, signal });
+    // The address checks and copies the message.
+    return await KeyedRef.of<AnyMessage>({ to: () => ({ send }) as Mailboxes }, this.#streamOf(kind, key)).send(
+      message,
+    );
+  }
+
+  /** A node has come or gone, and may have had leases or shards. */
+  nodesChanged(): void {
+    this.publisher.nodesChanged();
+    for (const leases of this.#leases.values()) leases.renewAll();
+  }
+
+  /** Ends all subscriptions. */
+  close(): void {
+    this.#end(undefined);
+  }
+
+  /** Ends all subscriptions with an error, because the store can no longer be used. */
+  fail(cause: unknown): void {
+    this.#end(new CinemaError(`Cannot follow an actor any more: ${textOf(cause)}`, { cause }));
+  }
+
+  #end(error: Error | undefined): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#stopRenewing();
+    const all = [...this.#leases.values()];
+    for (const leases of all) leases.close();
+    const { publisher } = this;
+    publisher.close();
+    for (const owner of new Set(all.map(({ owner }) => owner ?? publisher.self))) {
+      if (owner !== publisher.self) publisher.peers!.push(owner, { type: "left", node: publisher.self });
+    }
+    this.#leases.clear();
+    for (const leases of all) for (const feed of [...leases.feeds.values()]) feed.end(error);
+  }
+
+  #streamOf(kind: Kind, key: string): string {
+    const { hosted, isClustered } = this.#host;
+    const stream = streamOf(kind.name, checkKey(key));
+    if (this.#isClosed) throw new CinemaError(`Cannot follow /${stream}: the entities are closed`);
+    if (!isClustered && !hosted.has(kind.name)) throw new TypeError(`Cannot follow "${kind.name}": host it first`);
+    return stream;
+  }
+
+  #open(kind: Kind, key: string): [Feed, Leases] {
+    const stream = this.#streamOf(kind, key);
+    const shard = this.#host.home().shardOf(stream);
+    const leases = this.#leases.get(shard) ?? this.#addShard(shard);
+    let feed = leases.feeds.get(stream);
+    if (feed === undefined) leases.add(feed = new Feed(stream, this.cache, leases));
+    return [feed, leases];
+  }
+
+  #addShard(shard: string): Leases {
+    const leases = new Leases(this.#leasesHost, () => {
+      leases.close();
+      if (this.#leases.delete(shard) && this.#leases.size === 0) this.#stopRenewing();
+    });
+    this.#leases.set(shard, leases);
+    if (this.#renewal === undefined) this.#renewLater();
+    // Entities that are never closed must not keep the process alive after its system.
+    const listener = { heard: () => {}, closed: () => queueMicrotask(() => this.close()) };
+    this.#shutdown ??= runtimeOf(this.#host.system).events.listenForTroubles(listener);
+    return leases;
+  }
+
+  #release(feed: Feed, leases: Leases): void {
+    if (feed.isIdle) leases.remove(feed);
+    else leases.renewSoon(feed);
+  }
+
+  /** All shards are renewed at once, so that a shared store confirms them in one round trip. */
+  #renewLater(): void {
+    this.#renewal = this.#host.system.clock.schedule(FOLLOW_RENEW_MS, () => {
+      this.#renewLater();
+      for (const leases of this.#leases.values()) {
+        for (const feed of leases.feeds.values()) feed.tidy();
+        leases.renewAll();
+      }
+    });
+  }
+
+  #stopRenewing(): void {
+    this.#renewal?.cancel();
+    this.#shutdown?.[Symbol.dispose]();
+    this.#renewal = this.#shutdown = undefined;
+  }
+}

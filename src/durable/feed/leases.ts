@@ -1,0 +1,200 @@
+/**
+ * The leases that one node has on the actors of one shard. They are renewed together, wherever the shard is now.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { backoffMs } from "../../internal/backoff.ts";
+import { Delay } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { queueInRootContext } from "../../internal/root_context.ts";
+import { Semaphore } from "../../internal/semaphore.ts";
+import {
+  FOLLOW_LEASE_MS,
+  FOLLOW_READS_MAX,
+  FOLLOW_RENEW_MS,
+  FOLLOW_RETRY,
+  LEASE_KEYS_MAX,
+  LEASE_LENGTH_MAX,
+  PRESENCE_GAP_MS,
+} from "../limits.ts";
+import type { Feed, FeedOwner } from "./feed.ts";
+import type { FeedOperation, Granted, Interest, Page, Read } from "./protocol.ts";
+import { lengthOfChange } from "./roster.ts";
+
+/** What leases need of their node. */
+export interface LeasesHost {
+  readonly clock: Clock;
+  /** The name of this node. */
+  readonly self: () => string;
+  readonly operate: (stream: string, operation: FeedOperation, options: SendOptions) => Promise<unknown>;
+  /** Reports that readers have been waiting for a long time. */
+  readonly failed: (stream: string, error: unknown) => void;
+}
+
+/** Counts the failures in a row of one sort of request. */
+interface Streak {
+  failures: number;
+  since: number;
+}
+
+/** Has one request for leases under way at a time, and retries it for as long as it has feeds. */
+export class Leases implements FeedOwner {
+  /** By stream. */
+  readonly feeds: Map<string, Feed> = new Map();
+  /** The node that granted the last lease. */
+  owner: string | undefined;
+  readonly #host: LeasesHost;
+  readonly #emptied: () => void;
+  readonly #due: Set<Feed> = new Set();
+  readonly #dropped: Set<string> = new Set();
+  readonly #reads: Semaphore = new Semaphore(FOLLOW_READS_MAX);
+  readonly #pauses: Set<Delay> = new Set();
+  readonly #leasing: Streak = { failures: 0, since: 0 };
+  readonly #reading: Streak = { failures: 0, since: 0 };
+  #confirms = false;
+  #isBusy = false;
+  #soon: ClockTimer | undefined;
+  #isClosed = false;
+
+  /** `emptied` is called when it has no feeds, and has told the owner. */
+  constructor(host: LeasesHost, emptied: () => void) {
+    this.#host = host;
+    this.#emptied = emptied;
+  }
+
+  /** Takes a lease. */
+  add(feed: Feed): void {
+    this.feeds.set(feed.stream, feed);
+    this.#dropped.delete(feed.stream);
+    this.renew(feed);
+  }
+
+  /** Gives a lease up. */
+  remove(feed: Feed): void {
+    this.feeds.delete(feed.stream);
+    this.#due.delete(feed);
+    this.#dropped.add(feed.stream);
+    this.#start();
+  }
+
+  /** See {@linkcode FeedOwner.renew}. */
+  renew(feed: Feed): void {
+    if (this.feeds.get(feed.stream) !== feed) return;
+    this.#due.add(feed);
+    this.#start();
+  }
+
+  /** Renews a lease in a moment, so that many changes of presence share a request. */
+  renewSoon(feed: Feed): void {
+    if (this.#isClosed) return;
+    this.#due.add(feed);
+    this.#soon ??= this.#host.clock.schedule(PRESENCE_GAP_MS / 2, () => {
+      this.#soon = undefined;
+      this.#start();
+    });
+  }
+
+  /** Renews all leases, and has the owner check that it still is one. */
+  renewAll(): void {
+    for (const feed of this.feeds.values()) this.#due.add(feed);
+    this.#confirms = true;
+    this.#start();
+  }
+
+  /** See {@linkcode FeedOwner.read}. */
+  read(feed: Feed, request: Omit<Read, "name" | "node">): Promise<Page> {
+    const isWanted = () => !this.#isClosed && feed.readers.size > 0 && feed.run === request.run;
+    return this.#reads.run(async (): Promise<Page> => {
+      if (!isWanted()) return { kind: "stale" };
+      try {
+        const page = await this.#ask<Page>(feed.stream, { name: "feed.read", node: this.#host.self(), ...request });
+        this.#reading.failures = 0;
+        if (page.kind !== "stale" || !isWanted()) return page;
+        // The reader goes on when the lease has named the next run.
+        feed.dropEvents();
+        this.renew(feed);
+      } catch (error) {
+        await this.#backOff(this.#reading, feed.stream, error);
+      }
+      return { kind: "stale" };
+    });
+  }
+
+  /** Sends nothing any more. */
+  close(): void {
+    this.#isClosed = true;
+    this.#soon?.cancel();
+    for (const pause of this.#pauses) pause.end();
+  }
+
+  #start(): void {
+    if (this.#isBusy || this.#isClosed) return;
+    this.#isBusy = true;
+    queueInRootContext(() => void this.#run().catch(ignore("Only a sink can throw, and the next renewal goes on")));
+  }
+
+  async #run(): Promise<void> {
+    try {
+      while (!this.#isClosed && this.#due.size + this.#dropped.size > 0) await this.#lease();
+    } finally {
+      this.#isBusy = false;
+    }
+    if (this.feeds.size === 0) this.#emptied();
+  }
+
+  async #lease(): Promise<void> {
+    const feeds: Feed[] = [];
+    const wanted: Interest[] = [];
+    let length = 0;
+    for (const feed of this.#due) {
+      const interest = feed.interest();
+      this.#due.delete(feed);
+      feeds.push(feed);
+      length += feed.stream.length + lengthOfChange(interest.presence?.own);
+      if (wanted.push(interest) === LEASE_KEYS_MAX || length >= LEASE_LENGTH_MAX) break;
+    }
+    // A lease that fails to be given up runs out.
+    const dropped = this.#dropped.values().take(LEASE_KEYS_MAX).toArray();
+    for (const stream of dropped) this.#dropped.delete(stream);
+    const stream = feeds[0]?.stream ?? dropped[0]!;
+    const confirms = this.#confirms;
+    this.#confirms = false;
+    let granted: Granted;
+    try {
+      granted = await this.#ask(stream, { name: "feed.lease", node: this.#host.self(), wanted, dropped, confirms });
+    } catch (error) {
+      this.#confirms ||= confirms;
+      for (const feed of feeds) this.renew(feed);
+      if (this.#due.size > 0) await this.#backOff(this.#leasing, stream, error);
+      return;
+    }
+    this.#leasing.failures = 0;
+    this.owner = granted.owner;
+    for (const [index, feed] of feeds.entries()) {
+      if (!this.#isClosed && this.feeds.get(feed.stream) === feed) feed.granted(granted.statuses[index]!);
+    }
+  }
+
+  async #ask<R>(stream: string, operation: FeedOperation): Promise<R> {
+    const reply = await this.#host.operate(stream, operation, { timeout: FOLLOW_RENEW_MS });
+    if (reply !== undefined) return reply as R;
+    throw new Error("Its node runs an older release");
+  }
+
+  /** Pauses after a failure. Failures that outlast a lease are reported once. */
+  async #backOff(streak: Streak, stream: string, error: unknown): Promise<void> {
+    if (this.#isClosed) return;
+    const { clock, failed } = this.#host;
+    if (++streak.failures === 1) streak.since = clock.now();
+    else if (clock.now() - streak.since >= FOLLOW_LEASE_MS) {
+      streak.since = Infinity;
+      failed(stream, error);
+    }
+    const pause = new Delay(clock, backoffMs(streak.failures, FOLLOW_RETRY));
+    this.#pauses.add(pause);
+    await pause.over;
+    this.#pauses.delete(pause);
+  }
+}

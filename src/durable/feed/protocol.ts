@@ -1,0 +1,131 @@
+/**
+ * What a node that follows actors and the nodes that own them tell each other. All of it travels as JSON.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import type { Position } from "./cursor.ts";
+import type { RosterChange } from "./roster.ts";
+
+/** A stored event, as the type and the JSON of each event that migrations make of it. */
+export interface Row extends Position {
+  readonly parts: readonly (readonly [type: string, text: string])[];
+}
+
+/** A request to the owner of a shard. It is routed like an operation on a workflow, which older nodes refuse. */
+export type FeedOperation = Lease | Read | Query;
+
+/** Takes, renews and gives up leases on actors of one shard. The reply is a {@linkcode Granted}. */
+export interface Lease {
+  readonly name: "feed.lease";
+  /** Where pushes go. */
+  readonly node: string;
+  readonly wanted: readonly Interest[];
+  /** The streams that nobody follows any more. */
+  readonly dropped: readonly string[];
+  /** Whether the owner must ask the store that it still is the owner. An idle shard would not notice otherwise. */
+  readonly confirms: boolean;
+}
+
+/** What a node wants to know of an actor, besides that it has changed. */
+export interface Interest {
+  readonly stream: string;
+  readonly wantsEvents?: true | undefined;
+  readonly presence?: {
+    /** What has changed among the node's own entries. */
+    readonly own: RosterChange;
+    /** The run and the version of the list of all entries that the node has. */
+    readonly run: string;
+    readonly version: number;
+  } | undefined;
+}
+
+/** The owner's reply to a {@linkcode Lease}. */
+export interface Granted {
+  readonly owner: string;
+  /** In the order of `wanted`. */
+  readonly statuses: readonly Status[];
+}
+
+/** Where an actor stands. */
+export interface Status {
+  /** Within one run, the number of an event always names the same event. A new owner begins a new run. */
+  readonly run: string;
+  /** How many changes there were in this run. */
+  readonly changes: number;
+  /** Its last event. */
+  readonly head?: Position | undefined;
+  /** Why it has no events to follow. */
+  readonly refusal?: string | undefined;
+  readonly presence?: RosterChange | undefined;
+  /** Whether the owner has lost track of the node's own entries, and needs all of them. */
+  readonly lacksEntries?: true | undefined;
+}
+
+/** What an owner tells a node that has a lease. It may be lost: the next renewal makes up for it. */
+export interface Update extends Omit<Status, "refusal" | "lacksEntries"> {
+  readonly stream: string;
+  /** The events up to `head`, or the last of them. */
+  readonly rows?: readonly Row[] | undefined;
+  /** Whether the lease has ended with the owner's claim. */
+  readonly isMoved?: true | undefined;
+}
+
+/** One message between the feeds of two nodes. */
+export type Push =
+  | { readonly type: "updates"; readonly updates: readonly Update[] }
+  /** The node gives up all of its leases. */
+  | { readonly type: "left"; readonly node: string };
+
+/** Reads a page of events. The reply is a {@linkcode Page}. */
+export interface Read {
+  readonly name: "feed.read";
+  readonly node: string;
+  readonly run: string;
+  /** The last event that the reader has, if it has begun. */
+  readonly after: Position | undefined;
+  /** Whether that is known to be an event of this run, so that the store need not have it any more. */
+  readonly isTrusted: boolean;
+  /** Whether the reader has only some parts of it. */
+  readonly isPartial: boolean;
+  /** How many of the latest events a reader gets that begins, or begins again. */
+  readonly last: number | undefined;
+}
+
+/** The owner's reply to a {@linkcode Read}. */
+export type Page =
+  | {
+    readonly kind: "page";
+    /** The event before `rows`. */
+    readonly anchor: Position;
+    /** Its parts, for a reader that has only some. */
+    readonly parts?: Row["parts"] | undefined;
+    readonly rows: readonly Row[];
+    /** Whether the reader's history does not lead to `anchor`. */
+    readonly isReset: boolean;
+  }
+  /** The run is over. */
+  | { readonly kind: "stale" }
+  /** Trying again would not help. */
+  | { readonly kind: "failed"; readonly why: string };
+
+/** Sends a message that must not change its actor. The reply is the handler's. */
+export interface Query {
+  readonly name: "feed.query";
+  readonly message: AnyMessage;
+}
+
+/** Whether an operation is for the feeds of a shard. */
+export function isFeedOperation(operation: { readonly name: string }): operation is FeedOperation {
+  return operation.name.startsWith("feed.");
+}
+
+/** The characters that a row takes in a cache or a message. */
+export function lengthOf({ parts }: Row): number {
+  let length = ROW_LENGTH;
+  for (const [, text] of parts) length += text.length;
+  return length;
+}
+
+/** What a row costs besides its text. */
+const ROW_LENGTH = 100;

@@ -1,0 +1,299 @@
+/**
+ * The owner's side of following: grants leases on the actors of this node, and pushes their changes. None of it is
+ * stored, and no request waits for an event.
+ * @module
+ */
+
+import type { SendOptions, TrySendResult } from "../../addr.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { systemRandom } from "../../random.ts";
+import { markQuery } from "../actor/delivery.ts";
+import type { HostedKind } from "../actor/hosted_kind.ts";
+import type { Gate } from "../host/gate.ts";
+import { closedError, InMemoryActors, type LivingActors } from "../host/living_actors.ts";
+import { FOLLOW_LEASE_MS, FOLLOW_RENEW_MS, LEASE_LENGTH_MAX, PRESENCE_GAP_MS } from "../limits.ts";
+import type { Peers } from "../sharding/peers.ts";
+import { kindOf, type Turn } from "../store/turn.ts";
+import { EventLog, type EventSource } from "./event_log.ts";
+import type { FeedOperation, Granted, Interest, Lease, Page, Push, Read, Status, Update } from "./protocol.ts";
+import { Pushes } from "./pushes.ts";
+import { lengthOfChange, Roster } from "./roster.ts";
+
+/** A shard whose actors can be followed. */
+export type Source = DurableSource | InMemoryActors;
+
+/** A shard of durable actors. */
+export interface DurableSource extends EventSource {
+  readonly actors: LivingActors;
+  readonly gate: Gate;
+  readonly kinds: ReadonlyMap<string, HostedKind>;
+}
+
+/** What one node has asked for, and until when. */
+interface Holder {
+  until: number;
+  wantsEvents: boolean;
+  /** Its entries, if it wants to know who is present. */
+  present: Roster | undefined;
+}
+
+/** An actor with leases. It need not be loaded. */
+interface Followed {
+  readonly stream: string;
+  readonly source: Source;
+  /** By node. */
+  readonly holders: Map<string, Holder>;
+  run: string;
+  changes: number;
+  log: EventLog | undefined;
+  refusal: string | undefined;
+  /** The entries of all nodes, as they were last announced. */
+  present: Roster | undefined;
+  /** Runs while no further change of them may be announced. */
+  pause: ClockTimer | undefined;
+}
+
+/** Holds the leases on the actors of all shards of this node. It does nothing until somebody takes one. */
+export class Publisher {
+  /** Receives the updates for the followers of this node. */
+  receiver: ((updates: readonly Update[]) => void) | undefined;
+  /** Undefined without a cluster. */
+  peers: Pick<Peers, "self" | "push" | "hasEnded"> | undefined;
+  readonly #clock: Clock;
+  readonly #followed: Map<string, Followed> = new Map();
+  readonly #pushes: Map<string, Pushes> = new Map();
+  #id: string | undefined;
+  #runs = 0;
+  #sweep: ClockTimer | undefined;
+  #isClosed = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The name of this node. */
+  get self(): string {
+    return this.peers?.self ?? "";
+  }
+
+  /** Answers a follower. */
+  async answer(source: Source, stream: string, operation: FeedOperation, options?: SendOptions): Promise<unknown> {
+    if (this.#isClosed) throw closedError(stream, "the entities are closed");
+    switch (operation.name) {
+      case "feed.lease":
+        return await this.#grant(source, stream, operation);
+      case "feed.read":
+        return await this.#read(source, stream, operation);
+      case "feed.query":
+        return await actorsOf(source).send(stream, markQuery(operation.message), options);
+    }
+  }
+
+  /** A turn of a durable actor was stored. */
+  stored(source: Source, turn: Turn): void {
+    const followed = this.#followed.size === 0 ? undefined : this.#followed.get(turn.stream);
+    if (followed?.source !== source) return;
+    const { log } = followed;
+    if (log?.stored(turn) === false) followed.run = this.#newRun();
+    followed.changes++;
+    const rows = log && turn.events?.map((event) => log.rowOf(event));
+    for (const [node, { wantsEvents }] of followed.holders) this.#push(node, followed, wantsEvents ? { rows } : {});
+  }
+
+  /** An in-memory actor may have changed. */
+  changed(stream: string): void {
+    const followed = this.#followed.size === 0 ? undefined : this.#followed.get(stream);
+    if (followed === undefined) return;
+    followed.changes++;
+    for (const node of followed.holders.keys()) this.#push(node, followed, {});
+  }
+
+  /** Ends the leases on a shard that has closed, or whose data was replaced. */
+  moved(source: Source): void {
+    for (const followed of this.#followed.values()) if (followed.source === source) this.#end(followed);
+  }
+
+  /** Handles a message from another node. */
+  receive(push: Push): void {
+    if (push.type === "updates") this.receiver?.(push.updates);
+    else this.#dropWhere((node) => node === push.node);
+  }
+
+  /** Ends the leases of the nodes that have ended. */
+  nodesChanged(): void {
+    const { peers } = this;
+    this.#dropWhere((node) => node !== peers!.self && peers!.hasEnded(node));
+  }
+
+  /** Ends all leases. */
+  close(): void {
+    this.#isClosed = true;
+    for (const followed of this.#followed.values()) this.#end(followed);
+    for (const pushes of [...this.#pushes.values()]) {
+      pushes.flush();
+      pushes.close();
+    }
+  }
+
+  async #grant(source: Source, first: string, { node, wanted, dropped, confirms }: Lease): Promise<Granted> {
+    if (actorsOf(source).isClosed) throw closedError(first, "its shard is closing");
+    for (const stream of dropped) this.#drop(this.#followed.get(stream), node);
+    const until = this.#clock.now() + FOLLOW_LEASE_MS;
+    const waits: Promise<void>[] = [];
+    // An actor is registered before its head is read, so that no commit falls between the two.
+    const granted = wanted.map((interest) => {
+      const followed = this.#find(source, interest);
+      const isKnown = this.#hold(followed, node, until, interest);
+      const loading = interest.wantsEvents && followed.log?.load();
+      if (loading) waits.push(loading);
+      return { interest, followed, isKnown };
+    });
+    if (confirms) waits.push(confirm(source, first));
+    if (waits.length > 0) await Promise.all(waits);
+    // Rows that are on their way spare the node a read if they come before their head.
+    this.#pushes.get(node)?.flush();
+    let length = 0;
+    const statuses = granted.map(({ interest: { stream, presence: has }, followed, isKnown }): Status => {
+      if (this.#followed.get(stream) !== followed) throw closedError(stream, "its shard has moved");
+      const { run, changes, log, refusal, present } = followed;
+      if (has === undefined) return { run, changes, head: log?.head, refusal };
+      // A node that is not given the list sees that its own is outdated, and asks again.
+      const needsList = (has.run !== run || has.version !== present!.version) && length < LEASE_LENGTH_MAX;
+      const presence = needsList ? present!.whole() : present!.unchanged();
+      length += lengthOfChange(presence);
+      return { run, changes, head: log?.head, refusal, presence, lacksEntries: isKnown ? undefined : true };
+    });
+    return { owner: this.self, statuses };
+  }
+
+  async #read(source: Source, stream: string, read: Read): Promise<Page> {
+    const followed = this.#followed.get(stream);
+    const isCurrent = () => this.#followed.get(stream) === followed && followed?.run === read.run;
+    if (!isCurrent() || followed!.source !== source || followed!.log === undefined) return { kind: "stale" };
+    const page = await followed!.log.read(read, read.node !== this.self);
+    // What looks like missing events may be a store that has gone back, which ends the run.
+    if (page.kind === "failed") await confirm(source, stream);
+    return isCurrent() ? page : { kind: "stale" };
+  }
+
+  #find(source: Source, { stream, wantsEvents }: Interest): Followed {
+    let followed = this.#followed.get(stream);
+    if (followed?.source !== source) {
+      if (followed !== undefined) this.#end(followed);
+      const none = { log: undefined, refusal: undefined, present: undefined, pause: undefined };
+      followed = { stream, source, holders: new Map(), run: this.#newRun(), changes: 0, ...none };
+      this.#followed.set(stream, followed);
+      this.#sweep ??= this.#clock.schedule(FOLLOW_RENEW_MS, () => this.#expire());
+    }
+    if (wantsEvents && followed.log === undefined) {
+      const kind = source instanceof InMemoryActors ? undefined : source.kinds.get(kindOf(stream))!;
+      followed.refusal = kind === undefined ? IN_MEMORY : kind.whyNoEvents;
+      if (followed.refusal === undefined) followed.log = new EventLog(source as DurableSource, kind!, stream);
+    }
+    return followed;
+  }
+
+  /** Takes or renews a lease. Returns whether the entries of its node are known. */
+  #hold(followed: Followed, node: string, until: number, { wantsEvents, presence }: Interest): boolean {
+    let holder = followed.holders.get(node);
+    if (holder === undefined) followed.holders.set(node, holder = { until, wantsEvents: false, present: undefined });
+    holder.until = until;
+    holder.wantsEvents = wantsEvents === true;
+    if (presence === undefined) {
+      const hadEntries = holder.present !== undefined;
+      holder.present = undefined;
+      if (hadEntries) this.#announce(followed);
+      return true;
+    }
+    followed.present ??= new Roster();
+    const isKnown = (holder.present ??= new Roster()).apply(presence.own);
+    if (isKnown && presence.own.base !== presence.own.version) this.#announce(followed);
+    return isKnown;
+  }
+
+  /** Pushes what has changed among those who are present, unless that was done a moment ago. */
+  #announce(followed: Followed): void {
+    if (followed.pause !== undefined) return;
+    const holders = [...followed.holders].filter(([, { present }]) => present !== undefined);
+    const presence = followed.present!.become(holders.map(([, { present }]) => present!));
+    if (presence === undefined) return;
+    for (const [node] of holders) this.#push(node, followed, { presence });
+    followed.pause = this.#clock.schedule(PRESENCE_GAP_MS, () => {
+      followed.pause = undefined;
+      this.#announce(followed);
+    });
+  }
+
+  #push(node: string, { stream, run, changes, log }: Followed, more: Partial<Update>): void {
+    let pushes = this.#pushes.get(node);
+    if (pushes === undefined) {
+      const emptied = () => this.#pushes.get(node) === pushes && this.#pushes.delete(node);
+      this.#pushes.set(node, pushes = new Pushes(this.#clock, (push) => this.#send(node, push), emptied));
+    }
+    pushes.add({ stream, run, changes, head: log?.head, ...more });
+  }
+
+  #send(node: string, push: Push): TrySendResult {
+    if (node !== this.self) return this.peers!.push(node, push);
+    this.receive(push);
+    return "sent";
+  }
+
+  #expire(): void {
+    const now = this.#clock.now();
+    this.#sweep = this.#clock.schedule(FOLLOW_RENEW_MS, () => this.#expire());
+    this.#dropWhere((_, { until }) => until <= now);
+  }
+
+  #dropWhere(isOver: (node: string, holder: Holder) => boolean): void {
+    for (const followed of this.#followed.values()) {
+      followed.holders.forEach((holder, node) => isOver(node, holder) && this.#drop(followed, node));
+    }
+  }
+
+  #drop(followed: Followed | undefined, node: string): void {
+    const holder = followed?.holders.get(node);
+    if (followed === undefined || holder === undefined) return;
+    followed.holders.delete(node);
+    if (followed.holders.size === 0) this.#end(followed);
+    else if (holder.present !== undefined) this.#announce(followed);
+  }
+
+  #end(followed: Followed): void {
+    for (const node of followed.holders.keys()) this.#push(node, followed, { isMoved: true });
+    followed.pause?.cancel();
+    this.#followed.delete(followed.stream);
+    if (this.#followed.size > 0) return;
+    this.#sweep?.cancel();
+    this.#sweep = undefined;
+  }
+
+  #newRun(): string {
+    return `${this.#id ??= shortId()}.${this.#runs++}`;
+  }
+}
+
+function actorsOf(source: Source): LivingActors {
+  return source instanceof InMemoryActors ? source : source.actors;
+}
+
+/** Resolves when the store has said that this node still has a shard. */
+function confirm(source: Source, stream: string): Promise<void> {
+  if (source instanceof InMemoryActors) return Promise.resolve();
+  return new Promise((resolve, reject) => {
+    source.gate.push(stream, undefined, (outcome) => {
+      if (outcome.kind === "stored") resolve();
+      else {reject(
+          "cause" in outcome && !source.gate.closed ? outcome.cause : closedError(stream, "its shard has moved"),
+        );}
+    });
+  });
+}
+
+/** Why the actors of an in-memory kind have no events. */
+export const IN_MEMORY = "it is hosted in memory, so it has no stored events";
+
+/** A random id that is short enough to go with every renewal. */
+export function shortId(): string {
+  return Math.floor(systemRandom.next() * Number.MAX_SAFE_INTEGER).toString(36);
+}

@@ -1,0 +1,91 @@
+/**
+ * The updates that an owner has for one node.
+ * @module
+ */
+
+import type { TrySendResult } from "../../addr.ts";
+import type { Clock, ClockTimer } from "../../clock.ts";
+import { queueInRootContext } from "../../internal/root_context.ts";
+import { PUSH_LENGTH_MAX, PUSH_RETRY_MS } from "../limits.ts";
+import { lengthOf, type Push, type Row, type Update } from "./protocol.ts";
+import { lengthOfChange } from "./roster.ts";
+
+/** An update that further ones are merged into, and the characters of its rows. */
+interface Pending {
+  update: Update;
+  rows: Row[];
+  length: number;
+}
+
+/** Merges the updates of each actor until they are sent, and never waits: a slow node gets no rows, and reads them. */
+export class Pushes {
+  readonly #clock: Clock;
+  readonly #send: (push: Push) => TrySendResult;
+  readonly #emptied: () => void;
+  readonly #pending: Map<string, Pending> = new Map();
+  #isQueued = false;
+  #retry: ClockTimer | undefined;
+
+  /** `emptied` is called whenever nothing is left to send. */
+  constructor(clock: Clock, send: (push: Push) => TrySendResult, emptied: () => void) {
+    this.#clock = clock;
+    this.#send = send;
+    this.#emptied = emptied;
+  }
+
+  /** Sends an update soon, together with those of the same commit. */
+  add(update: Update): void {
+    let pending = this.#pending.get(update.stream);
+    if (pending?.update.run === update.run) {
+      pending.update = { ...update, presence: update.presence ?? pending.update.presence };
+    } else this.#pending.set(update.stream, pending = { update, rows: [], length: 0 });
+    for (const row of update.rows ?? []) {
+      pending.length += lengthOf(row);
+      if (pending.length <= PUSH_LENGTH_MAX && this.#retry === undefined) pending.rows.push(row);
+      else pending.rows = [];
+    }
+    if (this.#isQueued || this.#retry !== undefined) return;
+    this.#isQueued = true;
+    queueInRootContext(() => this.flush());
+  }
+
+  /** Sends what there is room for. */
+  flush(): void {
+    this.#isQueued = false;
+    while (this.#pending.size > 0 && this.#retry === undefined) {
+      const updates = this.#next();
+      if (this.#send({ type: "updates", updates }) === "full") return this.#retryLater();
+      for (const { stream } of updates) this.#pending.delete(stream);
+    }
+    if (this.#pending.size === 0) this.#emptied();
+  }
+
+  /** Sends nothing any more. */
+  close(): void {
+    this.#retry?.cancel();
+    this.#pending.clear();
+  }
+
+  #next(): Update[] {
+    const updates: Update[] = [];
+    let length = 0;
+    for (const pending of this.#pending.values()) {
+      const { update, rows } = pending;
+      updates.push({ ...update, rows });
+      length += (rows.length > 0 ? pending.length : 0) + update.stream.length + lengthOfChange(update.presence);
+      if (length >= PUSH_LENGTH_MAX) break;
+    }
+    return updates;
+  }
+
+  #retryLater(): void {
+    for (const pending of this.#pending.values()) {
+      pending.rows = [];
+      pending.update = { ...pending.update, rows: undefined };
+    }
+    this.#retry = this.#clock.schedule(PUSH_RETRY_MS, () => {
+      this.#retry = undefined;
+      this.flush();
+    });
+  }
+}

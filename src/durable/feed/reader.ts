@@ -1,0 +1,164 @@
+/**
+ * One subscription to the events of an actor. It is a cursor and nothing else, so a slow reader costs no memory.
+ * @module
+ */
+
+import { CinemaError } from "../../errors.ts";
+import { type EventBatch, eventsOf, type Segment } from "./cache.ts";
+import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
+import type { Page, Read } from "./protocol.ts";
+
+/** Whatever takes part in a feed. */
+export interface Sink {
+  /** Nothing more will come: the entities have closed or, with an error, the actor cannot be followed. */
+  ended(error?: Error): void;
+}
+
+/** Receives the events of an actor. */
+export interface EventSink extends Sink {
+  /** How many events it takes now. The parts of a split event may exceed that. */
+  room(): number;
+  /** The next events. The first batch, and the one after a reset, comes even if it has none. */
+  events(batch: EventBatch): void;
+  /** The events so far do not lead to the next ones. */
+  reset(): void;
+}
+
+/** A page with its rows in the cache, and the run that they belong to. */
+export type CachedPage =
+  | (Omit<Extract<Page, { kind: "page" }>, "rows"> & { readonly segment: Segment; readonly run: string })
+  | Exclude<Page, { kind: "page" }>;
+
+/** What a reader needs of its feed. */
+export interface ReaderFeed {
+  readonly stream: string;
+  readonly run: string;
+  /** The latest events; undefined while the head is not known. */
+  readonly tail: Segment | undefined;
+  /** Reads from the store. Never rejects. */
+  read(request: Pick<Read, "after" | "isTrusted" | "isPartial" | "last">): Promise<CachedPage>;
+}
+
+/** Gives a sink the events after its cursor: from the cache if that has the cursor's own event, or from the store. */
+export class Reader {
+  readonly #sink: EventSink;
+  readonly #feed: ReaderFeed;
+  readonly #last: number | undefined;
+  readonly #closed: () => void;
+  /** Undefined until it is known where the reader begins. */
+  #cursor: Cursor | undefined;
+  /** The run in whose history the cursor was last found. */
+  #run: string | undefined;
+  /** The page that it has read. The cache may empty it. */
+  #page: Segment | undefined;
+  #isReading = false;
+  #owesBatch = true;
+  #isClosed = false;
+
+  constructor(
+    feed: ReaderFeed,
+    sink: EventSink,
+    start: { readonly cursor: Cursor | undefined; readonly last: number | undefined },
+    closed: () => void,
+  ) {
+    this.#feed = feed;
+    this.#sink = sink;
+    this.#cursor = start.cursor;
+    this.#last = start.last;
+    this.#closed = closed;
+  }
+
+  /** Gives the sink what it has room for. */
+  advance(): void {
+    while (!this.#isClosed && !this.#isReading && this.#step());
+  }
+
+  /** Calls the sink no more. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#setPage(undefined);
+    this.#closed();
+  }
+
+  /** Closes, and tells the sink. */
+  end(error: Error | undefined): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#sink.ended(error);
+  }
+
+  /** Returns whether it is worth trying again at once. */
+  #step(): boolean {
+    const { tail, run } = this.#feed;
+    const room = tail === undefined ? 0 : this.#sink.room();
+    if (tail === undefined || room <= 0) return false;
+    if (this.#run !== run) this.#setPage(undefined);
+    if (tail.end.seq === 0 && (this.#cursor?.at ?? NO_EVENT) === NO_EVENT) this.#moveTo(tail.end);
+    const cursor = this.#cursor;
+    const isTrusted = this.#run === run;
+    // Only its time shows that a cursor from another run belongs to this history.
+    if (cursor === undefined || cursor.parts !== undefined || (cursor.at === NO_EVENT && !isTrusted)) {
+      return this.#read();
+    }
+    const segment = tail.has(cursor) ? tail : this.#page;
+    if (segment?.has(cursor) && cursor.seq < segment.end.seq) {
+      const { batch, to } = segment.take(cursor, room);
+      this.#moveTo(to);
+      this.#give(batch);
+      return to.seq < tail.end.seq;
+    }
+    this.#setPage(undefined);
+    // A read may have been quicker than the push.
+    if (segment !== tail && !(isTrusted && cursor.seq >= tail.end.seq)) return this.#read();
+    this.#run = run;
+    if (this.#owesBatch) this.#give({ events: [], cursor: encodeCursor(cursor) });
+    return false;
+  }
+
+  #read(): false {
+    const cursor = this.#cursor;
+    this.#isReading = true;
+    this.#feed.read({
+      after: cursor && { seq: cursor.seq, at: cursor.at },
+      isTrusted: this.#run === this.#feed.run,
+      isPartial: cursor?.parts !== undefined,
+      last: this.#last,
+    }).then((page) => {
+      this.#isReading = false;
+      if (this.#isClosed) return;
+      if (page.kind === "failed") return this.end(new CinemaError(`Cannot follow /${this.#feed.stream}: ${page.why}`));
+      if (page.kind === "page" && page.run === this.#feed.run) this.#open(page);
+      this.advance();
+    });
+    return false;
+  }
+
+  #open({ anchor, parts, segment, isReset }: Extract<CachedPage, { kind: "page" }>): void {
+    const had = this.#cursor?.parts;
+    this.#moveTo(anchor);
+    this.#setPage(segment);
+    if (isReset) {
+      this.#owesBatch = true;
+      this.#sink.reset();
+    } else if (parts !== undefined) {
+      this.#give({ events: eventsOf({ ...anchor, parts }).slice(had), cursor: encodeCursor(anchor) });
+    }
+  }
+
+  #setPage(page: Segment | undefined): void {
+    if (this.#page !== undefined) this.#page.readers!--;
+    if (page !== undefined) page.readers = (page.readers ?? 0) + 1;
+    this.#page = page;
+  }
+
+  #moveTo(cursor: Cursor): void {
+    this.#cursor = cursor;
+    this.#run = this.#feed.run;
+  }
+
+  #give(batch: EventBatch): void {
+    this.#owesBatch = false;
+    this.#sink.events(batch);
+  }
+}

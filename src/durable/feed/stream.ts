@@ -1,0 +1,103 @@
+/**
+ * The events of an actor as a `ReadableStream`.
+ * @module
+ */
+
+import { onAbort } from "../../internal/abort_listeners.ts";
+import type { Kind } from "../kind.ts";
+import { PAGE_ROWS } from "../limits.ts";
+import type { FeedEvent } from "./cache.ts";
+import type { EventSubscription, Feeds } from "./feeds.ts";
+
+/** Options of {@linkcode Entities.follow}. Without any, the stream begins with the actor's first event. */
+export interface FollowOptions {
+  /** Resumes after the event that had this `cursor`. */
+  readonly after?: string | undefined;
+  /** Begins with at most this many of the latest events. With `after`, it applies only after a reset. */
+  readonly last?: number | undefined;
+  /** Makes the stream fail with its reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * An item of {@linkcode Entities.follow}, by `kind`:
+ *
+ * - `"event"`: the next event, which happened `at` ms since 1970. Its type is `"~deleted"` if the actor was deleted.
+ *   `cursor` resumes after it, on any node;
+ * - `"reset"`: the events so far do not lead to the next ones, because the store was restored or compacted. Discard
+ *   them and their cursor: the stream begins again with what the store has.
+ *
+ * @typeParam E The events of the state.
+ */
+export type Followed<E> =
+  | {
+    readonly kind: "event";
+    readonly event: E | { readonly type: "~deleted" };
+    readonly cursor: string;
+    readonly at: number;
+  }
+  | { readonly kind: "reset" };
+
+/** Takes one batch at a time from its feed, when its reader has read the last one. */
+export function followStream<E>(
+  feeds: Feeds,
+  kind: Kind,
+  key: string,
+  options: FollowOptions,
+): ReadableStream<Followed<E>> {
+  const { signal } = options;
+  let subscription: EventSubscription | undefined;
+  let forget: (() => void) | undefined;
+  /** What is not yet in the stream's own queue, which an error would empty. The last item comes first. */
+  let items: (FeedEvent | undefined)[] = [];
+  let end: { readonly error: Error | undefined } | undefined;
+  let isPulled = false;
+  const stop = (): void => {
+    subscription?.close();
+    forget?.();
+    items = [];
+  };
+  const serve = (controller: ReadableStreamDefaultController<Followed<E>>): void => {
+    if (items.length > 0 && isPulled) {
+      isPulled = false;
+      controller.enqueue(itemOf(items.pop()));
+    }
+    if (items.length > 0) return;
+    if (end === undefined) return subscription!.wake();
+    stop();
+    if (end.error === undefined) controller.close();
+    else controller.error(end.error);
+  };
+  return new ReadableStream<Followed<E>>({
+    start(controller): void {
+      subscription = feeds.follow(kind, key, options, {
+        room: () => items.length === 0 ? PAGE_ROWS : 0,
+        events({ events }): void {
+          items = [...events.toReversed(), ...items];
+          serve(controller);
+        },
+        reset(): void {
+          items.unshift(undefined);
+          serve(controller);
+        },
+        ended(error): void {
+          end = { error };
+          serve(controller);
+        },
+      });
+      const abort = () => (stop(), controller.error(signal!.reason));
+      if (signal?.aborted) abort();
+      else forget = signal && onAbort(signal, abort);
+    },
+    pull(controller): void {
+      isPulled = true;
+      serve(controller);
+    },
+    cancel: stop,
+  }, { highWaterMark: 0 });
+}
+
+function itemOf<E>(event: FeedEvent | undefined): Followed<E> {
+  if (event === undefined) return { kind: "reset" };
+  return { kind: "event", event: JSON.parse(event.text), cursor: event.cursor, at: event.at };
+}

@@ -1,0 +1,131 @@
+// A kind with events to follow, and readers that collect what they get.
+
+import type { Message } from "../../../../mod.ts";
+import type { PresenceChange } from "../../../../src/durable/feed/presence.ts";
+import { feedsOf, type PresenceSubscription } from "../../../../src/durable/feed/feeds.ts";
+import {
+  DurableActor,
+  type DurableContext,
+  type Entities,
+  type Entity,
+  entity,
+  type EventOf,
+  type Followed,
+  type FollowOptions,
+} from "../../../../src/durable/mod.ts";
+
+interface Say extends Message {
+  type: "say";
+  texts: string[];
+}
+interface Close extends Message {
+  type: "close";
+}
+interface Lines extends Message<string[]> {
+  type: "lines";
+}
+type RoomMessage = Say | Close | Lines;
+
+export const Rooms: Entity<RoomMessage> = entity<RoomMessage>("room");
+
+export class Log {
+  lines: string[] = [];
+  said({ text }: { text: string }): void {
+    this.lines.push(text.slice(0, 20));
+  }
+}
+
+export class Room extends DurableActor<RoomMessage, Log> {
+  say({ texts }: Say): void {
+    for (const text of texts) this.persist({ type: "said", text });
+  }
+  close(_: Close, ctx: DurableContext<RoomMessage>): void {
+    ctx.delete();
+  }
+  lines(): string[] {
+    return [...this.state.lines];
+  }
+}
+
+export function hostRooms(entities: Entities): void {
+  entities.host(Rooms, () => new Room(new Log()));
+}
+
+export function say(entities: Entities, key: string, ...texts: string[]): Promise<void> {
+  return entities.at(Rooms, key).send({ type: "say", texts });
+}
+
+/** The numbers from `from` to `to`, as texts. */
+export function numbers(from: number, to: number): string[] {
+  return Array.from({ length: to - from + 1 }, (_, index) => `${from + index}`);
+}
+
+/** Reads a room in the background. */
+export class Tab {
+  /** The texts, with "reset" and "~deleted" among them. */
+  readonly seen: string[] = [];
+  readonly cursors: string[] = [];
+  /** Resolves with the error of the stream, if any. */
+  readonly ended: Promise<unknown>;
+  isEnded = false;
+  readonly #reader: ReadableStreamDefaultReader<Followed<EventOf<Log>>>;
+  #wake: (() => void) | undefined;
+
+  /** It awaits `pause` before each read. */
+  constructor(
+    entities: Entities,
+    key: string,
+    options?: FollowOptions,
+    pause?: () => Promise<unknown> | undefined,
+  ) {
+    this.#reader = entities.follow(Rooms, key, Log, options).getReader();
+    this.ended = this.#read(pause).catch((error) => error).finally(() => (this.isEnded = true, this.#wake?.()));
+  }
+
+  /** What a page would show. */
+  get shown(): string[] {
+    return this.seen.slice(this.seen.findLastIndex((text) => text === "reset" || text === "~deleted") + 1);
+  }
+
+  /** Resolves with what it has seen once that ends with a text. */
+  async until(text: string): Promise<string[]> {
+    while (this.seen.at(-1) !== text && !this.isEnded) await new Promise<void>((resolve) => this.#wake = resolve);
+    return this.seen;
+  }
+
+  close(): Promise<void> {
+    return this.#reader.cancel();
+  }
+
+  async #read(pause: (() => Promise<unknown> | undefined) | undefined): Promise<void> {
+    for (;;) {
+      await pause?.();
+      const { value: item } = await this.#reader.read();
+      if (item === undefined) return;
+      if (item.kind === "event") this.cursors.push(item.cursor);
+      this.seen.push(item.kind === "reset" ? "reset" : item.event.type === "said" ? item.event.text : item.event.type);
+      this.#wake?.();
+    }
+  }
+}
+
+export interface Member extends PresenceSubscription {
+  readonly changes: PresenceChange[];
+  names(): string[];
+}
+
+/** Is present in a room, and keeps the list of those who are. */
+export function join(entities: Entities, key: string, name: string | undefined): Member {
+  const entries = new Map<string, string>();
+  const changes: PresenceChange[] = [];
+  const subscription = feedsOf(entities).join(Rooms, key, name, {
+    presence(change) {
+      changes.push(change);
+      if (change.isWhole) entries.clear();
+      for (const id of change.gone) entries.delete(id);
+      for (const [id, text] of change.set) entries.set(id, text);
+    },
+    ended() {},
+  });
+  return { ...subscription, changes, names: () => [...entries.values()].sort() };
+}
