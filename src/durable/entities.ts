@@ -4,6 +4,7 @@
  */
 
 import type { Handlers, Spawnable } from "../actor.ts";
+import type { SendOptions } from "../addr.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
 import { checkNumber } from "../internal/check_number.ts";
@@ -32,6 +33,9 @@ import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { troublesOf } from "./repair/deliveries.ts";
 import { inspect } from "./repair/inspect.ts";
 import type { Inspector, Trouble } from "./repair/inspector.ts";
+import { configureQueue, queueStatus } from "./queue/client.ts";
+import type { QueueStatus } from "./queue/options.ts";
+import { QUEUES } from "./queue/queue.ts";
 import { Reporter } from "./reporter.ts";
 import { scheduleRef } from "./schedule/ref.ts";
 import type { Schedule } from "./schedule/schedule.ts";
@@ -270,6 +274,11 @@ export class Entities implements AsyncDisposable {
     const hosting = isWorkflow(kind)
       ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>, this.#process)
       : new HostedKind(name, code as () => AnyDurable, options as HostOptions);
+    const limits = hosting instanceof HostedKind ? undefined : hosting.admission.limits;
+    if (limits !== undefined) {
+      this.#builtIns.need(QUEUES);
+      configureQueue(this.#home, name, limits);
+    }
     this.#hosted.set(name, hosting);
     if (hosting instanceof HostedKind) {
       // Also a release that loads no actor counts for the order of defaults.
@@ -415,6 +424,18 @@ export class Entities implements AsyncDisposable {
       after: after === undefined ? after : streamOf(kind.name, after),
     };
     for await (const key of this.keys(SCHEDULES, { ...options, ...range })) yield keyOf(key);
+  }
+
+  /**
+   * The state of the queue of a kind of workflow, in the whole cluster.
+   *
+   * @throws {TypeError} If the kind has no queue.
+   */
+  async queue(kind: Kind, options?: SendOptions): Promise<QueueStatus> {
+    const mayHaveOne = this.#builtIns.has(QUEUES.name) || (this.#isClustered && !this.#hosted.has(kind.name));
+    const status = mayHaveOne ? await queueStatus(this.#home, kind.name, options) : undefined;
+    if (status !== undefined) return status;
+    throw new TypeError(`Cannot read the queue of "${kind.name}": the kind is not hosted with the option queue`);
   }
 
   /**

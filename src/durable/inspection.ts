@@ -10,6 +10,8 @@ import type { EntitiesHome } from "./host/home.ts";
 import type { KeyedKind } from "./host/keyed_actors.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { Hosting, Shard } from "./host/shard.ts";
+import { localQueues } from "./queue/client.ts";
+import type { QueueStatus } from "./queue/options.ts";
 import { Journal } from "./workflow/journal.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 
@@ -24,6 +26,8 @@ export interface KindView {
   readonly held: number | undefined;
   /** The number of workflows that have started and not ended, including the held ones; undefined for actors. */
   readonly unfinished?: number;
+  /** Whether this process hosts it with a queue, which `entities.queue` reads. */
+  readonly hasQueue?: true;
 }
 
 /** A projection. */
@@ -72,6 +76,8 @@ export interface DurableView {
   readonly shardCount: number;
   readonly kinds: readonly KindView[];
   readonly projections: readonly ProjectionView[];
+  /** The queues that run on this node. Each runs on one, so the figures of all nodes can be added up. */
+  queues(): Promise<readonly (QueueStatus & { readonly kind: string })[]>;
   /**
    * How many workflows of this process's shards are under way, and some of them: first those that are held, then those
    * whose step fails. Waiting ones that only the store knows are read in the background, for a later call.
@@ -197,6 +203,7 @@ export class EntitiesView implements DurableView {
         loaded: sumOf(runs, ({ kind }) => kind.loaded),
         held: sumOf(runs, ({ heldCount }) => heldCount),
         unfinished: sumOf(runs, ({ index }) => index.unfinished),
+        ...hosting.admission.limits && { hasQueue: true as const },
       };
     });
   }
@@ -208,6 +215,10 @@ export class EntitiesView implements DurableView {
       const behindMs = behindSince === undefined ? 0 : Math.max(0, home().now() - behindSince);
       return { ...status, name, kind: kindName, behindMs };
     });
+  }
+
+  queues(): Promise<readonly (QueueStatus & { readonly kind: string })[]> {
+    return localQueues(this.#parts.home());
   }
 
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number } {

@@ -331,6 +331,21 @@ export const SKIPS_PER_TURN_MAX = 1_000;
 /** Parsed cron texts, and time zones, that a process keeps. Parsing one takes as long as a tick. */
 export const CALENDARS_KEPT_MAX = 1_000;
 
+/** Workflows that a queue admits in one turn. Each row that it must load runs the turn again, so more would cost more. */
+export const ADMISSIONS_PER_TURN_MAX = 8;
+
+/** Characters of a key or a group that go into the keys of a queue's rows. Longer ones are told apart by a checksum. */
+export const QUEUE_ID_LENGTH_MAX = 64;
+
+/** Callers in one queue that are searched for one of the same group, and waiting workflows for one to replace. */
+export const QUEUE_LOOK_AHEAD = 100;
+
+/** Groups to which a queue applies a new `groupLimit` in one turn. */
+export const QUEUE_SWEEP_ROWS = 500;
+
+/** Keys and groups in the status of a queue: about as many as a person reads. */
+export const QUEUE_SHOWN_MAX = 20;
+
 /** Steps of a kind of workflow that run at a time: thousands that wake at once must not call a service all together. */
 export const STEPS_MAX = 100;
 

@@ -62,6 +62,9 @@ export interface EarlyCancel {
   readonly until?: number | undefined;
 }
 
+/** Where a workflow stands in the queue of its kind. It is `"outside"` while its group or priority cannot be had. */
+export type QueueState = "outside" | "waiting" | "admitted";
+
 /** The key of a step or its undo in {@linkcode History.tries}. */
 export function taskKey(name: string, isUndo: boolean): string {
   return `${isUndo ? "undo" : "step"} ${name}`;
@@ -149,6 +152,9 @@ export class History {
   declare arrivals: Arrival[] | undefined;
   /** The ids of the calls whose search for a cycle has branched here. */
   declare searches: Record<string, true> | undefined;
+  declare queue: QueueState | undefined;
+  /** The `timeout` of its kind, once that runs. */
+  declare timeoutMs: number | undefined;
 
   started({ input, version, trace, now, parent, ancestors, scheduledAt }: Beginning & Origin): void {
     this.isStarted = true;
@@ -286,6 +292,14 @@ export class History {
     this.isExtended = true;
     this.held = hold;
   }
+  queued({ queue }: { queue?: QueueState | undefined }): void {
+    this.isExtended = true;
+    this.queue = queue;
+  }
+  timed({ timeoutMs }: { timeoutMs: number }): void {
+    this.isExtended = true;
+    this.timeoutMs = timeoutMs;
+  }
   watched({ watcher }: { watcher: Watcher }): void {
     this.isExtended = true;
     (this.watchers ??= {})[watcherId(watcher)] = watcher;
@@ -422,6 +436,11 @@ export function isClosed({ isOver, end, cancel, result }: History): boolean {
   return isOver || end !== undefined || cancel !== undefined || result !== undefined;
 }
 
+/** Whether the code must not run yet, because the workflow has no slot. */
+export function isQueued({ queue }: Pick<Summary, "queue">): boolean {
+  return queue !== undefined && queue !== "admitted";
+}
+
 /** The current status of a workflow. Nodes send it to each other, so its fields keep their meaning. */
 export interface Summary extends Labels {
   readonly isStarted: boolean;
@@ -438,6 +457,7 @@ export interface Summary extends Labels {
   readonly since?: number | undefined;
   readonly until?: number | undefined;
   readonly pausedAt?: number | undefined;
+  readonly queue?: QueueState | undefined;
   /** How many calls are pending. */
   readonly calls?: number | undefined;
   readonly parent?: Address | undefined;
@@ -458,15 +478,17 @@ export function summaryOf(history: History): Summary {
   const wait = withWaits(open).findLast(isPending) ?? call;
   const end = history.end ?? history.result;
   const { shown, tags } = history;
+  const isWaiting = history.queue === "waiting";
   return {
     isStarted,
     isOver,
     end,
     done,
     step,
-    waits: wait === call ? call?.name : wait!.name.slice(1),
-    since: wait?.since,
-    until: wait?.dueAt,
+    waits: isWaiting ? "queue" : wait === call ? call?.name : wait!.name.slice(1),
+    since: isWaiting ? history.startedAt : wait?.since,
+    until: isWaiting ? undefined : wait?.dueAt,
+    queue: history.queue,
     pausedAt: history.pausedAt,
     calls: history.calls,
     parent: history.parent && { kind: history.parent.kind, key: history.parent.key },

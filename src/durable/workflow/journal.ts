@@ -8,6 +8,7 @@ import { systemRandom } from "../../random.ts";
 import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
+import type { Admission } from "../queue/admission.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import { acceptCall, findCycle, release, withdraw } from "./callers.ts";
 import {
@@ -23,7 +24,7 @@ import {
 } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
-import { History, isClosed, type StepFailure, type Summary, summaryOf } from "./history.ts";
+import { History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
 import { hasWork, isOpen, withWaits } from "./open.ts";
@@ -44,6 +45,7 @@ export interface JournalHost {
   readonly version: Version;
   /** See `WorkflowOptions.keep`. */
   readonly keep: number | undefined;
+  readonly admission: Admission;
   /** Reports that a workflow is being deleted. */
   deleted(key: string): void;
   /**
@@ -91,10 +93,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
         scheduledAt,
         now: Math.floor(ctx.now),
       });
-      if (earlyCancel === undefined || sentAt > (earlyCancel.until ?? Infinity)) return;
-      this.persist({ type: "cancelled", reason: earlyCancel.reason });
+      if (earlyCancel !== undefined && sentAt <= (earlyCancel.until ?? Infinity)) {
+        this.persist({ type: "cancelled", reason: earlyCancel.reason });
+      } else if (!request.isWithdrawn) this.#host.admission.enter(this, ctx);
     });
-    this.#happened(ctx);
+    if (this.#history.queue !== "waiting") this.#happened(ctx);
     return true;
   }
 
@@ -227,7 +230,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // -------------------------------------------------------------------------------------- from parents and children
 
   call(request: Request.Call, ctx: TurnContext): void {
+    const { queue } = this.#history;
     acceptCall(this.#turn(ctx), request);
+    if (queue === "waiting") this.#host.admission.called(this.#history, request, ctx);
   }
 
   withdraw(request: Request.Withdraw, ctx: TurnContext): void {
@@ -253,6 +258,31 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#change(ctx, () => this.persist({ type: "callEnded", outcome, at }));
     const { held, end, calls } = this.#history;
     if (end === undefined ? held === undefined : calls === undefined) this.#happened(ctx);
+  }
+
+  // ----------------------------------------------------------------------------------------- its queue and timeout
+
+  enqueue(_: Request.Enqueue, ctx: TurnContext): Error | undefined {
+    let error: Error | undefined;
+    if (this.#history.queue === "outside") this.#change(ctx, () => error = this.#host.admission.enter(this, ctx));
+    return error;
+  }
+
+  takeSlot({ startedAt }: Request.TakeSlot, ctx: TurnContext): void {
+    const { queue } = this.#history;
+    this.#change(ctx, () => this.#host.admission.takeSlot(this, startedAt, ctx));
+    if (queue !== this.#history.queue) this.#happened(ctx);
+  }
+
+  dismiss({ startedAt, reason }: Request.Dismiss, ctx: TurnContext): void {
+    if (startedAt === this.#history.startedAt) this.cancel({ type: "cancel", reason }, ctx);
+  }
+
+  timeOut(_: Request.TimeOut, ctx: TurnContext): void {
+    const { timeoutMs, cancel } = this.#history;
+    // A second cancel would drop the code of a workflow that is held while it cleans up.
+    if (cancel !== undefined) return;
+    this.cancel({ type: "cancel", reason: `The workflow has timed out after ${timeoutMs} ms` }, ctx);
   }
 
   // ---------------------------------------------------------------------------------------------------- from itself
@@ -486,7 +516,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #isUpToDate({ round, after, unconfirmed }: Request.Advance): boolean {
     const { isStarted, round: current, input, entries, heard, end } = this.#history;
     if (!isStarted || current !== round || entries.length !== after || end !== undefined) return false;
-    if (this.#history.pausedAt !== undefined) return false;
+    if (this.#history.pausedAt !== undefined || isQueued(this.#history)) return false;
     if (unconfirmed === undefined) return true;
     // The store may have refused a start or a message, and then accepted another in the same position.
     return unconfirmed.beginning!.input === input && entries.slice(heard).every((entry, at) => {
@@ -503,6 +533,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
+    this.#host.admission.changed(this, isOver, ctx);
     if (history.calls !== undefined && history.end !== undefined) {
       closeCalls(this.#turn(ctx), history.isOver ? !isOver : end === undefined);
     }
@@ -562,8 +593,8 @@ function wakeAt(history: History): number {
 /** Whether the workflow has work other than waiting, so that the next process must resume it. */
 function needsResume(history: History): boolean {
   const { isStarted, isOver, heard, entries, open, calls = 0, arrivals, backoffs } = history;
-  if (!isStarted || isOver || history.pausedAt !== undefined) return false;
+  if (!isStarted || isOver || history.pausedAt !== undefined || history.queue === "waiting") return false;
   // The next deployment may fix code that is held.
-  if (!isListening(history) || heard < entries.length || arrivals?.length) return true;
+  if (!isListening(history) || isQueued(history) || heard < entries.length || arrivals?.length) return true;
   return open.length === 0 || hasWork(open, calls, backoffs === undefined ? 0 : Object.keys(backoffs).length);
 }

@@ -8,6 +8,7 @@ import type { Rejection } from "../../errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import type { EntityRef } from "../entity_ref.ts";
 import { checkKindName, type Entity, type JsonSafe, type Kind, type MessagesCheck } from "../kind.ts";
+import type { QueueOptions } from "../queue/options.ts";
 import type { HistoryOptions, WorkflowHistory } from "./timeline.ts";
 
 /**
@@ -407,7 +408,7 @@ export interface WorkflowStatus {
   readonly retryAt?: number;
   /** The version of its code, unless that is `"0"`, as for code without a name. */
   readonly version?: string;
-  /** What it waits for besides steps, such as `"sleep"` or `"receive paid"`; of several waits, the latest. */
+  /** What it waits for besides steps, such as `"queue"`, `"sleep"` or `"receive paid"`; of several waits, the latest. */
   readonly waits?: string;
   /** When that wait began, and its deadline, in ms since 1970. An earlier release may not have recorded the first. */
   readonly since?: number;
@@ -467,4 +468,13 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
    * its history. By default the key and the result stay for ever, and the history for 30 days.
    */
   readonly keep?: number | undefined;
+  /** Limits how many workflows of this kind run in the whole cluster, however they are started. */
+  readonly queue?: QueueOptions<I> | undefined;
+  /**
+   * Ms after which a workflow is cancelled, counted from its start or, with a `queue`, its admission. Downtime counts,
+   * and `again` does not restart it.
+   *
+   * @default {Infinity}
+   */
+  readonly timeout?: number | undefined;
 }

@@ -8,6 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import { checkIdleTimeout } from "../actor/hosted_kind.ts";
 import { Backfill } from "../host/backfill.ts";
 import { IDLE_TIMEOUT_MS, REPLAYS_MAX, STEPS_MAX } from "../limits.ts";
+import { Admission } from "../queue/admission.ts";
 import type { WorkflowOptions } from "./kind.ts";
 import { checkKeep } from "./retention.ts";
 import { type AnyCode, Versions } from "./versions.ts";
@@ -32,6 +33,7 @@ export interface WorkflowPlan {
   readonly idleTimeout: number;
   /** Ms after its end at which a workflow is deleted. */
   readonly keep: number | undefined;
+  readonly admission: Admission;
   readonly backfill: Backfill;
   readonly process: WorkflowProcess;
 }
@@ -53,6 +55,7 @@ export function planOf(
     replays: new Semaphore(REPLAYS_MAX),
     idleTimeout: checkIdleTimeout(name, idleTimeout),
     keep: checkKeep(name, options.keep),
+    admission: new Admission(name, options.queue, options.timeout),
     backfill: new Backfill(name),
     process,
   };

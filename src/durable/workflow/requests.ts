@@ -60,6 +60,8 @@ export interface Start extends Message<boolean> {
   readonly parentTrace?: string | undefined;
   /** See `History.ancestors`. */
   readonly ancestors?: readonly Address[] | undefined;
+  /** Whether it has no input and is cancelled in the same turn, because its call was overtaken by the withdrawal. */
+  readonly isWithdrawn?: boolean | undefined;
 }
 /** Asks for the summary. */
 export interface Look extends Message<Summary> {
@@ -163,6 +165,26 @@ export interface SkipCall extends Message<boolean> {
   readonly type: "skipCall";
   readonly name: string;
   readonly value: string | undefined;
+}
+
+/** The queue admits the workflow, if it is the one that started at `startedAt`. */
+export interface TakeSlot extends Message {
+  readonly type: "takeSlot";
+  readonly startedAt: number;
+}
+/** The queue skips or replaces that workflow. */
+export interface Dismiss extends Message {
+  readonly type: "dismiss";
+  readonly startedAt: number;
+  readonly reason: string;
+}
+/** From its run: tries again to get a workflow into its queue. The reply says why that has failed. */
+export interface Enqueue extends Message<Error | undefined> {
+  readonly type: "enqueue";
+}
+/** The `timeout` of its kind has passed. */
+export interface TimeOut extends Message {
+  readonly type: "timeOut";
 }
 
 /** Reads the entries of a round from index `after`. */
@@ -270,6 +292,7 @@ export type JournalMessage =
   | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
+  | (TakeSlot | Dismiss | Enqueue | TimeOut)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

@@ -9,7 +9,7 @@ import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, lengthOfEntry, NOT_BEGUN, type Settlement, type Stimulus } from "./commands.ts";
 import { HeldError, stackOf } from "./errors.ts";
-import type { History, Hold, Summary } from "./history.ts";
+import { type History, type Hold, isQueued, type Summary } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
 import { never, type Replay } from "./replay.ts";
 import { replayHistory } from "./replay_history.ts";
@@ -256,6 +256,7 @@ export class Run implements StepRunnerOwner {
     const { isStarted, isOver, end } = this.#summary;
     this.#host.progressed(this.#key, this.#summary);
     if (!isStarted || isOver) return this.#hasUnread;
+    if (isQueued(this.#summary)) return this.#summary.queue === "outside" ? await this.#enqueue() : this.#hasUnread;
     const runsCode = !this.#hasCodeEnded && !this.#isPaused;
     if (!runsCode && this.#steps.hasEnded) return await this.#settle();
     if (runsCode && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
@@ -271,6 +272,13 @@ export class Run implements StepRunnerOwner {
       this.#hasUnread = true;
     }
     return this.#hasUnread;
+  }
+
+  /** Has the functions of the queue called again, which have failed before. */
+  async #enqueue(): Promise<true> {
+    const error = await this.record<Error | undefined>({ type: "enqueue" });
+    if (error !== undefined) throw error;
+    return this.#hasUnread = true;
   }
 
   #hold(error: HeldError): void {
@@ -306,6 +314,12 @@ export class Run implements StepRunnerOwner {
     this.#learn(progress);
     const { isStarted, isOver, end } = this.#summary;
     if (!isStarted || isOver) return;
+    if (isQueued(this.#summary)) {
+      // The replay after its admission needs the history from the start.
+      this.#position = 0;
+      this.#replay = undefined;
+      return;
+    }
     if (this.#replay !== undefined) return this.#index(entries, entries);
     this.#steps.restore(beginning!, entries, end?.refusal !== undefined);
     await this.#host.plan.replays.acquire();

@@ -78,6 +78,7 @@ export class Workflows implements RunHost {
       version: codes.current,
       happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
       keep: plan.keep,
+      admission: plan.admission,
       deleted: (key) => this.#deleted(key),
       answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
       began: (key, starter, parent) => shard.probe?.began(name, key, starter, parent),

@@ -1,0 +1,129 @@
+/**
+ * A workflow's side of its queue and its timeout: what its journal does before the code may run, and at the end.
+ * @module
+ */
+
+import { checkNumber } from "../../internal/check_number.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { type AnyDurable, persistImmutable, stateOf } from "../actor/durable_actor.ts";
+import type { TurnContext } from "../actor/turn_context.ts";
+import { HeldError } from "../workflow/errors.ts";
+import { type History, isClosed, isQueued } from "../workflow/history.ts";
+import type { Call } from "../workflow/requests.ts";
+import { decodeValue } from "../workflow/values.ts";
+import { type Address, watcherId } from "../workflow/watchers.ts";
+import { QUEUE_KIND, type QueueMessage, type Ticket } from "./messages.ts";
+import { type Limits, limitsOf, type QueueOptions } from "./options.ts";
+import { idOf } from "./roster.ts";
+
+/** The options `queue` and `timeout` of a kind. Its methods that take a journal run within a turn of that journal. */
+export class Admission {
+  /** Undefined if the kind has no queue. */
+  readonly limits: Limits | undefined;
+  readonly #kind: string;
+  readonly #options: QueueOptions<unknown>;
+  readonly #timeoutMs: number;
+
+  /** @throws {TypeError | RangeError} If an option is wrong. */
+  constructor(kind: string, queue: QueueOptions<unknown> | undefined, timeout: number = Infinity) {
+    this.limits = queue === undefined ? undefined : limitsOf(kind, queue);
+    this.#kind = kind;
+    this.#options = { ...queue };
+    this.#timeoutMs = checkNumber(`the timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });
+  }
+
+  /** Puts a workflow that has started into the queue, or lets it begin. Returns why neither can be done. */
+  enter(journal: AnyDurable, ctx: TurnContext): HeldError | undefined {
+    const history = stateOf(journal) as History;
+    const { limits } = this;
+    if (isClosed(history)) return undefined;
+    if (limits === undefined) {
+      if (history.queue !== undefined) persistImmutable(journal, "queued", {});
+      return void this.#startTimeout(journal, ctx);
+    }
+    const ticket = this.#ticketOf(ctx.key, history);
+    const queue = ticket instanceof HeldError ? "outside" : "waiting";
+    if (queue !== history.queue) persistImmutable(journal, "queued", { queue });
+    if (ticket instanceof HeldError) return ticket;
+    const lender = this.#lenderAmong(history.ancestors);
+    this.#tell({ type: "join", ticket, lender, terms: { limits, at: ctx.now } }, ctx);
+    return undefined;
+  }
+
+  /** A workflow that was waiting already has got a call. Unless it has refused that, it may borrow a caller's slot. */
+  called({ watchers, startedAt }: History, { caller, start }: Call, ctx: TurnContext): void {
+    const lender = watchers?.[watcherId(caller)] && this.#lenderAmong(start.ancestors);
+    if (lender !== undefined) this.#tell({ type: "borrow", key: ctx.key, startedAt: startedAt!, lender }, ctx);
+  }
+
+  /** The queue has given a slot to the workflow of this key that started at `startedAt`. */
+  takeSlot(journal: AnyDurable, startedAt: number, ctx: TurnContext): void {
+    const history = stateOf(journal) as History;
+    const queue = history.startedAt === startedAt && !history.isOver ? history.queue : undefined;
+    // The queue may have got its `leave` before its `join`, if that had to be tried again.
+    if (queue === undefined) return this.#leave(startedAt, ctx);
+    if (queue !== "waiting") return;
+    persistImmutable(journal, "queued", { queue: "admitted" });
+    this.#startTimeout(journal, ctx);
+  }
+
+  /** A turn has changed the history. A workflow that is cancelled while it waits needs no slot to end. */
+  changed(journal: AnyDurable, wasOver: boolean, ctx: TurnContext): void {
+    const history = stateOf(journal) as History;
+    const { queue, startedAt, timeoutMs, isOver } = history;
+    if (wasOver) return;
+    if (isOver && timeoutMs !== undefined) ctx.cancelLater("timeOut");
+    if (isQueued(history) && isClosed(history)) persistImmutable(journal, "queued", {});
+    else if (!isOver || queue === undefined) return;
+    if (queue !== "outside") this.#leave(startedAt!, ctx);
+  }
+
+  #lenderAmong(callers: readonly Address[] | undefined): string | undefined {
+    return callers?.find(({ kind }) => kind === this.#kind)?.key;
+  }
+
+  #startTimeout(journal: AnyDurable, ctx: TurnContext): void {
+    if (this.#timeoutMs === Infinity) return;
+    persistImmutable(journal, "timed", { timeoutMs: this.#timeoutMs });
+    ctx.runLater(this.#timeoutMs, { type: "timeOut" });
+  }
+
+  #leave(startedAt: number, ctx: TurnContext): void {
+    const terms = this.limits && { limits: this.limits, at: ctx.now };
+    this.#tell({ type: "leave", key: ctx.key, startedAt, terms }, ctx);
+  }
+
+  #tell(message: QueueMessage, ctx: TurnContext): void {
+    ctx.tell<QueueMessage>({ name: QUEUE_KIND }, this.#kind, message);
+  }
+
+  #ticketOf(key: string, { input, startedAt }: History): Ticket | HeldError {
+    const group = this.#ask("group", input, "");
+    if (group instanceof HeldError) return group;
+    const priority = this.#ask("priority", input, 0);
+    if (priority instanceof HeldError) return priority;
+    // Adding 0 turns -0 into 0.
+    return { key, startedAt: startedAt!, group: idOf(`${group}`), priority: (priority as number) + 0 };
+  }
+
+  /** Calls a function of the options, and checks its result. */
+  #ask(name: "group" | "priority", input: string | undefined, otherwise: string | number): string | number | HeldError {
+    const ask = this.#options[name];
+    let value: unknown;
+    try {
+      value = ask ? ask(decodeValue(input)) : otherwise;
+    } catch (error) {
+      return new HeldError(`the ${name} function of its queue has failed`, error);
+    }
+    if (Number.isFinite(value) || (typeof value === "string" && name === "group")) return value as string | number;
+    if (value instanceof Promise) value.catch(ignore("The promise itself is reported"));
+    const wanted = name === "group" ? "a string or a finite number" : "a finite number";
+    return new HeldError(`the ${name} function of its queue must return ${wanted}, but has returned ${shown(value)}`);
+  }
+}
+
+function shown(value: unknown): string {
+  if (value instanceof Promise) return "a promise";
+  if (typeof value === "number" || value === undefined || value === null) return `${value}`;
+  return `a value of type ${typeof value}`;
+}

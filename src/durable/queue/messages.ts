@@ -1,0 +1,69 @@
+/**
+ * What the actor of a queue is sent.
+ * @module
+ */
+
+import type { Message } from "../../message.ts";
+import type { Limits, QueueStatus } from "./options.ts";
+
+/** The built-in kind of all queues. The key of a queue is the name of its kind of workflow. */
+export const QUEUE_KIND = "cinema.queue";
+
+/** Names a workflow. Its key alone would not: once the workflow is deleted, that can be started again. */
+export interface Applicant {
+  readonly key: string;
+  readonly startedAt: number;
+}
+
+/** A workflow that asks for a slot. */
+export interface Ticket extends Applicant {
+  readonly group: string;
+  readonly priority: number;
+}
+
+/** The limits of a node, and when it had them. A message that was long on its way must not bring back old ones. */
+export interface Terms {
+  readonly limits: Limits;
+  readonly at: number;
+}
+
+/** A workflow has started. `lender` is the key of the nearest workflow of its kind that waits for it. */
+export interface Join extends Message {
+  readonly type: "join";
+  readonly ticket: Ticket;
+  readonly lender: string | undefined;
+  readonly terms: Terms;
+}
+/** A workflow that was waiting already has been called. */
+export interface Borrow extends Message, Applicant {
+  readonly type: "borrow";
+  readonly lender: string;
+}
+/** A workflow has ended. Without `terms`, its node hosts the kind without a queue. */
+export interface Leave extends Message, Applicant {
+  readonly type: "leave";
+  readonly terms: Terms | undefined;
+}
+/** A node has begun to host the kind. */
+export interface Configure extends Message {
+  readonly type: "configure";
+  readonly limits: Limits;
+}
+/** From itself: there was more to do than fits into one turn. */
+export interface Proceed extends Message {
+  readonly type: "proceed";
+}
+/** From itself: the rate allows another admission. */
+export interface Wake extends Message {
+  readonly type: "wake";
+}
+/** Asks for the status. The reply is `undefined` if the kind never had a queue. */
+export interface Look extends Message<StoredStatus | undefined> {
+  readonly type: "look";
+}
+
+/** A {@linkcode QueueStatus} as JSON can carry it. */
+export type StoredStatus = Omit<QueueStatus, "limit" | "groupLimit" | "rate"> & { readonly limits: Limits };
+
+/** All of them. */
+export type QueueMessage = Join | Borrow | Leave | Configure | Proceed | Wake | Look;

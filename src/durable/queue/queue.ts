@@ -1,0 +1,164 @@
+/**
+ * The durable actor that admits the workflows of one kind.
+ * @module
+ */
+
+import { Collection } from "../collection/collection.ts";
+import { type AnyDurable, DurableActor } from "../actor/durable_actor.ts";
+import { HostedKind } from "../actor/hosted_kind.ts";
+import type { TurnContext } from "../actor/turn_context.ts";
+import type { BuiltIn } from "../built_ins.ts";
+import { ADMISSIONS_PER_TURN_MAX } from "../limits.ts";
+import type { Dismiss, TakeSlot } from "../workflow/requests.ts";
+import type * as Request from "./messages.ts";
+import { type Applicant, QUEUE_KIND, type QueueMessage, type StoredStatus, type Terms } from "./messages.ts";
+import { isActive, type Member, Roster, type Tally } from "./roster.ts";
+
+/** The built-in kind of queues. */
+export const QUEUES: BuiltIn = {
+  name: QUEUE_KIND,
+  host: () => new HostedKind(QUEUE_KIND, () => new Queue() as unknown as AnyDurable, { isBuiltIn: true }),
+};
+
+/** Field names are stored. */
+interface State extends Tally {
+  /** When a node last had these limits; undefined until the kind has a queue. */
+  limitsAt?: number;
+  /** How many workflows were admitted under a rate. */
+  rated: number;
+  /** When its timer is due. */
+  wakeAt?: number | undefined;
+  /** Whether a `proceed` is on its way. */
+  isBehind?: boolean;
+}
+
+/**
+ * A slot belongs to a workflow, not to a process. Its journal asks for it and gives it back by tells, which are stored
+ * with its start and its end. So no crash can lose one, and nothing needs a lease.
+ */
+class Queue extends DurableActor<QueueMessage, State> {
+  readonly #roster: Roster = new Roster(this as unknown as AnyDurable, () => this.state);
+  /** The times of the latest admissions under a rate, by their number. */
+  readonly #admissions: Collection<number, number> = new Collection(this, "admissions");
+
+  constructor() {
+    super({ limits: {}, running: 0, waiting: 0, holding: 0, serial: 0, rated: 0 });
+  }
+
+  join({ ticket, lender, terms }: Request.Join, ctx: TurnContext): void {
+    if (this.#agree(terms)) this.#admitWaiting(ctx);
+    const member = this.#roster.memberOf(ticket, lender);
+    if (isActive(member) && !this.#makeRoomFor(member, ctx)) return;
+    // Unless the queue is behind, nobody who could have this slot is waiting.
+    const mayPass = member.slot.lender === undefined && !this.state.isBehind && this.state.wakeAt === undefined;
+    if (mayPass && this.#roster.hasRoom(member.group) && this.#allowedAt() <= ctx.now) {
+      return this.#admit(member, true, ctx);
+    }
+    this.#roster.add(member);
+    this.#admitWaiting(ctx);
+  }
+
+  borrow(request: Request.Borrow, ctx: TurnContext): void {
+    const member = this.#roster.find(request);
+    if (member !== undefined) this.#roster.link(member, request.lender);
+    this.#admitWaiting(ctx);
+  }
+
+  leave(request: Request.Leave, ctx: TurnContext): void {
+    const member = this.#roster.find(request);
+    if (member !== undefined) this.#roster.remove(member);
+    if (request.terms !== undefined) this.#agree(request.terms);
+    this.#admitWaiting(ctx);
+  }
+
+  configure({ limits }: Request.Configure, ctx: TurnContext): void {
+    this.#agree({ limits, at: Math.max(ctx.now, this.state.limitsAt ?? 0) }, true);
+    this.#admitWaiting(ctx);
+  }
+
+  proceed(_: Request.Proceed, ctx: TurnContext): void {
+    this.state.isBehind = false;
+    this.#admitWaiting(ctx);
+  }
+
+  wake(_: Request.Wake, ctx: TurnContext): void {
+    this.state.wakeAt = undefined;
+    this.#admitWaiting(ctx);
+  }
+
+  look(_: Request.Look, ctx: TurnContext): StoredStatus | undefined {
+    const { limits, limitsAt } = this.state;
+    return limitsAt === undefined ? undefined : { limits, ...this.#roster.status(ctx.now) };
+  }
+
+  /** Takes the limits of a node, unless newer ones are in force. Returns whether they differ. */
+  #agree({ limits, at }: Terms, winsTie = false): boolean {
+    const { limitsAt = -Infinity } = this.state;
+    if (at < limitsAt || (at === limitsAt && !winsTie)) return false;
+    this.state.limitsAt = at;
+    if (JSON.stringify(limits) === JSON.stringify(this.state.limits)) return false;
+    this.#roster.limitTo(limits);
+    return true;
+  }
+
+  /** Applies `busy` if the group of a new member is at its limit. Returns whether the member may stay. */
+  #makeRoomFor(member: Member, ctx: TurnContext): boolean {
+    const { busy = "wait", limit = Infinity, groupLimit = Infinity } = this.state.limits;
+    const group = busy === "wait" ? undefined : this.#roster.group(member.group);
+    if (group === undefined || group.active < Math.min(limit, groupLimit)) return true;
+    // A newer workflow may have overtaken this one on its way here.
+    if (busy === "skip" || (member.startedAt < group.newestAt && group.active === 1)) {
+      const why = busy === "skip" ? "skipped, because its group is busy" : "replaced by a newer one of its group";
+      dismiss(member, `The workflow was ${why}`, ctx);
+      return false;
+    }
+    const victim = this.#roster.victimIn(member.group);
+    if (victim === undefined) return true;
+    if (victim.isRunning) this.#roster.markReplaced(victim);
+    else this.#roster.remove(victim);
+    dismiss(victim, `The workflow was replaced by "${member.key}"`, ctx);
+    return true;
+  }
+
+  /** Admits as many as the limits allow, and sees to it that the rest follow. */
+  #admitWaiting(ctx: TurnContext): void {
+    let isBehind = this.#roster.sweep();
+    for (let count = 0, member; (member = this.#roster.next()) !== undefined; count++) {
+      const allowedAt = this.#allowedAt();
+      if (allowedAt > ctx.now) {
+        if (allowedAt !== this.state.wakeAt) ctx.runLater(allowedAt - ctx.now, { type: "wake" });
+        this.state.wakeAt = allowedAt;
+        break;
+      }
+      if (count === ADMISSIONS_PER_TURN_MAX) {
+        isBehind = true;
+        break;
+      }
+      this.#admit(member, false, ctx);
+    }
+    if (!isBehind || this.state.isBehind) return;
+    this.state.isBehind = true;
+    ctx.tell<Request.Proceed>({ name: QUEUE_KIND }, ctx.key, { type: "proceed" });
+  }
+
+  /** The time from which the rate allows the next admission. */
+  #allowedAt(): number {
+    const { rated, limits: { rate } } = this.state;
+    if (rate === undefined || rated < rate.count) return -Infinity;
+    return (this.#admissions.get(rated - rate.count) ?? -Infinity) + rate.per;
+  }
+
+  #admit(member: Member, isNew: boolean, ctx: TurnContext): void {
+    const { rated, limits: { rate } } = this.state;
+    if (rate !== undefined) {
+      if (rated >= rate.count) this.#admissions.delete(rated - rate.count);
+      this.#admissions.set(this.state.rated++, ctx.now);
+    }
+    this.#roster.admit(member, isNew);
+    ctx.tell<TakeSlot>({ name: ctx.key }, member.key, { type: "takeSlot", startedAt: member.startedAt });
+  }
+}
+
+function dismiss({ key, startedAt }: Applicant, reason: string, ctx: TurnContext): void {
+  ctx.tell<Dismiss>({ name: ctx.key }, key, { type: "dismiss", startedAt, reason });
+}

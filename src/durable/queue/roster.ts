@@ -1,0 +1,331 @@
+/**
+ * Who runs and who waits in a queue, and who is next. Each change reads and writes a few rows, however many there are.
+ * @module
+ */
+
+import { keepDistinct } from "../../internal/short_text.ts";
+import { Collection } from "../collection/collection.ts";
+import type { AnyDurable } from "../actor/durable_actor.ts";
+import { QUEUE_ID_LENGTH_MAX, QUEUE_LOOK_AHEAD, QUEUE_SHOWN_MAX, QUEUE_SWEEP_ROWS } from "../limits.ts";
+import type { Applicant, Ticket } from "./messages.ts";
+import type { Limits, QueueStatus } from "./options.ts";
+
+/**
+ * A workflow needs a slot of the queue and one of its group. It may borrow each from a workflow that has called it, and
+ * then does so in this order, so that no two siblings can each hold what the other needs.
+ */
+const SLOTS = ["slot", "groupSlot"] as const;
+type SlotName = typeof SLOTS[number];
+
+/** What a member has to do with one of its two slots. Other members are named by their ids. */
+interface Slot {
+  readonly isHeld?: boolean;
+  /** Who may lend it. */
+  readonly lender?: string | undefined;
+  /** From whom it is borrowed, and to whom it is lent. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+}
+
+/** A workflow that runs or waits. Field names are stored. */
+export interface Member extends Ticket, Readonly<Record<SlotName, Slot>> {
+  readonly id: string;
+  /** Orders those that started within one ms. */
+  readonly serial: number;
+  readonly isRunning?: boolean;
+  readonly isReplaced?: boolean;
+}
+
+/** What is admitted first: a member that has borrowed a slot (0) before those that need one (1), then by priority. */
+type Rank = [needsSlot: number, priority: number];
+
+/** A group that has members. Field names are stored. */
+export interface Group {
+  readonly members: number;
+  /** How many of its slots are taken. */
+  readonly running: number;
+  readonly waiting: number;
+  /** How many members make it busy; see {@linkcode isActive}. */
+  readonly active: number;
+  /** When its newest member started. */
+  readonly newestAt: number;
+  /** Lower numbers have their turn first. */
+  readonly turn: number;
+  /** The rank of the first member in its line. */
+  readonly rank?: Rank | undefined;
+  /** Its key in `turns`, while it has a line and room. */
+  readonly place?: number[] | undefined;
+}
+
+/** The part of a queue's state that the roster uses. Field names are stored. */
+export interface Tally {
+  limits: Limits;
+  /** How many slots are taken. */
+  running: number;
+  waiting: number;
+  /** How many waiting members hold a slot already. */
+  holding: number;
+  /** The last number that a member or a turn was given. */
+  serial: number;
+  /** After a change of `groupLimit`: the last group that was looked at, and whether the earlier ones need that again. */
+  sweep?: { after?: string | undefined; isStale?: boolean | undefined } | undefined;
+}
+
+type LineKey = (string | number)[];
+
+/** The members of a queue. Everything else here is derived from them, in {@linkcode Roster.#update}. */
+export class Roster {
+  readonly #tally: () => Tally;
+  readonly #members: Collection<string, Member>;
+  readonly #groups: Collection<string, Group>;
+  /** The ids of members, in the orders of {@linkcode linesOf}. */
+  readonly #lines: Collection<LineKey, string>;
+  /** The names of the groups that could have a member admitted, by rank and turn. */
+  readonly #turns: Collection<number[], string>;
+
+  /** `tally` returns the state of `actor`. */
+  constructor(actor: AnyDurable, tally: () => Tally) {
+    this.#tally = tally;
+    this.#members = new Collection(actor, "members");
+    this.#groups = new Collection(actor, "groups");
+    this.#lines = new Collection(actor, "lines");
+    this.#turns = new Collection(actor, "turns");
+  }
+
+  /** The member that is this workflow. */
+  find({ key, startedAt }: Applicant): Member | undefined {
+    const member = this.#members.get(idOf(key));
+    return member?.startedAt === startedAt ? member : undefined;
+  }
+
+  /** The group of a name, if it has members. */
+  group(name: string): Group | undefined {
+    return this.#groups.get(name);
+  }
+
+  /** Makes a member of a ticket, without adding it. */
+  memberOf(ticket: Ticket, lender: string | undefined): Member {
+    return { ...ticket, id: idOf(ticket.key), serial: ++this.#tally().serial, ...this.#loans(ticket, lender) };
+  }
+
+  /** Whether the queue and a group each have a free slot. */
+  hasRoom(group: string): boolean {
+    const { running, limits: { limit = Infinity, groupLimit = Infinity } } = this.#tally();
+    return running < limit && (this.#groups.get(group)?.running ?? 0) < groupLimit;
+  }
+
+  /** Adds a member that waits. */
+  add(member: Member): void {
+    this.#update(undefined, member);
+    this.#lend("slot", member.slot.lender);
+  }
+
+  /** Lets a member that waits without a lender borrow from this one. */
+  link(member: Member, lender: string): void {
+    if (member.slot.isHeld || member.slot.lender !== undefined) return;
+    const linked = { ...member, ...this.#loans(member, lender) };
+    this.#update(member, linked);
+    this.#lend("slot", linked.slot.lender);
+  }
+
+  /** Gives a member the slots that it lacks. One that `isNew` has not been added. */
+  admit(member: Member, isNew: boolean): void {
+    const [slot, groupSlot] = [{ ...member.slot, isHeld: true }, { ...member.groupSlot, isHeld: true }];
+    this.#update(isNew ? undefined : member, { ...member, isRunning: true, slot, groupSlot });
+  }
+
+  /** Notes that a member has been told to end. */
+  markReplaced(member: Member): void {
+    this.#update(member, { ...member, isReplaced: true });
+  }
+
+  /** Removes a member. Each of its slots goes to its borrower, back to its lender, or becomes free. */
+  remove(member: Member): void {
+    this.#update(member, undefined);
+    for (const name of SLOTS) {
+      const { from, to } = member[name];
+      if (to !== undefined) this.#changeSlot(to, name, { from });
+      if (from !== undefined) this.#changeSlot(from, name, { to });
+    }
+    for (const name of SLOTS) this.#lend(name, member[name].from);
+  }
+
+  /** The member that should be admitted next, if there is room for any. */
+  next(): Member | undefined {
+    const { running, waiting, holding, limits: { limit = Infinity, groupLimit = Infinity } } = this.#tally();
+    if (waiting === 0 || (running >= limit && holding === 0)) return undefined;
+    const ready = holding > 0 ? this.#first(["ready"]) : undefined;
+    if (ready !== undefined) return ready;
+    const [[place, name] = []] = this.#turns.range({ limit: 1 });
+    if (name === undefined || (running >= limit && place![0] === 1)) return undefined;
+    // A group may be above a limit that was just lowered. The sweep will take its place away.
+    return this.#groups.get(name)!.running < groupLimit ? this.#first(["group", name]) : undefined;
+  }
+
+  /** The member that a new one of its group replaces: the oldest that runs, or else the first that waits. */
+  victimIn(group: string): Member | undefined {
+    const running = this.#first(["running", group, 0]);
+    if (running !== undefined) return running;
+    return this.#membersIn(["group", group], QUEUE_LOOK_AHEAD).find(isActive);
+  }
+
+  /** Puts other limits into force. */
+  limitTo(limits: Limits): void {
+    const tally = this.#tally();
+    if (limits.groupLimit !== tally.limits.groupLimit && tally.waiting > 0) {
+      // A sweep that began again with each change would never end while two nodes disagree.
+      tally.sweep = { after: tally.sweep?.after, isStale: tally.sweep?.after !== undefined };
+    }
+    tally.limits = limits;
+  }
+
+  /** Applies a new `groupLimit` to some more groups. Returns whether others are left. */
+  sweep(): boolean {
+    const tally = this.#tally();
+    if (tally.sweep === undefined) return false;
+    const { after, isStale } = tally.sweep;
+    const groups = this.#groups.range({ limit: QUEUE_SWEEP_ROWS, ...after !== undefined && { after } });
+    for (const [name, group] of groups) this.#place(name, group);
+    if (groups.length === QUEUE_SWEEP_ROWS) tally.sweep = { after: groups.at(-1)![0], isStale };
+    else tally.sweep = isStale ? {} : undefined;
+    return tally.sweep !== undefined;
+  }
+
+  /** The figures at the time `now`. */
+  status(now: number): Omit<QueueStatus, "limit" | "groupLimit" | "rate"> {
+    const { running, waiting } = this.#tally();
+    const oldest = waiting === 0 ? undefined : this.#first(["waiting"]);
+    const groups = this.#groups.range({ limit: QUEUE_SHOWN_MAX });
+    return {
+      running,
+      waiting,
+      oldestMs: Math.max(0, Math.floor(now) - (oldest?.startedAt ?? Infinity)),
+      runningKeys: this.#membersIn(["running"], QUEUE_SHOWN_MAX).map(({ key }) => key),
+      groups: groups.map(([name, { running, waiting }]) => ({ name, running, waiting })),
+    };
+  }
+
+  /** Who may lend to a workflow: its nearest caller in the queue, and the nearest one in its group. */
+  #loans({ group }: Ticket, lender: string | undefined): Record<SlotName, Slot> {
+    const nearest = lender === undefined ? undefined : this.#members.get(idOf(lender));
+    const slot = { lender: nearest?.id };
+    let caller = nearest !== undefined && this.#groups.get(group) !== undefined ? nearest : undefined;
+    for (let depth = 0; caller !== undefined && depth < QUEUE_LOOK_AHEAD; depth++) {
+      if (caller.group === group) return { slot, groupSlot: { lender: caller.id } };
+      caller = caller.slot.lender === undefined ? undefined : this.#members.get(caller.slot.lender);
+    }
+    return { slot, groupSlot: {} };
+  }
+
+  /** Lends a member's slot to the first that waits for it, unless it is lent already. */
+  #lend(name: SlotName, id: string | undefined): void {
+    const lender = id === undefined ? undefined : this.#members.get(id);
+    if (!lender?.isRunning || lender[name].to !== undefined) return;
+    const borrower = this.#first([name, lender.id]);
+    if (borrower === undefined) return;
+    this.#changeSlot(lender.id, name, { to: borrower.id });
+    this.#changeSlot(borrower.id, name, { isHeld: true, from: lender.id });
+    if (name === "slot") this.#lend("groupSlot", borrower.groupSlot.lender);
+  }
+
+  #changeSlot(id: string, name: SlotName, change: Slot): void {
+    const member = this.#members.get(id)!;
+    this.#update(member, { ...member, [name]: { ...member[name], ...change } });
+  }
+
+  /** Adds, changes or removes a member, and brings all counts and lines up to date. */
+  #update(before: Member | undefined, after: Member | undefined): void {
+    const { id, group: name, startedAt } = (after ?? before)!;
+    const change = (counts: (member: Member) => unknown): number =>
+      Number(after !== undefined && !!counts(after)) - Number(before !== undefined && !!counts(before));
+    const tally = this.#tally();
+    const group = this.#groups.get(name) ?? { members: 0, running: 0, waiting: 0, active: 0, newestAt: 0, turn: 0 };
+    if (after === undefined) this.#members.delete(id);
+    else this.#members.set(id, after);
+    const [left, entered] = [linesOf(before), linesOf(after)];
+    for (const key of left) if (!entered.some((other) => isSame(key, other))) this.#lines.delete(key);
+    for (const key of entered) if (!left.some((other) => isSame(key, other))) this.#lines.set(key, id);
+    const waiting = change(({ isRunning }) => !isRunning);
+    tally.running += change(({ slot }) => isOwn(slot));
+    tally.waiting += waiting;
+    tally.holding += change(({ isRunning, slot }) => !isRunning && slot.isHeld);
+    // A group goes to the back also when a member ends, so that the others share what a large group has taken.
+    const goesBack = group.members === 0 || change(({ isRunning }) => isRunning) !== 0;
+    this.#place(name, {
+      ...group,
+      members: group.members + change(() => true),
+      running: group.running + change(({ groupSlot }) => isOwn(groupSlot)),
+      waiting: group.waiting + waiting,
+      active: group.active + change(isActive),
+      newestAt: Math.max(group.newestAt, startedAt),
+      turn: goesBack ? ++tally.serial : group.turn,
+      rank: group.waiting + waiting === 0 ? undefined : this.#firstRank(name, group, before, after),
+    });
+  }
+
+  /** The rank of the first in a group's line after a change. It reads the line only if a member may have left it. */
+  #firstRank(name: string, { rank }: Group, before: Member | undefined, after: Member | undefined): Rank | undefined {
+    if (before !== undefined && !before.isRunning) {
+      return this.#lines.range({ prefix: ["group", name], limit: 1 })[0]?.[0].slice(2, 4) as Rank | undefined;
+    }
+    if (after === undefined || after.isRunning) return rank;
+    return rank !== undefined && (rank[0] === 0 || rank[1] <= after.priority) ? rank : rankOf(after);
+  }
+
+  /** Stores a group, and gives it a place in `turns` if one of its members could be admitted. */
+  #place(name: string, group: Group): void {
+    const { rank, running, turn, place: old } = group;
+    const place = rank !== undefined && running < (this.#tally().limits.groupLimit ?? Infinity)
+      ? [...rank, turn]
+      : undefined;
+    if (!isSame(old ?? [], place ?? [])) {
+      if (old !== undefined) this.#turns.delete(old);
+      if (place !== undefined) this.#turns.set(place, name);
+    }
+    if (group.members === 0) this.#groups.delete(name);
+    else this.#groups.set(name, { ...group, place });
+  }
+
+  #first(prefix: LineKey): Member | undefined {
+    return this.#membersIn(prefix, 1)[0];
+  }
+
+  #membersIn(prefix: LineKey, limit: number): Member[] {
+    return this.#members.getMany(this.#lines.range({ prefix, limit }).map(([, id]) => id)) as Member[];
+  }
+}
+
+/** A key or the name of a group, short enough for the key of a row. */
+export function idOf(text: string): string {
+  return keepDistinct(text, QUEUE_ID_LENGTH_MAX);
+}
+
+/** Whether a member counts for `busy`. One that works for a caller of its own group is a part of that caller. */
+export function isActive({ isReplaced, groupSlot }: Member): boolean {
+  return !isReplaced && groupSlot.lender === undefined;
+}
+
+function isOwn({ isHeld = false, from }: Slot): boolean {
+  return isHeld && from === undefined;
+}
+
+function rankOf({ slot, priority }: Member): Rank {
+  return [slot.isHeld ? 0 : 1, priority];
+}
+
+/** The keys of a member in `lines`. One that waits is in the line of its group, and in that of its next lender. */
+function linesOf(member: Member | undefined): LineKey[] {
+  if (member === undefined) return [];
+  const { group, priority, startedAt, serial, slot, groupSlot } = member;
+  if (member.isRunning) return [["running", group, isActive(member) ? 0 : 1, startedAt, serial]];
+  const byAge = ["waiting", startedAt, serial];
+  if (groupSlot.isHeld) return [byAge, ["ready", priority, startedAt, serial]];
+  const lines = [byAge, ["group", group, ...rankOf(member), startedAt, serial]];
+  const needed = slot.isHeld ? "groupSlot" : "slot";
+  const { lender } = member[needed];
+  return lender === undefined ? lines : [...lines, [needed, lender, priority, startedAt, serial]];
+}
+
+function isSame(one: LineKey, other: LineKey): boolean {
+  return one.length === other.length && one.every((part, at) => part === other[at]);
+}
