@@ -210,7 +210,9 @@ class ObserverServer {
       if (node === null || node === this.#nodeId) return json(this.#jsonOf(segment));
       return this.#otherNodes?.answer(node, segment) ?? text(404, "This process is not in a cluster");
     }
-    if (segment === "metrics") return answer(200, this.#prometheus.make(), { "content-type": PROMETHEUS_TYPE });
+    if (segment === "metrics") {
+      return this.#prometheus.make().then((metrics) => answer(200, metrics, { "content-type": PROMETHEUS_TYPE }));
+    }
     if (segment === "events") return method === "HEAD" ? events(null) : this.#stream();
     const name = segment === "" ? "index.html" : segment;
     const asset = Object.hasOwn(ASSETS, name) ? ASSETS[name as keyof typeof ASSETS] : undefined;

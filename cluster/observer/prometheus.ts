@@ -42,8 +42,20 @@ export class PrometheusText {
   }
 
   /** The text as it is now. */
-  make(): string {
-    return [...this.#actors(), ...this.#cluster(), ...this.#durable()].join("");
+  async make(): Promise<string> {
+    const queues = await this.#queues();
+    return [...this.#actors(), ...this.#cluster(), ...this.#durable(), ...queues].join("");
+  }
+
+  async #queues(): Promise<string[]> {
+    const queues = (await Promise.all(this.#options.stores.views.map((view) => view.queues()))).flat();
+    const each = (figure: (queue: typeof queues[number]) => number, combine?: typeof Math.max) =>
+      by("kind", queues.map((queue) => [queue.kind, figure(queue)] as const), combine);
+    const ages = each(({ oldestMs }) => oldestMs / 1_000, Math.max);
+    return [
+      metric("queue_waiting_workflows", "Workflows that wait in a queue.", each(({ waiting }) => waiting)),
+      metric("queue_oldest_age_seconds", "How long the oldest workflow in a queue has waited.", ages),
+    ];
   }
 
   *#actors(): Iterable<string> {

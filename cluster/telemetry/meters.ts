@@ -164,6 +164,17 @@ export class Meters implements Disposable {
     count("cinema.workflow.held", "{workflow}", "Workflows that cannot go on", byKind("cinema.workflow.name", "held"));
     const unfinished = byKind("cinema.workflow.name", "unfinished");
     count("cinema.workflow.unfinished", "{workflow}", "Workflows that have started and not ended", unfinished);
+    const byQueue = (figure: (queue: { waiting: number; oldestMs: number }) => number) => {
+      return async (result: ObservableResult): Promise<void> => {
+        for (const queue of (await Promise.all([...this.#stores].map((store) => store.queues()))).flat()) {
+          this.#guard.attempt(() => result.observe(figure(queue), { "cinema.workflow.name": nameText(queue.kind) }));
+        }
+      };
+    };
+    count("cinema.queue.waiting", "{workflow}", "Workflows that wait in a queue", byQueue(({ waiting }) => waiting));
+    const description = "How long the oldest workflow in a queue has waited";
+    const oldest = meter.createObservableGauge("cinema.queue.oldest_age", { unit: "s", description });
+    this.#watch(oldest, byQueue(({ oldestMs }) => oldestMs / 1_000));
   }
 
   /** Returns a factory for up-down counters. Unlike gauges, their series may be summed by a backend. */
@@ -207,7 +218,7 @@ export class Meters implements Disposable {
   }
 
   #watch(observable: Observable, look: (result: ObservableResult) => void): void {
-    const callback = (result: ObservableResult) => this.#guard.attempt(() => look(result));
+    const callback = (result: ObservableResult) => this.#guard.get(() => look(result), undefined);
     observable.addCallback(callback);
     this.#callbacks.push(() => observable.removeCallback(callback));
   }

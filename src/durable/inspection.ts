@@ -10,8 +10,7 @@ import type { EntitiesHome } from "./host/home.ts";
 import type { KeyedKind } from "./host/keyed_actors.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { Hosting, Shard } from "./host/shard.ts";
-import { localQueues } from "./queue/client.ts";
-import type { QueueStatus } from "./queue/options.ts";
+import { localQueues, type QueueView } from "./queue/client.ts";
 import { Journal } from "./workflow/journal.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 
@@ -77,7 +76,7 @@ export interface DurableView {
   readonly kinds: readonly KindView[];
   readonly projections: readonly ProjectionView[];
   /** The queues that run on this node. Each runs on one, so the figures of all nodes can be added up. */
-  queues(): Promise<readonly (QueueStatus & { readonly kind: string })[]>;
+  queues(): Promise<readonly QueueView[]>;
   /**
    * How many workflows of this process's shards are under way, and some of them: first those that are held, then those
    * whose step fails. Waiting ones that only the store knows are read in the background, for a later call.
@@ -217,7 +216,7 @@ export class EntitiesView implements DurableView {
     });
   }
 
-  queues(): Promise<readonly (QueueStatus & { readonly kind: string })[]> {
+  queues(): Promise<readonly QueueView[]> {
     return localQueues(this.#parts.home());
   }
 

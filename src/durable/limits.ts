@@ -343,6 +343,9 @@ export const QUEUE_LOOK_AHEAD = 100;
 /** Groups to which a queue applies a new `groupLimit` in one turn. */
 export const QUEUE_SWEEP_ROWS = 500;
 
+/** Ms for which metrics wait for the figures of queues: well within the timeout of a scrape. */
+export const QUEUE_METRICS_MS = 2_000;
+
 /** Keys and groups in the status of a queue: about as many as a person reads. */
 export const QUEUE_SHOWN_MAX = 20;
 

@@ -105,6 +105,8 @@ export interface DurableCounts {
   readonly kinds: Iterable<
     { readonly name: string; readonly loaded: number; readonly held: number | undefined; readonly unfinished?: number }
   >;
+  /** The queues that run on this node. */
+  queues(): Promise<readonly { readonly kind: string; readonly waiting: number; readonly oldestMs: number }[]>;
 }
 
 /** One attempt to run or undo a workflow step. */

@@ -4,10 +4,11 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
+import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { EntitiesHome } from "../host/home.ts";
-import { PAGE_ROWS } from "../limits.ts";
+import { PAGE_ROWS, QUEUE_METRICS_MS } from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
 import { QUEUE_KIND, type QueueMessage, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
@@ -30,16 +31,25 @@ export async function queueStatus(
   return { limit, groupLimit, ...rate && { rate: { ...rate } }, ...figures };
 }
 
-/** The queues whose actors are on this node, so that one node reports each. Those that do not answer are left out. */
-export async function localQueues(home: EntitiesHome): Promise<(QueueStatus & { readonly kind: string })[]> {
+/** The status of a queue, and the name of its kind. */
+export type QueueView = QueueStatus & { readonly kind: string };
+
+/**
+ * The queues whose actors are on this node, so that one node reports each. Those that do not answer soon are left out,
+ * because the other metrics are needed most when the store is in trouble.
+ */
+export async function localQueues(home: EntitiesHome): Promise<readonly QueueView[]> {
   const shards = home.shards.filter(({ kinds }) => kinds.has(QUEUE_KIND));
   if (shards.length === 0) return [];
-  const kinds = await home.keys(QUEUE_KIND, { prefix: "", after: undefined, limit: PAGE_ROWS });
-  const statuses = kinds.filter((kind) => shards.some((shard) => shard.owns(kind))).map(async (kind) => {
-    const status = await queueStatus(home, kind).catch(ignore("The store's trouble is reported by itself"));
-    return status === undefined ? [] : [{ kind, ...status }];
-  });
-  return (await Promise.all(statuses)).flat();
+  const found: QueueView[] = [];
+  const read = async (kind: string): Promise<void> => {
+    const status = shards.some((shard) => shard.owns(kind)) ? await queueStatus(home, kind) : undefined;
+    if (status !== undefined) found.push({ kind, ...status });
+  };
+  const reading = home.keys(QUEUE_KIND, { prefix: "", after: undefined, limit: PAGE_ROWS })
+    .then((kinds) => Promise.allSettled(kinds.map(read)), ignore("A store reports its own trouble"));
+  await waitAtMost(shards[0]!.clock, QUEUE_METRICS_MS, reading);
+  return [...found];
 }
 
 function send(home: EntitiesHome, kind: string, message: QueueMessage, options?: SendOptions): Promise<unknown> {

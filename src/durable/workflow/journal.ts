@@ -95,7 +95,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       });
       if (earlyCancel !== undefined && sentAt <= (earlyCancel.until ?? Infinity)) {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
-      } else if (!request.isWithdrawn) this.#host.admission.enter(this, ctx);
+      } else this.#host.admission.enter(this, ctx);
     });
     if (this.#history.queue !== "waiting") this.#happened(ctx);
     return true;

@@ -60,8 +60,6 @@ export interface Start extends Message<boolean> {
   readonly parentTrace?: string | undefined;
   /** See `History.ancestors`. */
   readonly ancestors?: readonly Address[] | undefined;
-  /** Whether it has no input and is cancelled in the same turn, because its call was overtaken by the withdrawal. */
-  readonly isWithdrawn?: boolean | undefined;
 }
 /** Asks for the summary. */
 export interface Look extends Message<Summary> {
