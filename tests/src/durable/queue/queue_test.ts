@@ -1,0 +1,346 @@
+// Queues and timeouts of workflows: what they admit and when, through kills, deployments and bad input.
+
+import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { killEverywhere, ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
+import { Nodes } from "../sharding/nodes.ts";
+import { test } from "../workflow/jobs.ts";
+import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } from "./tasks.ts";
+
+const [MINUTE, WEEK] = [60_000, 604_800_000];
+/** The gate tries a sample of the kill points; `-- --long` tries all. */
+const maxPoints = Deno.args.includes("--long") ? Infinity : 4;
+
+/** Runs tasks to their end, with kills, and gives `check` the record and their outcomes. No slot may stay taken. */
+async function story(
+  options: Options,
+  tasks: { [key: string]: Task },
+  check: (record: Record, outcomes: string[]) => void,
+  meanwhile?: (entities: Entities) => Promise<unknown>,
+): Promise<void> {
+  let [record, outcomes, last] = [new Record(), [""], undefined as unknown];
+  await killEverywhere({
+    before: () => record = new Record(),
+    run: async (entities) => {
+      record.host(entities, options);
+      await startAll(entities, tasks);
+      await meanwhile?.(entities);
+      outcomes = await outcomesOf(entities, Object.keys(tasks));
+      entities.host(Pauses, (_, { sleep }) => sleep(1));
+      await entities.at(Pauses, "a").start(null);
+      await entities.at(Pauses, "a").result();
+      const { running, waiting, groups, runningKeys } = await entities.queue(Tasks);
+      last = { running, waiting, groups, runningKeys };
+    },
+    after: () => {
+      check(record, outcomes);
+      assertEquals(last, { running: 0, waiting: 0, groups: [], runningKeys: [] });
+    },
+  }, { maxPoints });
+}
+const Pauses = workflow<null>("pause");
+
+/** A store that outlives its processes. */
+class World {
+  readonly clock = new ManualClock(1_000);
+  readonly record = new Record();
+  readonly store: MemoryStore;
+
+  constructor(forgets = true) {
+    this.store = new MemoryStore({ forgets });
+  }
+
+  /** One life of a process. */
+  async live(options: Options, act: (entities: Entities) => Promise<unknown>): Promise<void> {
+    await using system = new ActorSystem({ clock: this.clock, onUnobservedFailure: () => {} });
+    await using entities = await Entities.open(system, { store: this.store });
+    this.record.host(entities, options);
+    await this.clock.settle();
+    await act(entities);
+    await this.clock.settle();
+  }
+}
+
+const same = (count: number, task: Task): { [key: string]: Task } =>
+  Object.fromEntries(Array.from({ length: count }, (_, n) => [`t${n}`, task]));
+
+test("a queue runs no more than its limit, in the order of the starts", () =>
+  story({ queue: { limit: 2 } }, same(5, { ms: MINUTE }), ({ most, order }) => {
+    assertEquals([most, order], [2, "t0 t1 t2 t3 t4"]);
+  }));
+
+test("groups take turns, and a lower priority goes first", () => {
+  const [a, b] = [{ group: "a", ms: MINUTE }, { group: "b", ms: MINUTE }];
+  const tasks = { a1: a, a2: a, a3: a, late: { ...b, priority: 0.5 }, b1: b, b2: b, urgent: { ...a, priority: -1 } };
+  return story(byTask({ limit: 1 }), tasks, ({ order }) => assertEquals(order, "a1 urgent b1 a2 b2 a3 late"));
+});
+
+test("a groupLimit of 1 is a mutex that holds up no other group", () => {
+  const [a, b] = [{ group: "a", ms: MINUTE }, { group: "b", ms: 10 * MINUTE }];
+  return story(byTask({ groupLimit: 1 }), { a1: a, a2: a, a3: a, b1: b }, ({ order, mostInGroup }) => {
+    assertEquals([order, mostInGroup], ["a1 b1 a2 a3", 1]);
+  });
+});
+
+test("a workflow whose group is busy is skipped, with the reason", () => {
+  const tasks = { a1: { group: "a", ms: MINUTE }, a2: { group: "a", ms: 1 }, b1: { group: "b", ms: 1 } };
+  return story(byTask({ groupLimit: 1, busy: "skip" }), tasks, ({ order }, outcomes) => {
+    assertEquals([order, outcomes], ["a1 b1", ["a1", "The workflow was skipped, because its group is busy", "b1"]]);
+  });
+});
+
+test("a workflow replaces the one of its group, and begins when that is undone", () =>
+  story(byTask({ groupLimit: 1, busy: "replace" }), { a: {}, b: {}, c: { ms: 1 } }, ({ most, working }, outcomes) => {
+    assertEquals(outcomes, ['The workflow was replaced by "b"', 'The workflow was replaced by "c"', "c"]);
+    assertEquals([most, working.size], [1, 0]);
+  }));
+
+test("a waiting workflow takes messages, and can be cancelled or terminated without ever running", () =>
+  story({ queue: { limit: 1 } }, { a: { ms: MINUTE }, b: {}, c: {}, d: {} }, ({ order }, outcomes) => {
+    assertEquals([order, outcomes], ["a d", ["a", "No", "Never", "d"]]);
+  }, async (entities) => {
+    await entities.at(Tasks, "b").cancel("No");
+    await entities.at(Tasks, "c").terminate("Never");
+    await entities.at(Tasks, "d").send({ type: "go" });
+  }));
+
+test("a timeout cancels a workflow, and counts from its admission", () =>
+  story({ queue: { limit: 1 }, timeout: 2 * MINUTE }, { a: {}, b: { ms: MINUTE } }, ({ most }, outcomes) => {
+    assertEquals([most, outcomes], [1, ["The workflow has timed out after 120000 ms", "b"]]);
+  }));
+
+test("parents that fill the queue lend their slots to one descendant at a time", () => {
+  const leaf = { ms: MINUTE };
+  const tree = { ms: 1, children: [leaf, { ms: 1, children: [leaf] }] };
+  return story({ queue: { limit: 1 } }, { a: tree, b: leaf }, ({ most, order }) => {
+    assertEquals([most, order], [1, "a.0 a.1.0 a.1 a b"]);
+  });
+});
+
+test("a borrower respects the mutex of its own group, and passes that of an ancestor", () => {
+  const child = { group: "y", ms: 1, children: [{ group: "x", ms: 1 }] };
+  const tasks = { y: { group: "y", ms: MINUTE }, x: { group: "x", ms: 1, children: [child] } };
+  const options = byTask({ limit: 2, groupLimit: 1, busy: "wait" });
+  return story(options, tasks, ({ order, mostInGroup }) => assertEquals([order, mostInGroup], ["y x.0.0 x.0 x", 1]));
+});
+
+test("a child does not replace its parent, and is not skipped because of it", async () => {
+  for (const busy of ["skip", "replace"] as const) {
+    const tasks = { a: { ms: 1, children: [{ ms: 1 }, { ms: 1 }] } };
+    await story(byTask({ groupLimit: 1, busy }), tasks, ({ order }) => assertEquals(order, "a.0 a.1 a"));
+  }
+});
+
+test("a parent lends its slot to a workflow that waited before it was called", () => {
+  const tasks = { first: { ms: MINUTE }, a: { ms: 1, children: [{ ms: 1 }] }, "a.0": { ms: 1 } };
+  return story({ queue: { limit: 1 } }, tasks, ({ order }) => assertEquals(order, "first a.0 a"));
+});
+
+test("a slot is lent through a workflow of another kind, and is kept through again()", async () => {
+  const [Loops, Relays] = [workflow<number>("loop"), workflow<null>("relay")];
+  let seen = new Set<string>();
+  await killEverywhere({
+    before: () => seen = new Set(),
+    run: async (entities) => {
+      entities.host(Relays, (_, { call }) => call(Loops, "inner", 0));
+      entities.host(Loops, async (left, { key, step, call, again }) => {
+        if (left === 1) await call(Relays, "r", null);
+        await step("note", () => void seen.add(`${key} ${left}`));
+        if (left > 0) await again(left - 1);
+      }, { queue: { limit: 1 } });
+      await entities.at(Loops, "a").start(2);
+      await entities.at(Loops, "b").start(0);
+      await entities.at(Loops, "b").result();
+    },
+    after: () => assertEquals([...seen], ["a 2", "inner 0", "a 1", "a 0", "b 0"]),
+  }, { maxPoints });
+});
+
+test("a rate admits a burst, and no more than its count within any period, also after a week of downtime", async () => {
+  const world = new World();
+  const { clock, record: { begun } } = world;
+  const options = { queue: { rate: { count: 2, per: MINUTE } } };
+  await world.live(options, async (entities) => {
+    await startAll(entities, { a: {} });
+    await clock.advance(MINUTE / 2);
+    await startAll(entities, same(7, {}));
+    const counts = [];
+    for (const ms of [MINUTE / 2 - 1, 1, MINUTE / 2]) {
+      await clock.advance(ms);
+      counts.push(begun.size);
+    }
+    assertEquals(counts, [2, 3, 4]);
+  });
+  await clock.advance(WEEK);
+  await world.live(options, () => clock.advance(MINUTE - 1));
+  assertEquals(begun.size, 6);
+  await story(options, same(3, { ms: 1 }), ({ most }) => assertEquals(most, 2));
+});
+
+test("the status of a workflow and of its queue say who waits, and for how long", async () => {
+  const world = new World();
+  await world.live(byTask({ limit: 1 }), async (entities) => {
+    await startAll(entities, { a: { group: "x" }, b: { group: "y" } });
+    await world.clock.advance(MINUTE);
+    assertEquals(await entities.at(Tasks, "b").status(), { kind: "running", done: 0, waits: "queue", since: 1_000 });
+    assertEquals(await entities.at(Tasks, "b").start({}), false);
+    assertEquals(await entities.queue(Tasks), {
+      ...{ limit: 1, groupLimit: Infinity, running: 1, waiting: 1, oldestMs: MINUTE, runningKeys: ["a"] },
+      groups: [{ name: "x", running: 1, waiting: 0 }, { name: "y", running: 0, waiting: 1 }],
+    });
+    await assertRejects(() => entities.queue(Pauses), TypeError, "not hosted with the option queue");
+  });
+});
+
+test("a paused workflow keeps its place and then its slot, and a fork waits like any other", async () => {
+  const world = new World();
+  await world.live({ queue: { limit: 1 } }, async (entities) => {
+    await startAll(entities, { a: { ms: MINUTE }, b: { ms: 1 } });
+    await entities.at(Tasks, "b").pause();
+    await world.clock.advance(2 * MINUTE);
+    await entities.at(Tasks, "a").fork("again", { from: "begin" });
+    await world.clock.advance(2 * MINUTE);
+    assertEquals([world.record.order, (await entities.queue(Tasks)).runningKeys], ["a", ["b"]]);
+    await entities.at(Tasks, "b").resume();
+    await world.clock.advance(2 * MINUTE);
+    assertEquals([world.record.order, await outcomesOf(entities, ["again"])], ["a b again", ["again"]]);
+  });
+});
+
+test("a function that fails or returns nonsense holds its workflow, until a deployment mends it", async () => {
+  const faults = [
+    [{ group: () => JSON.parse("{") }, "the group function of its queue has failed: "],
+    [{ group: () => undefined }, "must return a string or a finite number, but has returned undefined"],
+    [{ group: () => Promise.reject(new Error("No")) }, "but has returned a promise"],
+    [{ priority: () => NaN }, "priority function of its queue must return a finite number, but has returned NaN"],
+  ] as const;
+  for (const [n, [queue, text]] of faults.entries()) {
+    const world = new World();
+    await world.live({ queue: { limit: 1, ...queue as object } }, async (entities) => {
+      await startAll(entities, { a: {}, b: {}, c: {} });
+      await world.clock.settle();
+      const { kind, error } = await entities.at(Tasks, "a").status();
+      assertEquals(kind, "held");
+      assertStringIncludes(error!, text);
+      await entities.at(Tasks, "c").cancel("No");
+      assertEquals(await outcomesOf(entities, ["c"]), ["No"]);
+    });
+    await world.live(n % 2 === 0 ? { queue: { limit: 1 } } : {}, async () => {});
+    assertEquals(world.record.begun.size, n % 2 === 0 ? 1 : 2);
+  }
+});
+
+test("wrong options are refused when the kind is hosted", async () => {
+  await new World().live({}, (entities) => {
+    const refuses = (options: object, text: string) =>
+      assertThrows(() => entities.host(Pauses, async () => {}, options), Error, text);
+    refuses({ queue: 10 }, "queue must be an object");
+    refuses({ queue: { concurrency: 1 } }, 'no option "concurrency"');
+    refuses({ queue: { limit: 0 } }, 'Cannot use 0 as queue.limit of "pause"');
+    refuses({ queue: { groupLimit: "1" } }, "not a string");
+    refuses({ queue: { rate: { count: 1 } } }, "queue.rate.per");
+    refuses({ queue: { group: "tenant" } }, "must be a function");
+    refuses({ queue: { busy: "skip" } }, "needs a groupLimit");
+    refuses({ queue: { limit: 1, busy: "drop" } }, 'but is "drop"');
+    refuses({ timeout: NaN }, 'the timeout of "pause"');
+    return Promise.resolve();
+  });
+});
+
+test("new limits apply at once to the workflows that wait, and stop none that run", async () => {
+  const world = new World(false);
+  const { working } = world.record;
+  await world.live({}, (entities) => startAll(entities, { before: {} }));
+  await world.live(byTask({ limit: 1 }), (entities) => startAll(entities, same(30, {})));
+  assertEquals(working.size, 2);
+  await world.live(byTask({ limit: 20, groupLimit: 3 }), async () => {});
+  assertEquals(working.size, 4);
+  await world.live(byTask({ limit: 20 }), async () => {});
+  assertEquals(working.size, 21);
+  await world.live(byTask({ groupLimit: 19 }), (entities) => entities.at(Tasks, "t0").send({ type: "go" }));
+  assertEquals(working.size, 20);
+  // Without the option new ones pass, and those that wait follow under the last limits.
+  await world.live({}, async (entities) => {
+    await startAll(entities, { after: {} });
+    await entities.at(Tasks, "t1").send({ type: "go" });
+  });
+  assertEquals([working.size, working.has("after"), working.has("t20")], [21, true, true]);
+  await world.live({ queue: {} }, async () => {});
+  assertEquals(working.size, 30);
+});
+
+test("keys and groups of any length and script stay apart", async () => {
+  const world = new World();
+  await world.live(byTask({ groupLimit: 1 }), async (entities) => {
+    const long = "😀".repeat(499);
+    const tasks = [1, 2, 3, 4].map((n) => [`${n}${long}`, { group: `${n % 2}\0${long}\0`, ms: MINUTE }] as const);
+    await startAll(entities, Object.fromEntries(tasks));
+    await world.clock.advance(3 * MINUTE);
+    assertEquals([world.record.begun.size, world.record.most], [4, 2]);
+  });
+});
+
+test("random trees with cancels and terminations all end within the limits, and leave no slot taken", async () => {
+  for (let seed = 1; seed <= (maxPoints === Infinity ? 400 : 8); seed++) {
+    const random = new SeededRandom(seed);
+    const below = (n: number) => Math.floor(random.next() * n);
+    const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
+    // Locks that are taken in different orders could block each other, so a new group is always a later one.
+    const tree = (depth: number, held: readonly number[]): Task => {
+      const group = below(2) === 0 && held.length > 0 ? held[0]! : Math.max(0, ...held) + below(2);
+      const children = Array.from({ length: below(depth + 1) }, () => tree(depth - 1, [...held, group]));
+      return { group: `${group}`, priority: below(3), ms: below(50), children };
+    };
+    const tasks = Object.fromEntries(Array.from({ length: 6 }, (_, n) => [`t${n}`, tree(3, [])]));
+    const world = new World(seed % 8 === 0);
+    const rate = below(3) === 0 ? { count: 2, per: 10 } : undefined;
+    const busy = (["wait", "wait", "skip", "replace"] as const)[below(4)];
+    await world.live(byTask({ ...limits, rate, busy }), async (entities) => {
+      await startAll(entities, tasks);
+      await world.clock.advance(below(100));
+      await entities.at(Tasks, `t${below(6)}`).cancel();
+      const { most, mostInGroup } = world.record;
+      if (seed % 2 === 0) await entities.at(Tasks, `t${below(6)}`).terminate();
+      await world.clock.advance(MINUTE);
+      // What was terminated stays in the record.
+      const seen = seed % 2 === 0 ? { most, mostInGroup } : world.record;
+      assert(seen.most <= limits.limit && seen.mostInGroup <= limits.groupLimit, `seed ${seed}`);
+      const { running, waiting, groups } = await entities.queue(Tasks);
+      assertEquals({ running, waiting, groups }, { running: 0, waiting: 0, groups: [] }, `seed ${seed}`);
+    });
+  }
+});
+
+test("the limit holds for a cluster whose nodes are killed, and a node without the option finishes the queue", async () => {
+  await using nodes = new Nodes(new MemoryStore({ forgets: false }));
+  const record = new Record();
+  const start = (id: string, options: Options) => nodes.start(id, (entities) => record.host(entities, options));
+  const client = await nodes.start("client", () => {});
+  for (const id of ["a", "b"]) await start(id, { queue: { limit: 2 } });
+  const tasks = same(12, { ms: 2_000 });
+  await nodes.run(startAll(client, tasks));
+  await nodes.clock.advance(1_000);
+  assertEquals((await nodes.run(client.queue(Tasks))).waiting, 10);
+  await start("c", {});
+  for (const id of ["a", "b"]) {
+    nodes.stop(id);
+    nodes.network.kill(id);
+    await nodes.clock.advance(2_500);
+  }
+  await nodes.clock.advance(30_000);
+  assertEquals(await nodes.run(outcomesOf(client, Object.keys(tasks))), Object.keys(tasks));
+  assertEquals(record.most, 2);
+});
+
+test("of nodes whose limits differ, the one that the queue has heard last counts", async () => {
+  await using nodes = new Nodes(new MemoryStore({ forgets: false }));
+  const record = new Record();
+  const one = await nodes.start("one", (entities) => record.host(entities, { queue: { limit: 1 } }));
+  const three = await nodes.start("three", (entities) => record.host(entities, { queue: { limit: 3 } }));
+  await nodes.run(startAll(one, same(12, { ms: 1_000 })));
+  await nodes.clock.advance(2_500);
+  await nodes.run(three.close());
+  await nodes.clock.advance(20_000);
+  assertEquals([record.begun.size, record.most <= 3, (await nodes.run(one.queue(Tasks))).limit], [12, true, 1]);
+});
