@@ -331,7 +331,9 @@ export const SKIPS_PER_TURN_MAX = 1_000;
 /** Parsed cron texts, and time zones, that a process keeps. Parsing one takes as long as a tick. */
 export const CALENDARS_KEPT_MAX = 1_000;
 
-/** Workflows that a queue admits in one turn. Each row that it must load runs the turn again, so more would cost more. */
+/**
+ * Workflows that a queue admits in one turn. Each row that it must load runs the turn again, so more would cost more.
+ */
 export const ADMISSIONS_PER_TURN_MAX = 8;
 
 /** Characters of a key or a group that go into the keys of a queue's rows. Longer ones are told apart by a checksum. */

@@ -123,7 +123,9 @@ class Queue extends DurableActor<QueueMessage, State> {
   /** Admits as many as the limits allow, and sees to it that the rest follow. */
   #admitWaiting(ctx: TurnContext): void {
     let isBehind = this.#roster.sweep();
-    for (let count = 0, member; (member = this.#roster.next()) !== undefined; count++) {
+    for (let count = 0;; count++) {
+      const member = this.#roster.next();
+      if (member === undefined) break;
       const allowedAt = this.#allowedAt();
       if (allowedAt > ctx.now) {
         if (allowedAt !== this.state.wakeAt) ctx.runLater(allowedAt - ctx.now, { type: "wake" });

@@ -67,7 +67,9 @@ export interface Tally {
   holding: number;
   /** The last number that a member or a turn was given. */
   serial: number;
-  /** After a change of `groupLimit`: the last group that was looked at, and whether the earlier ones need that again. */
+  /**
+   * After a change of `groupLimit`: the last group that was looked at, and whether the earlier ones need that again.
+   */
   sweep?: { after?: string | undefined; isStale?: boolean | undefined } | undefined;
 }
 
