@@ -229,6 +229,8 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.failures": "{failure}",
     "cinema.durable.pending_turns": "{turn}",
     "cinema.durable.actor.count": "{actor}",
+    "cinema.queue.oldest_age": "s",
+    "cinema.queue.waiting": "{workflow}",
     "cinema.workflow.held": "{workflow}",
     "cinema.workflow.unfinished": "{workflow}",
     "cinema.actor.count": "{actor}",
@@ -311,7 +313,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 8);
+  assertEquals(otel.callbacks, 10);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);
