@@ -43,8 +43,8 @@ export class PrometheusText {
 
   /** The text as it is now. */
   async make(): Promise<string> {
-    const queues = await this.#queues();
-    return [...this.#actors(), ...this.#cluster(), ...this.#durable(), ...queues].join("");
+    const [queues, schedules] = await Promise.all([this.#queues(), this.#schedules()]);
+    return [...this.#actors(), ...this.#cluster(), ...this.#durable(), ...queues, ...schedules].join("");
   }
 
   async #queues(): Promise<string[]> {
@@ -56,6 +56,17 @@ export class PrometheusText {
       metric("queue_waiting_workflows", "Workflows that wait in a queue.", each(({ waiting }) => waiting)),
       metric("queue_oldest_age_seconds", "How long the oldest workflow in a queue has waited.", ages),
     ];
+  }
+
+  async #schedules(): Promise<string[]> {
+    const schedules = (await Promise.all(this.#options.stores.views.map((view) => view.schedules()))).flat();
+    return (["last", "next"] as const).map((which) => {
+      const series = new Map<string, number>();
+      for (const { kind, name, [which]: ms } of schedules) {
+        if (ms !== undefined) series.set(`{kind=${quoted(kind)},schedule=${quoted(name)}}`, ms / 1_000);
+      }
+      return metric(`schedule_${which}_run_timestamp_seconds`, `The instant of the ${which} run.`, [...series]);
+    });
   }
 
   *#actors(): Iterable<string> {
@@ -125,8 +136,12 @@ function by(
 ): Series[] {
   const series = new Map<string, number>();
   for (const [name, value] of values) {
-    const labels = `{${label}="${name.replaceAll(/[\\"]/g, "\\$&").replaceAll("\n", "\\n")}"}`;
+    const labels = `{${label}=${quoted(name)}}`;
     series.set(labels, combine(series.get(labels) ?? 0, value));
   }
   return [...series];
+}
+
+function quoted(value: string): string {
+  return `"${value.replaceAll(/[\\"]/g, "\\$&").replaceAll("\n", "\\n")}"`;
 }

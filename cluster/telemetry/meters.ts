@@ -175,6 +175,19 @@ export class Meters implements Disposable {
     const description = "How long the oldest workflow in a queue has waited";
     const oldest = meter.createObservableGauge("cinema.queue.oldest_age", { unit: "s", description });
     this.#watch(oldest, byQueue(({ oldestMs }) => oldestMs / 1_000));
+    for (const which of ["last", "next"] as const) this.#observeSchedules(meter, which);
+  }
+
+  #observeSchedules(meter: Meter, which: "last" | "next"): void {
+    const description = `The instant of the ${which} run of a schedule, since 1970`;
+    const gauge = meter.createObservableGauge(`cinema.schedule.${which}_run`, { unit: "s", description });
+    this.#watch(gauge, async (result) => {
+      const schedules = (await Promise.all([...this.#stores].map((store) => store.schedules()))).flat();
+      for (const { kind, name, [which]: ms } of schedules) {
+        const attributes = { "cinema.workflow.name": nameText(kind), "cinema.schedule.name": nameText(name) };
+        if (ms !== undefined) this.#guard.attempt(() => result.observe(ms / 1_000, attributes));
+      }
+    });
   }
 
   /** Returns a factory for up-down counters. Unlike gauges, their series may be summed by a backend. */

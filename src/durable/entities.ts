@@ -186,6 +186,7 @@ export class Entities implements AsyncDisposable {
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
       entities: this,
+      clock: system.clock,
       report: this.#emit,
       home: () => this.#home,
       recoveries: () => this.#recoveries.size,

@@ -3,6 +3,8 @@
  * @module
  */
 
+import type { Clock } from "../clock.ts";
+import type { ScheduleTimes } from "../internal/instrument.ts";
 import type { ActorSystem } from "../system.ts";
 import type { Entities } from "./entities.ts";
 import type { DurableEvent } from "./events.ts";
@@ -11,6 +13,7 @@ import type { KeyedKind } from "./host/keyed_actors.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { Hosting, Shard } from "./host/shard.ts";
 import { localQueues, type QueueView } from "./queue/client.ts";
+import { scheduleTimes } from "./schedule/metrics.ts";
 import { Journal } from "./workflow/journal.ts";
 import type { WorkflowStatus } from "./workflow/kind.ts";
 
@@ -77,6 +80,8 @@ export interface DurableView {
   readonly projections: readonly ProjectionView[];
   /** The queues that run on this node. Each runs on one, so the figures of all nodes can be added up. */
   queues(): Promise<readonly QueueView[]>;
+  /** A limited number of the schedules of each kind that this process hosts. */
+  schedules(): Promise<readonly ScheduleTimes[]>;
   /**
    * How many workflows of this process's shards are under way, and some of them: first those that are held, then those
    * whose step fails. Waiting ones that only the store knows are read in the background, for a later call.
@@ -135,6 +140,7 @@ export function durableStoresOf(system: ActorSystem): DurableStores {
 
 /** The data sources of a view. */
 export interface EntitiesParts extends Pick<DurableView, "entities" | "report"> {
+  readonly clock: Clock;
   /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
   /** How many actors are being read from the store, or wait for that. */
@@ -218,6 +224,11 @@ export class EntitiesView implements DurableView {
 
   queues(): Promise<readonly QueueView[]> {
     return localQueues(this.#parts.home());
+  }
+
+  schedules(): Promise<readonly ScheduleTimes[]> {
+    const kinds = [...this.#parts.hosted.values()].filter((hosting) => "codes" in hosting).map(({ name }) => name);
+    return scheduleTimes(this.entities, kinds, this.#parts.clock);
   }
 
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number } {

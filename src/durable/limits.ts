@@ -328,6 +328,9 @@ export const SCHEDULE_LATE_MS = 60_000;
 /** Missed instants that a schedule skips in one turn. Finding them takes about 20 ms. */
 export const SKIPS_PER_TURN_MAX = 1_000;
 
+/** Schedules of a kind that have series in the metrics. Each is loaded whenever those are collected. */
+export const SCHEDULES_MEASURED_MAX = 20;
+
 /** Parsed cron texts, and time zones, that a process keeps. Parsing one takes as long as a tick. */
 export const CALENDARS_KEPT_MAX = 1_000;
 
@@ -345,8 +348,8 @@ export const QUEUE_LOOK_AHEAD = 100;
 /** Groups to which a queue applies a new `groupLimit` in one turn. */
 export const QUEUE_SWEEP_ROWS = 500;
 
-/** Ms for which metrics wait for the figures of queues: well within the timeout of a scrape. */
-export const QUEUE_METRICS_MS = 2_000;
+/** Ms for which metrics wait for queues and schedules: well within the timeout of a scrape. */
+export const METRICS_WAIT_MS = 2_000;
 
 /** Keys and groups in the status of a queue: about as many as a person reads. */
 export const QUEUE_SHOWN_MAX = 20;

@@ -107,6 +107,17 @@ export interface DurableCounts {
   >;
   /** The queues that run on this node. */
   queues(): Promise<readonly { readonly kind: string; readonly waiting: number; readonly oldestMs: number }[]>;
+  /** A limited number of the schedules of each kind that this process hosts. */
+  schedules(): Promise<readonly ScheduleTimes[]>;
+}
+
+/** The instants of the last and the next run of a schedule, in ms since 1970. */
+export interface ScheduleTimes {
+  /** The kind of its workflows. */
+  readonly kind: string;
+  readonly name: string;
+  readonly last: number | undefined;
+  readonly next: number | undefined;
 }
 
 /** One attempt to run or undo a workflow step. */

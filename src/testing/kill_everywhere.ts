@@ -6,8 +6,10 @@
 import { Entities } from "../durable/entities.ts";
 import { durableStoresOf, type WorkflowView } from "../durable/inspection.ts";
 import type { Kind } from "../durable/kind.ts";
+import { SCHEDULES } from "../durable/schedule/scheduler.ts";
 import { MemoryStore } from "../durable/store/memory/store.ts";
 import type { Store } from "../durable/store/store.ts";
+import { keyOf, kindOf } from "../durable/store/turn.ts";
 import type { WorkflowRef } from "../durable/workflow/kind.ts";
 import { isRejection } from "../errors.ts";
 import { checkNumber } from "../internal/check_number.ts";
@@ -63,6 +65,9 @@ const LATE_TIMERS_MAX = { running: 100_000, done: 100 } as const;
  * longer stories get it only in the run without a kill.
  */
 const FORGETTING_POINTS_MAX = 100;
+
+/** Commits of schedules after `run` is done, from which one is taken to be endless: those of a hundred runs. */
+const LATE_SCHEDULE_TURNS_MAX = 200;
 
 /** Attempts after which a step is assumed never to succeed: almost a day of retries. */
 const TRIES_MAX = 1_000;
@@ -129,16 +134,19 @@ function spread(first: number, last: number, count: number): number[] {
   return Array.from({ length }, (_, n) => first + Math.round(n * (last - first) / Math.max(1, length - 1)));
 }
 
-/** How `Story.run` has ended in one process. It has neither field while it runs. */
+/** How `Story.run` has ended in one process. It has no field while it runs. */
 interface Outcome {
   isDone?: true;
   failure?: { readonly cause: unknown };
+  /** A schedule that has gone on for long after that. */
+  endless?: string;
 }
 
 /** Runs a story with kills at the given points; returns how many kill points it passed. */
 async function play(story: Story, killAt: readonly number[], forgets: boolean): Promise<number> {
   story.before?.();
-  const store = keepingAnswers(new MemoryStore({ forgets }));
+  let outcome: Outcome = {};
+  const store = countingTicks(keepingAnswers(new MemoryStore({ forgets })), () => outcome);
   const clock = new ManualClock();
   const kills: string[] = [];
   const where = (): string => kills.length === 0 ? "without a kill" : `after a kill ${kills.join(" and another ")}`;
@@ -157,12 +165,15 @@ async function play(story: Story, killAt: readonly number[], forgets: boolean): 
     const system = new ActorSystem({ clock: process, onUnobservedFailure });
     const entities = await Entities.open(system, { store: process.store });
     acceptRepeatedSends(entities, sent);
-    const outcome: Outcome = {};
-    story.run(entities).then(() => outcome.isDone = true, (cause) => outcome.failure = { cause });
+    const own: Outcome = outcome = {};
+    story.run(entities).then(() => own.isDone = true, (cause) => own.failure = { cause });
     await runToTheEnd({ clock, process, system }, outcome).catch((cause) => {
       throw new Error(`The story does not end ${where()}${openIn(system)}`, { cause });
     });
     if (process.isDead) continue;
+    if (outcome.endless !== undefined) {
+      throw new Error(`The story does not end: the schedule ${outcome.endless} goes on. Delete or pause it in run()`);
+    }
     if (outcome.failure !== undefined) throw new Error(`The story's run() failed ${where()}`, outcome.failure);
     if (!outcome.isDone) {
       // The first look begins to read the waiting workflows that only the store knows.
@@ -178,6 +189,18 @@ async function play(story: Story, killAt: readonly number[], forgets: boolean): 
     }
     return points;
   }
+}
+
+/** Finds a schedule that goes on after `run`. Each of its runs would add kill points, for all of `STORY_MS`. */
+function countingTicks(store: Store, outcome: () => Outcome): Store {
+  let turns = 0;
+  return interceptedStore(store, {
+    commit: (commit, { actors }) => {
+      const stream = outcome().isDone && actors.keys().find((stream) => kindOf(stream) === SCHEDULES.name);
+      if (stream !== undefined && ++turns > LATE_SCHEDULE_TURNS_MAX) outcome().endless = keyOf(stream);
+      return commit();
+    },
+  });
 }
 
 /** Lets no idempotency key expire, because a kill makes the story repeat its messages however long ago it sent them. */
@@ -228,7 +251,7 @@ async function runToTheEnd(
 ): Promise<void> {
   await clock.settle();
   let late = 0;
-  for (let fired = 1; process.nextTimerAt < Infinity && outcome.failure === undefined; fired++) {
+  for (let fired = 1; process.nextTimerAt < Infinity && !outcome.failure && !outcome.endless; fired++) {
     const dueAt = process.nextTimerAt;
     if (dueAt > STORY_MS && ++late > (outcome.isDone ? LATE_TIMERS_MAX.done : LATE_TIMERS_MAX.running)) return;
     if (fired % TRIES_MAX === 0 && openOnes(system).some(({ tries = 0 }) => tries > TRIES_MAX)) return;

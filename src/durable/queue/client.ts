@@ -8,7 +8,7 @@ import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { EntitiesHome } from "../host/home.ts";
-import { PAGE_ROWS, QUEUE_METRICS_MS } from "../limits.ts";
+import { METRICS_WAIT_MS, PAGE_ROWS } from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
 import { QUEUE_KIND, type QueueMessage, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
@@ -48,7 +48,7 @@ export async function localQueues(home: EntitiesHome): Promise<readonly QueueVie
   };
   const reading = home.keys(QUEUE_KIND, { prefix: "", after: undefined, limit: PAGE_ROWS })
     .then((kinds) => Promise.allSettled(kinds.map(read)), ignore("A store reports its own trouble"));
-  await waitAtMost(shards[0]!.clock, QUEUE_METRICS_MS, reading);
+  await waitAtMost(shards[0]!.clock, METRICS_WAIT_MS, reading);
   return [...found];
 }
 

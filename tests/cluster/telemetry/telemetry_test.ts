@@ -231,6 +231,8 @@ Deno.test("metrics have units, and at most a hundred classes of their own", asyn
     "cinema.durable.actor.count": "{actor}",
     "cinema.queue.oldest_age": "s",
     "cinema.queue.waiting": "{workflow}",
+    "cinema.schedule.last_run": "s",
+    "cinema.schedule.next_run": "s",
     "cinema.workflow.held": "{workflow}",
     "cinema.workflow.unfinished": "{workflow}",
     "cinema.actor.count": "{actor}",
@@ -313,7 +315,7 @@ Deno.test("startTelemetry() holds for what is created while it is on, and cannot
   await using before = new ActorSystem();
   const telemetry = startTelemetry();
   assertThrows(() => startTelemetry(), CinemaError, "already running");
-  assertEquals(otel.callbacks, 10);
+  assertEquals(otel.callbacks, 12);
   telemetry.stop();
   telemetry.stop();
   assertEquals(otel.callbacks, 0);

@@ -1,11 +1,13 @@
 // Schedules as users write them: through kills, downtime and changes of clocks.
 
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { observer } from "../../../../cluster/observer/mod.ts";
 import { killEverywhere } from "../../../../cluster/testing/mod.ts";
-import { Rejection, type UnobservedFailure } from "../../../../mod.ts";
-import { type Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";
+import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
+import { Entities, type ScheduleRules, workflow } from "../../../../src/durable/mod.ts";
 import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
+import { Nodes } from "../sharding/nodes.ts";
 import { at, type Code, Counters, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
@@ -162,6 +164,37 @@ test("a held run keeps its schedule busy, each skip is an event, and a fork keep
   });
 });
 
+test("on a cluster each instant runs once: set by all nodes, through a death, and after all have closed", async () => {
+  await using nodes = new Nodes();
+  const runs = new Map<string, string>();
+  const host = (entities: Entities) =>
+    entities.host(Jobs, (_, { step, key }) => step("work", ({ idempotencyKey }) => void runs.set(idempotencyKey, key)));
+  const names = ["a", "b", "c", "d"];
+  const first = [await nodes.start("a", host), await nodes.start("b", host)];
+  const options = { cron: "*/10 * * * * *", missed: "all", busy: "wait" } as const;
+  await nodes.run(Promise.all(first.flatMap((node) => names.map((name) => node.schedule(Jobs, name).set(options)))));
+  await nodes.clock.advance(18_000);
+  nodes.network.kill("b");
+  nodes.stop("b");
+  await nodes.clock.advance(15_000);
+  await nodes.run(first[0]!.close());
+  await nodes.clock.advance(20_000);
+  await nodes.start("c", host);
+  await nodes.clock.advance(75_000 - nodes.clock.now());
+  const keys = names.flatMap((name) =>
+    [1, 2, 3, 4, 5, 6, 7].map((n) => `${name}@${new Date(n * 10_000).toISOString()}`)
+  );
+  assertEquals([...runs.values()].sort(), keys);
+});
+
+test("a story that leaves a schedule running is told to end it", async () => {
+  const run = async (entities: Entities) => {
+    entities.host(Jobs, () => Promise.resolve());
+    await scheduleOf(entities).set({ cron: "* * * * *" });
+  };
+  await assertRejects(() => killEverywhere({ run, after: () => {} }), Error, "the schedule job/s goes on");
+});
+
 test("wrong options are refused, and change nothing", async () => {
   await live(() => Promise.resolve(), async (_, clock, entities) => {
     const schedule = scheduleOf(entities);
@@ -234,4 +267,20 @@ test("the next instant is the same from wherever it is asked for", async () => {
     }
   }
   await Promise.resolve();
+});
+
+test("after a restart, the metrics have the last and next run of the first 20 schedules", async () => {
+  const world = newWorld();
+  await live(() => Promise.resolve(), async (_, clock, entities) => {
+    for (let n = 0; n < 25; n++) await entities.schedule(Jobs, `"${n}`).set(hourly);
+    await clock.advance(1.5 * HOUR);
+  }, world);
+  await using system = new ActorSystem({ clock: world.clock });
+  await using entities = await Entities.open(system, world);
+  entities.host(Jobs, () => Promise.resolve());
+  using page = observer(system, { token: "a-token-that-is-long-enough" });
+  const headers = { authorization: "Bearer a-token-that-is-long-enough" };
+  const text = await (await page(new Request("http://localhost/metrics", { headers }))).text();
+  assertStringIncludes(text, 'cinema_schedule_last_run_timestamp_seconds{kind="job",schedule="\\"0"} 3600\n');
+  assertEquals(text.match(/^cinema_schedule_next_run_timestamp_seconds.* 7200$/gm)!.length, 20);
 });

@@ -1,0 +1,32 @@
+/**
+ * The schedules that metrics show. A kind may have one for each user, so they are limited.
+ * @module
+ */
+
+import type { Clock } from "../../clock.ts";
+import { waitAtMost } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import type { ScheduleTimes } from "../../internal/instrument.ts";
+import type { Entities } from "../entities.ts";
+import { METRICS_WAIT_MS, SCHEDULES_MEASURED_MAX } from "../limits.ts";
+import { workflow } from "../workflow/kind.ts";
+
+/** The first schedules by name of each of these kinds of workflow. Those that do not answer soon are left out. */
+export async function scheduleTimes(
+  entities: Entities,
+  kinds: readonly string[],
+  clock: Clock,
+): Promise<readonly ScheduleTimes[]> {
+  if (kinds.length === 0) return [];
+  const found: ScheduleTimes[] = [];
+  const read = async (kind: string): Promise<void> => {
+    const names = await Array.fromAsync(entities.schedules({ name: kind }, { limit: SCHEDULES_MEASURED_MAX }));
+    await Promise.allSettled(names.map(async (name) => {
+      const status = await entities.schedule(workflow<void>(kind), name).status();
+      if (status !== undefined) found.push({ kind, name, last: status.last?.scheduledAt, next: status.next });
+    }));
+  };
+  const reads = kinds.map((kind) => read(kind).catch(ignore("A store reports its own trouble")));
+  await waitAtMost(clock, METRICS_WAIT_MS, Promise.all(reads));
+  return [...found];
+}
