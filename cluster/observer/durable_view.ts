@@ -135,6 +135,10 @@ function troubleOf(
     }
     case "held":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.error.message };
+    case "schedule-skipped": {
+      const error = `${event.count} from ${new Date(event.from).toISOString()}: ${event.reason}`;
+      return { kind, about: idText(`/${event.workflow}/${event.name}`), error };
+    }
     case "shard-lost":
       return { kind, about: idText(`/${event.entity}`), error: `shard ${event.shard}: ${errorText(event.error)}` };
     case "changes-lost":

@@ -245,6 +245,7 @@ export interface DurableTroubleState {
     | "delivery-failed"
     | "scan-failed"
     | "step-failed"
+    | "schedule-skipped"
     | "held"
     | "shard-lost"
     | "store-silent"

@@ -3769,6 +3769,7 @@ function whatText({ kind, about }) {
     "delivery-failed": "delivery failed",
     "scan-failed": "scan failed",
     "step-failed": "step failed",
+    "schedule-skipped": "runs skipped",
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",

@@ -164,6 +164,17 @@ test("a held run keeps its schedule busy, each skip is an event, and a fork keep
   });
 });
 
+test("a run that waits in the queue of its kind keeps its schedule busy", async () => {
+  const [world, log] = [newWorld(), [] as string[]];
+  await live(logging(log, world.clock, 0.75 * HOUR), async (_, clock, entities) => {
+    await scheduleOf(entities).set(hourly);
+    await entities.schedule(Jobs, "t").set({ cron: "50 0,1 * * *" });
+    await clock.advance(3.5 * HOUR);
+    assertEquals(log.filter((run) => /^\d@/.test(run)), ["1@1.58", "3@3.08"]);
+    assertEquals((await scheduleOf(entities).status())!.skipped, 1);
+  }, { ...world, options: { queue: { limit: 1 } } });
+});
+
 test("on a cluster each instant runs once: set by all nodes, through a death, and after all have closed", async () => {
   await using nodes = new Nodes();
   const runs = new Map<string, string>();
