@@ -6,6 +6,7 @@
 
 import type { HostedKind } from "./actor/hosted_kind.ts";
 import type { HomeContext } from "./host/home.ts";
+import { OUTPUTS } from "./output/actor.ts";
 import { QUEUES } from "./queue/queue.ts";
 import { SCHEDULES } from "./schedule/scheduler.ts";
 
@@ -18,7 +19,7 @@ export interface BuiltIn {
 }
 
 /** All of them, so that a process can take over what another has stored. */
-const BUILT_INS: readonly BuiltIn[] = [QUEUES, SCHEDULES];
+const BUILT_INS: readonly BuiltIn[] = [OUTPUTS, QUEUES, SCHEDULES];
 
 /** Hosts built-in kinds: when the program uses their feature, and when the store turns out to have their data. */
 export class BuiltIns {

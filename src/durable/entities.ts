@@ -30,6 +30,7 @@ import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { checkKey, type Entity, isWorkflow, type Kind } from "./kind.ts";
 import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
+import { OUTPUTS } from "./output/actor.ts";
 import { troublesOf } from "./repair/deliveries.ts";
 import { inspect } from "./repair/inspect.ts";
 import type { Inspector, Trouble } from "./repair/inspector.ts";
@@ -180,9 +181,11 @@ export class Entities implements AsyncDisposable {
   private constructor(system: ActorSystem, isClustered: boolean) {
     this.#isClustered = isClustered;
     this.#clock = system.clock;
-    this.#workflows = new WorkflowClient(() => this.#home, system.clock, isClustered, this.#emit);
     const parts = { home: () => this.#home, hosted: this.#hosted, emit: this.#emit };
     this.#feeds = new Feeds({ entities: this, system, isClustered, ...parts });
+    const needOutputs = (kind: string) => void (this.#hosted.has(kind) && this.#builtIns.need(OUTPUTS));
+    const outputs = { feeds: this.#feeds, clock: system.clock, home: parts.home, needOutputs };
+    this.#workflows = new WorkflowClient(outputs, isClustered, this.#emit);
     this.#stores = durableStoresOf(system);
     this.#view = new EntitiesView({
       entities: this,

@@ -459,6 +459,18 @@ export const PRESENCE_GAP_MS = 100;
 /** Ms that nodes have to tell a new owner who is present, before the others count as gone. */
 export const PRESENCE_GRACE_MS = 1_000;
 
+/** Ms whose chunks of a step's output share one event: too short for a person to notice. */
+export const OUTPUT_FLUSH_MS = 50;
+
+/** Characters of output that may wait for the store. Beyond it the step's writes wait. */
+export const OUTPUT_BUFFER_LENGTH = 131_072;
+
+/** How often output is sent before its step fails. It outlasts the takeover from a node that has gone silent. */
+export const OUTPUT_TRIES_MAX = 20;
+
+/** Ms for which the output of a workflow is kept after its end: a day, for pages that reconnect. */
+export const OUTPUT_KEPT_MS = 86_400_000;
+
 /** Shards per in-memory kind. They cost nothing until they are used. */
 export const SHARDS_IN_MEMORY = 256;
 

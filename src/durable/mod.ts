@@ -66,6 +66,7 @@ export {
   type ReservedCheck,
 } from "./kind.ts";
 export type { QueueOptions, QueueStatus } from "./queue/options.ts";
+export type { OutputItem, OutputOptions } from "./output/reader.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./store/memory/store.ts";
 export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
 export type { PostgresScriptOptions, PostgresTablesOptions } from "./store/postgres/setup.ts";

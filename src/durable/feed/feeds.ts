@@ -87,6 +87,7 @@ export class Feeds {
   #id: string | undefined;
   #entries = 0;
   #isClosed = false;
+  #failure: Error | undefined;
 
   constructor(host: FeedsHost) {
     const { system: { clock }, home, emit } = host;
@@ -104,6 +105,16 @@ export class Feeds {
       operate: (stream, operation, options) => home().operate(stream, operation, options),
       failed: (stream, error) => emit({ kind: "follow-failed", entity: kindOf(stream), key: keyOf(stream), error }),
     };
+  }
+
+  /** Whether all subscriptions have ended. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** The error with which they have ended, if any. */
+  get failure(): Error | undefined {
+    return this.#failure;
   }
 
   /**
@@ -233,6 +244,7 @@ export class Feeds {
   #end(error: Error | undefined): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#failure = error;
     this.#stopRenewing();
     const all = [...this.#leases.values()];
     for (const leases of all) leases.close();

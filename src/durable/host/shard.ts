@@ -122,6 +122,7 @@ export class Shard implements EntityHost {
   readonly timers: DueTimers;
   /** The actors that were found to be held, by stream; the latest `HELD_ACTORS_MAX` of them. */
   readonly heldActors: Map<string, { readonly tries: number; readonly error: unknown }> = new Map();
+  readonly builtIns: BuiltIns;
   readonly #options: ShardOptions;
   readonly #publisher: Publisher;
   readonly #unhosted: Unhosted;
@@ -138,6 +139,7 @@ export class Shard implements EntityHost {
     this.#options = options;
     this.#publisher = options.feeds.publisher;
     this.store = store;
+    this.builtIns = options.builtIns;
     this.clock = clock;
     this.recoveries = options.recoveries;
     this.rowBudget = options.rowBudget;

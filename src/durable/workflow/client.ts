@@ -13,6 +13,7 @@ import type { DurableEvent } from "../events.ts";
 import type { FeedOperation } from "../feed/protocol.ts";
 import type { Routes } from "../host/routes.ts";
 import { OPERATION_TIMEOUT_MS, POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../limits.ts";
+import type { OutputsHost } from "../output/reader.ts";
 import type { ActorOperation } from "../repair/operations.ts";
 import { kindOf } from "../store/turn.ts";
 import type { ForkOrigin, ForkPage } from "./fork.ts";
@@ -24,6 +25,8 @@ export type Operation =
   | ActorOperation
   | FeedOperation
   | { readonly name: "status" }
+  /** Returns an `OutputStatus`. */
+  | { readonly name: "output" }
   /** Waits for the end, and returns the summary. May return earlier, in which case the caller asks again. */
   | { readonly name: "wait" }
   /** Waits for the reply to a ticket, and returns it. */
@@ -52,6 +55,7 @@ export class WorkflowClient {
   readonly clock: Clock;
   /** Reports what an operator has done. */
   readonly emit: (event: DurableEvent) => void;
+  readonly outputs: OutputsHost;
   readonly #home: () => WorkflowHome;
   /** Limits the requests to journals, by kind. */
   readonly #calls: Map<string, Semaphore> = new Map();
@@ -59,7 +63,8 @@ export class WorkflowClient {
   readonly #waits: Semaphore | undefined;
   readonly #polls: Semaphore = new Semaphore(POLLS_MAX);
 
-  constructor(home: () => WorkflowHome, clock: Clock, isClustered: boolean, emit: WorkflowClient["emit"]) {
+  constructor(outputs: OutputsHost, isClustered: boolean, emit: WorkflowClient["emit"]) {
+    const { home, clock } = this.outputs = outputs;
     this.emit = emit;
     this.#home = home;
     this.clock = clock;

@@ -4,6 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
+import type { Ticket } from "../output/actor.ts";
 import type { Arrival } from "./calls.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
 import type { ForkCopy, ForkOrigin } from "./fork.ts";
@@ -37,6 +38,8 @@ export interface Tries {
   readonly saved?: string | undefined;
   /** How many messages of a type had been sent to an actor by then. The next try counts on from there. */
   readonly counts?: Readonly<Record<string, number>> | undefined;
+  /** Whether a try may have written to the output. */
+  readonly hasOutput?: boolean | undefined;
   /** When a long back-off ends. No try is running while this is set. */
   readonly retryAt?: number | undefined;
 }
@@ -155,6 +158,8 @@ export class History {
   declare queue: QueueState | undefined;
   /** The `timeout` of its kind, once that runs. */
   declare timeoutMs: number | undefined;
+  /** The last ticket for writing its output. It outlasts `again`. */
+  declare output: Ticket | undefined;
 
   started({ input, version, trace, now, parent, ancestors, scheduledAt }: Beginning & Origin): void {
     this.isStarted = true;
@@ -322,6 +327,10 @@ export class History {
     this.heard = heard;
     this.origin = origin;
     unset(this, "copy");
+  }
+  ticketIssued({ ticket }: { ticket: Ticket }): void {
+    this.isExtended = true;
+    this.output = ticket;
   }
   unwatched({ id }: { id: string }): void {
     delete this.watchers![id];

@@ -9,6 +9,9 @@ import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { Admission } from "../queue/admission.ts";
+import type { Ticket } from "../output/actor.ts";
+import type { OutputStatus } from "../output/reader.ts";
+import { deleteOutput, issueTicket } from "../output/tickets.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import { acceptCall, findCycle, release, withdraw } from "./callers.ts";
 import {
@@ -178,9 +181,15 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!isStarted) return false;
     if (!isOver) throw new Rejection("Cannot delete the workflow: it has not ended. Cancel or terminate it first");
     ctx.delete();
+    deleteOutput(ctx, this.#host.name, this.#history);
     ctx.open("mark the deletion").answered = deletionMark(ctx.now);
     this.#host.deleted(ctx.key);
     return true;
+  }
+
+  findOutput(): OutputStatus | undefined {
+    const { isStarted, isOver, output, end } = this.#history;
+    return isStarted ? { id: output?.id, outcome: isOver ? end : undefined } : undefined;
   }
 
   readTimeline(range: Request.ReadTimeline): TimelinePage | null {
@@ -400,6 +409,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#giveMessage(ctx);
     });
     return this.look();
+  }
+
+  issueTicket(_: Request.IssueTicket, ctx: TurnContext): Ticket | undefined {
+    return issueTicket(this.#turn(ctx));
   }
 
   giveUp({ name }: Request.GiveUp): void {

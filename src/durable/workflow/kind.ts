@@ -8,6 +8,7 @@ import type { Rejection } from "../../errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../message.ts";
 import type { EntityRef } from "../entity_ref.ts";
 import { checkKindName, type Entity, type JsonSafe, type Kind, type MessagesCheck } from "../kind.ts";
+import type { OutputItem, OutputOptions } from "../output/reader.ts";
 import type { QueueOptions } from "../queue/options.ts";
 import type { HistoryOptions, WorkflowHistory } from "./timeline.ts";
 
@@ -265,6 +266,11 @@ export interface StepContext {
    */
   readonly save: <P>(progress: P & JsonSafe<P>) => Promise<void>;
   /**
+   * Takes JSON values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What a try
+   * writes replaces what earlier tries of the step have written. It is stored before the result of the step.
+   */
+  readonly output: WritableStream<unknown>;
+  /**
    * The address of a durable actor. Messages sent through it are handled once, however often the step is retried, so
    * each try must send the same content. After a try that has failed without changing any actor, reads are made anew.
    */
@@ -305,6 +311,15 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * @throws {CinemaError} If the workflow was deleted within the last day, and not started again.
    */
   result(options?: SendOptions): Promise<R>;
+  /**
+   * A stream of what its steps write to their `output`, from the beginning or from a cursor, and then of how it has
+   * ended. It waits for a workflow that has not begun, and closes early if the entities do. A day after the end, only
+   * the item `"ended"` is left.
+   *
+   * @throws {TypeError} If the cursor is invalid.
+   * @throws {RangeError} If the kind and the key have more than 999 characters together.
+   */
+  output(options?: OutputOptions): ReadableStream<OutputItem<R>>;
   /**
    * Sends it a message, which its code takes with `receive`. When this resolves, the message is stored.
    *

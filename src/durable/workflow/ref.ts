@@ -9,6 +9,7 @@ import { onAbort } from "../../internal/abort_listeners.ts";
 import type { AnyMessage } from "../../message.ts";
 import { encode } from "../actor/storable.ts";
 import { checkKey, typeIn } from "../kind.ts";
+import { type OutputOptions, outputStream } from "../output/reader.ts";
 import { streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
 import type { StepResult } from "./commands.ts";
@@ -42,7 +43,7 @@ export function workflowRef(
     if (isDone) client.emit({ kind: "repaired", action, entity: kind, key, details });
     return isDone;
   };
-  const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key"> = {
+  const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key" | "output"> = {
     start: async (input, options) => {
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
       return await client.send(stream, message, options, idempotencyKey);
@@ -104,7 +105,8 @@ export function workflowRef(
   for (const [name, call] of Object.entries<(...args: never[]) => Promise<unknown>>(calls)) {
     ref[name] = (...args: never[]) => call(...args).catch(failCall);
   }
-  return ref as typeof calls & { id: string; key: string };
+  ref["output"] = (options: OutputOptions = {}) => outputStream(client.outputs, kind, key, options);
+  return ref as unknown as WorkflowRef<unknown, unknown, AnyMessage>;
 }
 
 const POLL_RESULT = {

@@ -4,6 +4,8 @@
  */
 
 import type { AnyMessage, Message } from "../../message.ts";
+import type { Ticket } from "../output/actor.ts";
+import type { OutputStatus } from "../output/reader.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { Withdrawn } from "./calls.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
@@ -256,6 +258,14 @@ export interface Undo extends Message {
   readonly name: string;
   readonly spent: readonly AnsweredId[];
 }
+/** A try begins to write output. The reply is undefined if the workflow is over. */
+export interface IssueTicket extends Message<Ticket | undefined> {
+  readonly type: "issueTicket";
+}
+/** Asks what a reader of the output must know. The reply is undefined if the workflow has not begun. */
+export interface FindOutput extends Message<OutputStatus | undefined> {
+  readonly type: "findOutput";
+}
 /** All steps were undone. */
 export interface Finish extends Message {
   readonly type: "finish";
@@ -291,6 +301,7 @@ export type JournalMessage =
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (TakeSlot | Dismiss | Enqueue | TimeOut)
+  | (IssueTicket | FindOutput)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

@@ -14,6 +14,7 @@ import type { DurableEvent } from "../events.ts";
 import type { Routes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
+import type { OutputHome } from "../output/writer.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Settlement, type StepResult } from "./commands.ts";
 import { CancelledError, HeldError } from "./errors.ts";
@@ -283,6 +284,11 @@ export class StepRunner implements TaskHost {
 
   get deadlines(): Deadlines {
     return this.#host.deadlines;
+  }
+
+  get outputHome(): OutputHome {
+    const { shard, clock, plan } = this.#host;
+    return { shard, clock, stream: streamOf(plan.name, this.#key) };
   }
 
   now(): number {

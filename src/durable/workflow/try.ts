@@ -8,6 +8,7 @@ import { ignore } from "../../internal/ignore.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import { giveUpQuietly } from "../../internal/unheard.ts";
 import type { Routes } from "../host/routes.ts";
+import { type OutputHome, OutputWriter } from "../output/writer.ts";
 import { describe, HeldError } from "./errors.ts";
 import type { StepContext } from "./kind.ts";
 import { type Sender, Sends } from "./sends.ts";
@@ -20,10 +21,12 @@ export interface TryHost {
   readonly clock: Clock;
   /** Limits concurrent steps. */
   readonly permits: Semaphore;
+  readonly outputHome: OutputHome;
 }
 
 /** The task to which a try belongs. */
 export interface TryOwner extends Sender {
+  readonly isUndo: boolean;
   /** The try waits for a workflow, and has given its permit back meanwhile. */
   idles(): void;
   /** The code of a try has returned after it was aborted. */
@@ -35,6 +38,7 @@ export class Try {
   readonly #host: TryHost;
   readonly #owner: TryOwner;
   #sends: Sends | undefined;
+  #output: OutputWriter | undefined;
   #controller: AbortController | undefined;
   #abortedBy: { readonly reason: Error } | undefined;
   #reject: ((reason: Error) => void) | undefined;
@@ -79,17 +83,35 @@ export class Try {
     return this.#controller.signal;
   }
 
+  /** Created on first use, like the signal. */
+  get output(): OutputWriter {
+    if (this.#output !== undefined) return this.#output;
+    const owner = this.#owner;
+    this.#output = new OutputWriter(this.#host.outputHome, {
+      step: owner.isUndo ? `undo ${owner.step}` : owner.step,
+      mark: () => owner.tries.hasOutput ? undefined : owner.note({ hasOutput: true }),
+      spoil: (error) => this.spoil(error),
+    });
+    if (this.#isOver || this.#abortedBy !== undefined) this.#stopOutput();
+    return this.#output;
+  }
+
   /** Calls the step's code. If that returns a promise, so does this, which also rejects on `abort` or the timeout. */
   run(code: (ctx: StepContext) => unknown, timeoutMs: number): unknown {
     const context = new UserContext(this, this.#owner, (kind, key) => this.#sendsNow().at(kind, key));
-    const promise = runInTry(this, () => code(context)) as PromiseLike<unknown> | undefined;
+    if (this.#owner.tries.hasOutput) this.output.begin();
+    const promise = this.#call(code, context) as PromiseLike<unknown> | undefined;
     if (typeof promise?.then !== "function") return promise;
     return new Promise((resolve, reject) => {
       this.#reject = reject;
       promise.then((value) => {
         if (this.#abortedBy !== undefined) this.#owner.succeededLate();
-        resolve(value);
-      }, reject);
+        if (this.#output === undefined) resolve(value);
+        else this.#output.finish().then(() => resolve(value), reject);
+      }, (error) => {
+        if (this.#output === undefined) reject(error);
+        else this.#output.finish().then(() => reject(error), () => reject(error));
+      });
       if (this.#abortedBy !== undefined) reject(this.#abortedBy.reason);
       if (timeoutMs === Infinity) return;
       const expire = () => {
@@ -101,6 +123,17 @@ export class Try {
       };
       this.#startTimeout();
     });
+  }
+
+  /** The result is a promise if there is output to wait for. */
+  #call(code: (ctx: StepContext) => unknown, context: StepContext): unknown {
+    try {
+      const result = runInTry(this, () => code(context));
+      return this.#output === undefined ? result : Promise.resolve(result);
+    } catch (error) {
+      if (this.#output === undefined) throw error;
+      return Promise.reject(error);
+    }
   }
 
   /** See {@linkcode StepContext.save}. */
@@ -139,6 +172,7 @@ export class Try {
     giveUpQuietly(reason);
     this.#abortedBy = { reason };
     this.#controller?.abort(reason);
+    this.#stopOutput();
     this.#reject?.(reason);
     this.#saves?.forEach((reject) => reject(reason));
   }
@@ -170,7 +204,14 @@ export class Try {
     this.#isOver = true;
     this.#timer?.cancel();
     this.#sends?.close();
+    this.#stopOutput();
     this.#releasePermit();
+  }
+
+  #stopOutput(): void {
+    this.#output?.stop(
+      this.#abortedBy?.reason ?? new TypeError(`Cannot write: this try of "${this.#owner.step}" is over`),
+    );
   }
 
   async #regainPermit(): Promise<void> {
@@ -200,7 +241,14 @@ class UserContext implements StepContext {
       return this.#source.signal;
     },
   };
+  static readonly #lazyOutput: PropertyDescriptor = {
+    enumerable: true,
+    get(this: UserContext): WritableStream<unknown> {
+      return this.#source.output.stream;
+    },
+  };
   declare readonly signal: AbortSignal;
+  declare readonly output: WritableStream<unknown>;
   readonly idempotencyKey: string;
   readonly attempt: number;
   readonly saved: unknown;
@@ -216,5 +264,6 @@ class UserContext implements StepContext {
     this.save = (progress) => source.save(progress);
     this.at = at;
     Object.defineProperty(this, "signal", UserContext.#lazySignal);
+    Object.defineProperty(this, "output", UserContext.#lazyOutput);
   }
 }

@@ -174,6 +174,8 @@ export class Workflows implements RunHost {
     switch (operation.name) {
       case "status":
         return await this.#statusOf(key);
+      case "output":
+        return await this.#send(key, { type: "findOutput" }) ?? { isDeleted: await this.#wasDeleted(stream) };
       case "wait":
         return await this.#results.wait(stream, () => this.#endOf(key), { signal }) ?? NOT_YET;
       case "reply": {
@@ -233,11 +235,15 @@ export class Workflows implements RunHost {
     const summary = await this.#send<Summary>(key, LOOK);
     if (summary.isStarted) return hasResult(summary) ? summary : undefined;
     const stream = streamOf(this.plan.name, key);
+    if (await this.#wasDeleted(stream)) throw deletedError(stream);
+    return undefined;
+  }
+
+  async #wasDeleted(stream: string): Promise<boolean> {
     const mark = await this.shard.store.answered(stream, DELETED_ID).catch(
       ignore("The wait goes on, as for a new key"),
     );
-    if (mark !== undefined && mark.until > this.shard.now()) throw deletedError(stream);
-    return undefined;
+    return mark !== undefined && mark.until > this.shard.now();
   }
 
   /** A run that has yet to learn of the end must not take a later workflow of the key for its own. */

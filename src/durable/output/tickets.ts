@@ -1,0 +1,28 @@
+/**
+ * What the journal of a workflow does for its output.
+ * @module
+ */
+
+import type { TurnContext } from "../actor/turn_context.ts";
+import { shortId } from "../feed/publisher.ts";
+import { streamOf } from "../store/turn.ts";
+import type { JournalTurn } from "../workflow/calls.ts";
+import type { History } from "../workflow/history.ts";
+import { type Expire, OUTPUTS, type Ticket } from "./actor.ts";
+
+/** Issues the next ticket, unless the workflow is over. With the first one, the output begins to watch for the end. */
+export function issueTicket({ ctx, self, history, persist }: JournalTurn): Ticket | undefined {
+  if (!history.isStarted || history.isOver) return undefined;
+  const { id = `${Math.floor(ctx.now)}-${shortId()}`, number = 0 } = history.output ?? {};
+  if (number === 0) {
+    persist({ type: "watched", watcher: { kind: OUTPUTS.name, key: streamOf(self.kind, self.key), note: id } });
+  }
+  const ticket = { id, number: number + 1 };
+  persist({ type: "ticketIssued", ticket });
+  return ticket;
+}
+
+/** Has the output of a workflow of this kind deleted, if it has one. */
+export function deleteOutput(ctx: TurnContext, kind: string, { output }: History): void {
+  if (output !== undefined) ctx.tell<Expire>(OUTPUTS, streamOf(kind, ctx.key), { type: "expire", id: output.id });
+}
