@@ -216,6 +216,36 @@ test("a fork keeps what was done before a step and beside it, and runs the newes
   }, { ...world, options: { version: "2" } });
 });
 
+test("a fork and a restarted key wait in the queue, where a paused workflow keeps its slot", async () => {
+  const done: string[] = [];
+  await live(async (_, { key, step }) => {
+    await step("charge", () => done.push(`charge ${key}`), { undo: () => done.push(`refund ${key}`) });
+    await step("ship", () => key === "c" ? hang() : done.push(`ship ${key}`));
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await job.result();
+    await at(entities, "c").start(1);
+    await clock.advance(1);
+    await at(entities, "c").pause();
+    for (const key of ["b", "d"]) await job.fork(key, { from: "ship" });
+    await job.delete();
+    await job.start(2);
+    await job.pause();
+    await clock.advance(1_000);
+    const { startedAt } = (await at(entities, "b").history())!;
+    assertObjectMatch(await at(entities, "b").status(), { waits: "queue", since: startedAt });
+    await at(entities, "d").cancel();
+    await clock.advance(1_000);
+    assertEquals(done.splice(0), ["charge a", "ship a", "charge c", "refund d"]);
+    await at(entities, "c").terminate();
+    await clock.advance(1_000);
+    assertEquals(done.splice(0), ["ship b"]);
+    await job.resume();
+    await job.result();
+    assertEquals(done, ["charge a", "ship a"]);
+  }, { options: { queue: { limit: 1 } } });
+});
+
 test("a fork does not copy a step that was undone", async () => {
   let isBroken = true;
   await live(async (_, { step }) => {
