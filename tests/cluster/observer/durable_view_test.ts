@@ -182,3 +182,20 @@ Deno.test("observer counts waiting workflows after a restart, and shows the olde
     assertEquals(metrics.includes('cinema_unfinished_workflows{kind="order"} 120\n'), true);
   }
 });
+
+Deno.test("metrics have the length and the oldest age of a queue, also before it is used after a restart", async () => {
+  const [store, clock] = [new MemoryStore(), new ManualClock()];
+  for (const seconds of [90, 180]) {
+    await using system = new ActorSystem({ clock });
+    using page = observer(system, { clock });
+    await using entities = await Entities.open(system, { store });
+    entities.host(Orders, (_, { sleep }) => sleep(86_400_000), { queue: { limit: 1 }, idleTimeout: 1_000 });
+    for (const key of ["a", "b", "c"]) await entities.at(Orders, key).start("");
+    await clock.advance(90_000);
+    const metrics = await (await page(new Request("http://localhost/metrics"), HERE)).text();
+    assertEquals(metrics.split("\n").filter((line) => line.startsWith("cinema_queue_")), [
+      'cinema_queue_waiting_workflows{kind="order"} 2',
+      `cinema_queue_oldest_age_seconds{kind="order"} ${seconds}`,
+    ]);
+  }
+});

@@ -1,0 +1,108 @@
+/**
+ * Three processes on PostgreSQL work off queued trees of workflows while one after the other is killed, every second
+ * time the one that has the queue. Each workflow must run once, and never more of them than the limits allow.
+ *
+ *     deno task soak:queues [trees]
+ *
+ * @module
+ */
+
+import postgres from "postgres";
+import { assertEquals, assertLessOrEqual } from "@std/assert";
+import { ActorSystem } from "@cinema/cinema";
+import { ClusterNode } from "@cinema/cinema/cluster";
+import { Entities, PostgresStore } from "@cinema/cinema/durable";
+import { durableStoresOf } from "../../../src/durable/inspection.ts";
+import { QUEUE_KIND } from "../../../src/durable/queue/messages.ts";
+import { shardOf } from "../../../src/durable/store/shard_of.ts";
+import { Program } from "../../support/program.ts";
+import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
+
+const url = Deno.args.at(-1)!;
+const TREES = Deno.args.length > 1 ? Number(Deno.args[0]) : 5_000;
+const TENANTS = 8;
+const KILLS = 8;
+const LONGEST_MS = 900_000;
+const RUN = ["--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
+
+const schema = `trees_${Date.now()}`;
+const sql = postgres(url, { onnotice: () => {} });
+const work = sql(`${schema}.work`);
+const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const deadline = setTimeout(() => {
+  console.error(`The trees are not done after ${LONGEST_MS} ms`);
+  Deno.exit(1);
+}, LONGEST_MS);
+
+/** The most workflows that have worked at one time: in all, or for one tenant. */
+async function mostAtOnce(byTenant: boolean): Promise<number> {
+  const [row] = await sql`select max(working)::int as most from (
+    select sum(change) over (partition by case when ${byTenant} then tenant end order by at, change) as working
+    from ${work}, lateral (values (began, 1), (ended, -1)) as changes(at, change)) as sums`;
+  return row!["most"];
+}
+
+const nodes = new Map<string, Program>();
+try {
+  await using system = new ActorSystem({ askTimeout: 60_000 });
+  await using store = await PostgresStore.open(sql, { schema });
+  await sql`create table ${work} (id text primary key, key text, tenant int, began timestamptz, ended timestamptz)`;
+  await using node = new ClusterNode("client", "127.0.0.1:0");
+  await node.join([]);
+  await using entities = await Entities.open(system, { store, node });
+  let started = 0;
+  const startNode = async (): Promise<void> => {
+    const id = `node-${++started}`;
+    nodes.set(id, new Program(...RUN, "tests/postgres/trees/node.ts", url, schema, id, node.addr));
+    await nodes.get(id)!.until("ready");
+  };
+  const queueOwner = async (): Promise<string | undefined> => {
+    const { owners } = (await durableStoresOf(system).shardOwners()).find(({ kind }) => kind === QUEUE_KIND)!;
+    return owners[shardOf(Trees.name, owners.length)];
+  };
+  await Promise.all([startNode(), startNode(), startNode()]);
+  await entities.queue(Trees);
+
+  const begin = performance.now();
+  let [next, done] = [0, 0];
+  const persist = async <T>(call: () => Promise<T>): Promise<T> =>
+    await call().catch(() => pause(200).then(() => persist(call)));
+  const starting = Promise.all(Array.from({ length: 100 }, async () => {
+    while (next < TREES) {
+      const n = next++;
+      await persist(() => entities.at(Trees, `${n}`).start({ tenant: n % TENANTS, isRoot: true }));
+    }
+  }));
+  const total = TREES * (1 + CHILDREN);
+  for (let kills = 0; done < total; await pause(200)) {
+    done = (await sql`select count(ended)::int as done from ${work}`)[0]!["done"];
+    if (done < total * (kills + 1) / (KILLS + 1) || kills === KILLS) continue;
+    const owner = await queueOwner();
+    const id = [...nodes.keys()].find((id) => (id === owner) === (kills % 2 === 0)) ?? [...nodes.keys()][0]!;
+    console.log(`${done} of ${total} workflows: kill -9 ${id}${id === owner ? ", which has the queue" : ""}`);
+    await nodes.get(id)![Symbol.asyncDispose]();
+    nodes.delete(id);
+    kills++;
+    await startNode();
+  }
+  await starting;
+  const sizes = await Promise.all(Array.from({ length: TREES }, (_, n) => entities.at(Trees, `${n}`).result()));
+  assertEquals(new Set(sizes), new Set([1 + CHILDREN]));
+  const [counts] = await sql`select count(*)::int as runs, count(distinct key)::int as keys from ${work}`;
+  assertEquals({ ...counts }, { runs: total, keys: total });
+  const [most, mostOfTenant] = [await mostAtOnce(false), await mostAtOnce(true)];
+  assertLessOrEqual(most, LIMIT);
+  assertLessOrEqual(mostOfTenant, GROUP_LIMIT);
+  while ((await entities.queue(Trees)).groups.length > 0) await pause(100);
+  const { running, waiting } = await entities.queue(Trees);
+  assertEquals({ running, waiting }, { running: 0, waiting: 0 });
+  console.log(
+    `${TREES} trees in ${((performance.now() - begin) / 1_000).toFixed(0)} s: each of ${total} workflows ran once, ` +
+      `at most ${most} at a time (limit ${LIMIT}) and ${mostOfTenant} of a tenant (limit ${GROUP_LIMIT}); no slot is lost`,
+  );
+} finally {
+  clearTimeout(deadline);
+  await Promise.all(nodes.values().map((node) => node[Symbol.asyncDispose]()));
+  await sql`drop schema if exists ${sql(schema)} cascade`;
+  await sql.end();
+}
