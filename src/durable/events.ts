@@ -29,7 +29,8 @@
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"schedule-skipped"`: the schedule `name` does not run `count` instants, the first at `from` and the last at `to`.
- *   Its `reason` is that a run was `"busy"`, that they were `"missed"`, or that they were `"replaced"` while they waited;
+ *   Its `reason` is that a run was `"busy"`, that they were `"missed"`, or that they were `"replaced"` while they
+ *   waited;
  * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
  *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;

@@ -123,7 +123,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     const runs = instants.map((at): Run => ({ at, isManual: true })).filter((run) => !known.has(runKey(run, ctx)));
     if (instants.length > SCHEDULED_RUNS_MAX || waiting.length + runs.length > SCHEDULED_RUNS_MAX) {
       throw new Rejection(
-        `Cannot backfill the schedule ${ctx.key}: more than ${SCHEDULED_RUNS_MAX} runs would wait. Pass a shorter range`,
+        `Cannot backfill ${ctx.key}, because more than ${SCHEDULED_RUNS_MAX} runs would wait: shorten the range`,
       );
     }
     waiting.push(...runs);
