@@ -151,6 +151,7 @@ function troubleOf(
     case "closed":
       return { kind, about: "", error: event.error };
     case "committed":
+    case "slow":
     case "repaired":
     case "shard-taken":
     case "shard-given-up":

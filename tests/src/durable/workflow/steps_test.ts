@@ -94,6 +94,19 @@ test("a long back-off outlasts restarts with its count and key, and no restart c
   assertEquals([tries, keys.size], [["1 at 0", "2 at 2", "3 at 6", "4 at 14"], 1]);
 });
 
+test("a workflow keeps no code in memory during a long back-off, so it is replayed afterwards", async () => {
+  let runs = 0;
+  const code: Code = (
+    _,
+    { step },
+  ) => (runs++, step("call", ({ attempt }) => attempt > 1 || fail(), { backoff: () => HOUR }));
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(HOUR);
+    assertEquals([await job.result({ timeout: 0 }), runs], [true, 2]);
+  }, { store: new MemoryStore({ forgets: false }) });
+});
+
 test("during a long back-off other branches go on, and retry() and skip() end it", async () => {
   for (const forgets of [true, false]) {
     const seen: string[] = [];
