@@ -28,7 +28,7 @@ import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./ho
 import { ProjectionStart } from "./host/projection_start.ts";
 import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
-import { checkKey, type Entity, isWorkflow, type Kind } from "./kind.ts";
+import { checkKey, checkKindName, type Entity, isWorkflow, type Kind } from "./kind.ts";
 import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { OUTPUTS } from "./output/actor.ts";
 import { troublesOf } from "./repair/deliveries.ts";
@@ -48,6 +48,7 @@ import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
 import { WorkflowClient } from "./workflow/client.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions, WorkflowRef } from "./workflow/kind.ts";
+import { type CountOptions, type ListedWorkflow, type ListOptions, WorkflowList } from "./workflow/list.ts";
 import { planOf, WorkflowProcess } from "./workflow/plan.ts";
 import { workflowRef } from "./workflow/ref.ts";
 
@@ -443,6 +444,44 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
+   * Lists the workflows of a kind that have started, newest first. It reads the store and loads no workflow, so it works
+   * on any node. They are read in pages, so a workflow that changes meanwhile appears as it was when its page was read.
+   *
+   * @throws {TypeError | RangeError} If an option is wrong.
+   * @throws {StoreError} With the reason `"unindexed"`, if the `timeout` is over.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem } from "@cinema/cinema";
+   * import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow<string, void>("order");
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system, { store: new MemoryStore() });
+   * entities.host(Orders, async (customer, { tag }) => tag({ customer }));
+   * await entities.at(Orders, "17").start("ada");
+   * await entities.at(Orders, "17").result();
+   *
+   * const page = await Array.fromAsync(entities.list(Orders, { tags: { customer: "ada" }, limit: 50 }));
+   * assertEquals(page.map(({ key, status }) => [key, status]), [["17", "done"]]);
+   * ```
+   */
+  list(kind: Kind, options: ListOptions = {}): AsyncIterableIterator<ListedWorkflow> {
+    return this.#listOf(kind).list(options);
+  }
+
+  /**
+   * Counts the workflows that {@linkcode Entities.list} has for a filter. The time it takes grows with the result.
+   *
+   * @throws {TypeError | RangeError} If an option is wrong.
+   * @throws {StoreError} With the reason `"unindexed"`, if the `timeout` is over.
+   */
+  async count(kind: Kind, options: CountOptions = {}): Promise<number> {
+    return await this.#listOf(kind).count(options);
+  }
+
+  /**
    * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. After
    * `host`, it takes one read of the store until those that an earlier process has held are listed.
    */
@@ -563,6 +602,19 @@ export class Entities implements AsyncDisposable {
     this.#reporter.events.close();
     this.#shown?.[Symbol.dispose]();
     this.#probe?.closed();
+  }
+
+  #listOf(kind: Kind): WorkflowList {
+    const name = checkKindName(kind?.name);
+    const hosted = this.#hosted.get(name);
+    if (hosted instanceof HostedKind || hosted instanceof KeyedKind) {
+      throw new TypeError(`Cannot list "${name}", which is a kind of actors, not of workflows: use keys()`);
+    }
+    return new WorkflowList(name, this.#clock, () => {
+      this.#check("list workflows");
+      if (this.#home.store !== undefined) return this.#home.store;
+      throw new TypeError(`Cannot list "${name}" without a store: open the entities with one`);
+    });
   }
 
   /** Only code that hosts a kind knows its migrations. */

@@ -136,6 +136,7 @@ export class ActorHeldError extends MessageError {
  * - `"unreadable"`: it cannot be opened, for another reason, which `cause` tells;
  * - `"exists"`: the target of a backup or an imported actor already exists;
  * - `"invalid"`: the data to import is malformed;
+ * - `"unindexed"`: workflows cannot be listed yet, because some of them are still to be indexed;
  * - `"closed"`: it was closed.
  */
 export type StoreErrorReason =
@@ -150,6 +151,7 @@ export type StoreErrorReason =
   | "unreadable"
   | "exists"
   | "invalid"
+  | "unindexed"
   | "closed";
 
 /**

@@ -115,7 +115,8 @@ export function checkKey(key: string): string {
   throw new RangeError(`Cannot use a key of ${key.length} characters: the limit is ${KEY_LENGTH_MAX}`);
 }
 
-function shown(value: unknown): string {
+/** A wrong value, for an error message. */
+export function shown(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value.slice(0, 100));
   return typeof value === "object" && value !== null ? "an object" : String(value);
 }

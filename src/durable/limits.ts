@@ -23,6 +23,9 @@ export const ROW_KEY_LENGTH_MAX = 512;
 /** Characters of the value of a row as JSON. A read of many rows must stay small. */
 export const ROW_LENGTH_MAX = 1_048_576;
 
+/** Bytes of cleared or deleted rows after which a step of housekeeping ends, so that it holds up nothing for long. */
+export const REMOVED_BYTES_MAX = 4_194_304;
+
 /** Rows of one `range` or `getMany`. */
 export const ROWS_PER_READ_MAX = 10_000;
 
@@ -306,6 +309,18 @@ export const RECALL_GAP_MS = 10_000;
 
 /** Characters of the reason of an undone workflow that its row in the `run` table has. The journal has all of them. */
 export const RUN_ERROR_LENGTH_MAX = 1_000;
+
+/** Workflows that a list reads at a time. Each may have 10,000 characters of tags. */
+export const LISTED_RUNS_MAX = 250;
+
+/** Workflows that a count passes at a time, which holds up the store for a few ms. */
+export const TALLIED_RUNS_MAX = 10_000;
+
+/** How long a list waits by default for the `run` table to be filled: enough for about 100,000 workflows. */
+export const INDEX_WAIT_MS = 60_000;
+
+/** How often it looks meanwhile. */
+export const INDEX_POLL: Backoff = { minMs: 10, maxMs: 500 };
 
 /** Journals that are loaded at a time to fill the `run` table. They leave most of `RECOVERIES_MAX` to callers. */
 export const BACKFILLS_MAX = 100;

@@ -103,6 +103,8 @@ export {
   type WorkflowRef,
   type WorkflowStatus,
 } from "./workflow/kind.ts";
+export type { WorkflowFilter } from "./workflow/filter.ts";
+export type { CountOptions, ListedWorkflow, ListOptions } from "./workflow/list.ts";
 export type {
   HistoryEntry,
   HistoryError,

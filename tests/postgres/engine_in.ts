@@ -17,6 +17,9 @@ export function engineIn(store: SharedStore): ExclusiveStore {
     compactedActors: store.compactedActors.bind(store),
     releases: store.releases.bind(store),
     addRelease: store.addRelease.bind(store),
+    isIndexed: store.isIndexed.bind(store),
+    findRuns: store.findRuns.bind(store),
+    tallyRuns: store.tallyRuns.bind(store),
     keys: store.keys.bind(store),
   });
 }

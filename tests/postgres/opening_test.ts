@@ -48,7 +48,7 @@ Deno.test("Nodes that know a later format bring the tables to it once, and those
     const database = new Database({ client: clientFrom(client), clock: systemClock, timeoutMs: 10_000 });
     const opened = Array.from({ length: 4 }, () => prepareTables(database, { schema }, later));
     assertEquals(await Promise.all(opened), [64, 64, 64, 64]);
-    await run(`insert into "${schema}".node values ('a', now(), 'worker')`);
+    await run(`insert into "${schema}".node values ('a', now(), 3, 'worker')`);
     assertStringIncludes(await refusal(trial, { schema }), "version: Cannot open");
     database.leave();
   }));

@@ -19,7 +19,6 @@ import { ActorHeldError, NotStoredError, StoreLostError } from "../errors.ts";
 import type { EarlierTells } from "../host/earlier_tells.ts";
 import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
 import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../limits.ts";
-import type { RowStore } from "../store/rows.ts";
 import type { ShardStore } from "../store/store.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
 import { adviseOfLargeState, adviseOfLoads, type Adviser, reportRenamed } from "./advice.ts";
@@ -220,7 +219,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     this.#imports = gate.imports;
     const [loaded, collections] = this.#kind.collections.length === 0
       ? [await store.load(this.#stream)]
-      : await Promise.all([store.load(this.#stream), (store as never as RowStore).collections(this.#stream)]);
+      : await Promise.all([store.load(this.#stream), store.collections(this.#stream)]);
     this.#replaceActor(await recover(this.#kind, this.#stream, loaded, this.#host));
     if (collections !== undefined) {
       this.#rows?.drop();

@@ -5,7 +5,7 @@
 
 import type { Gate } from "../host/gate.ts";
 import { ACTOR_CACHE_LENGTH_MAX } from "../limits.ts";
-import type { RowStore, StoredCollection } from "../store/rows.ts";
+import type { StoredCollection } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
 import type { Droppable } from "./row_budget.ts";
@@ -66,7 +66,7 @@ export class ActorRows implements Droppable {
     if (miss.needsSize) {
       // Rows can be read while commits are in flight, because the cache wins. A count cannot.
       if (gate.hasTurnsOf(this.#stream)) await gate.idle();
-      const stored = await (store as never as RowStore).collections(this.#stream);
+      const stored = await store.collections(this.#stream);
       for (const [name, known] of this.#cache) known.size = sizeIn(stored, name);
     }
     await this.loading.load(miss, this.#cache.get(miss.name)!);

@@ -16,7 +16,7 @@ import {
   UNSETTLED_RUNS_MAX,
 } from "../limits.ts";
 import { END, NEXT } from "../store/row_keys.ts";
-import type { CollectionRow, RowStore, Span } from "../store/rows.ts";
+import type { CollectionRow, Span } from "../store/rows.ts";
 import type { ShardStore } from "../store/store.ts";
 import type { KnownRows } from "./known_rows.ts";
 import type { RowBudget } from "./row_budget.ts";
@@ -105,9 +105,7 @@ export class Loading {
   async #loadKeys(name: string, known: KnownRows, keys: readonly string[]): Promise<void> {
     for (let at = 0; at < keys.length && this.#length <= this.#lengthMax;) {
       const asked = keys.slice(at, at + PAGE_ROWS);
-      const { rows, isCut } = await this.#read((max) =>
-        (this.#source.store as never as RowStore).rowsAt(this.#stream, name, asked, max)
-      );
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsAt(this.#stream, name, asked, max));
       const before = known.length;
       let next = 0;
       for (const key of asked) {
@@ -122,9 +120,7 @@ export class Loading {
   async #loadSpan(name: string, known: KnownRows, { low, high, isReverse, limit }: Span, ahead: number): Promise<void> {
     for (let needed = limit; needed + ahead > 0 && low < high;) {
       const span = { low, high, isReverse, limit: Math.min(needed + ahead, PAGE_ROWS) };
-      const { rows, isCut } = await this.#read((max) =>
-        (this.#source.store as never as RowStore).rowsIn(this.#stream, name, span, max)
-      );
+      const { rows, isCut } = await this.#read((max) => this.#source.store.rowsIn(this.#stream, name, span, max));
       const before = known.length;
       for (const row of rows) if (known.fill(row.key, row)) needed--;
       if (rows.length < span.limit && !isCut) low = high;

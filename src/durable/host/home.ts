@@ -13,6 +13,7 @@ import type { RowBudget } from "../collection/row_budget.ts";
 import { StoreError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { Feeds } from "../feed/feeds.ts";
+import type { RunStore } from "../store/runs.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import type { Operation } from "../workflow/client.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
@@ -43,7 +44,7 @@ export interface EntitiesHome extends Routes {
   /** Whether durable actors can be hosted. */
   readonly isStored: boolean;
   /** What the store keeps for all shards together; undefined without a store. */
-  readonly store: (ProjectionStore & ReleaseStore) | undefined;
+  readonly store: (ProjectionStore & ReleaseStore & RunStore) | undefined;
   /** The shards that this process has now. */
   readonly shards: readonly Shard[];
   /** The time of the store, in ms since 1970. */

@@ -6,6 +6,7 @@
 import type { SendOptions } from "../../addr.ts";
 import { virtualTimes } from "../../internal/virtual_time.ts";
 import { isFeedOperation } from "../feed/protocol.ts";
+import type { RunStore } from "../store/runs.ts";
 import type { Claim, ExclusiveStore, KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
 import { storeTime } from "../store/store_time.ts";
 import { kindOf, streamOf } from "../store/turn.ts";
@@ -61,7 +62,7 @@ export class LocalHome implements EntitiesHome {
     return this.#store !== undefined;
   }
 
-  get store(): (ProjectionStore & ReleaseStore) | undefined {
+  get store(): (ProjectionStore & ReleaseStore & RunStore) | undefined {
     return this.#store;
   }
 

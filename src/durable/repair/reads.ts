@@ -8,7 +8,6 @@ import { notesOf } from "../actor/state_codec.ts";
 import type { Shard } from "../host/shard.ts";
 import { PAGE_LENGTH } from "../limits.ts";
 import { decodeKey, END, NEXT } from "../store/row_keys.ts";
-import type { RowStore } from "../store/rows.ts";
 import { isLastPage } from "../store/store.ts";
 import { kindOf, type StateRow } from "../store/turn.ts";
 import { optional } from "../workflow/status.ts";
@@ -32,7 +31,7 @@ export async function readState(
     ...optional("error", error),
     ...excerptOf(valueAt(whole, path), path, from, maxLength ?? Infinity),
     seq,
-    collections: await (store as Partial<RowStore>).collections?.(stream) ?? [],
+    collections: await store.collections(stream),
     isLoaded: actors.running(stream) !== undefined,
   };
 }
@@ -63,7 +62,7 @@ export async function readRows(
   { collection, after, limit }: Read<"rows">,
 ): Promise<Page<InspectedRow, string>> {
   const span = { low: after === undefined ? "" : after + NEXT, high: END, isReverse: false, limit };
-  const rows = await (store as Partial<RowStore>).rowsIn?.(stream, collection, span, PAGE_LENGTH) ?? [];
+  const rows = await store.rowsIn(stream, collection, span, PAGE_LENGTH);
   return { items: rows.map((row) => ({ key: decodeKey(row.key), value: parsed(row) })), next: rows.at(-1)?.key };
 }
 

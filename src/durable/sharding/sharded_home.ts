@@ -14,6 +14,7 @@ import { type Hosting, Shard } from "../host/shard.ts";
 import { durableStoresOf, type ShardOwners } from "../inspection.ts";
 import { LAST_BATCH_MS, SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../limits.ts";
 import { keysIn } from "../store/key_range.ts";
+import type { RunStore } from "../store/runs.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { SharedStore } from "../store/shared_store.ts";
 import type { KeyRange, ProjectionStore, ReleaseStore } from "../store/store.ts";
@@ -96,7 +97,7 @@ export class ShardedHome implements EntitiesHome {
     return this.#stored !== undefined;
   }
 
-  get store(): (ProjectionStore & ReleaseStore) | undefined {
+  get store(): (ProjectionStore & ReleaseStore & RunStore) | undefined {
     return this.#stored?.store;
   }
 

@@ -43,6 +43,13 @@ export interface RowStore {
   rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]>;
 }
 
+/** The first rows of a page, up to the one that brings the characters of their texts to `lengthMax`. */
+export function rowsWithin(page: readonly CollectionRow[], lengthMax: number): readonly CollectionRow[] {
+  let length = 0;
+  const last = page.findIndex(({ text }) => (length += text.length) >= lengthMax);
+  return last === -1 ? page : page.slice(0, last + 1);
+}
+
 /** What a row counts besides its characters: about its bytes in memory. It also keeps commits of tiny rows short. */
 export const ROW_OVERHEAD = 150;
 

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { compareText } from "./key_range.ts";
 import { afterPrefix, streamOf } from "./turn.ts";
 
 /** The statuses of a workflow that has started and not ended. */
@@ -11,6 +12,12 @@ export const UNFINISHED = ["running", "undoing", "held"] as const;
 
 /** One of {@linkcode UNFINISHED}. */
 export type UnfinishedStatus = typeof UNFINISHED[number];
+
+/** The statuses of a workflow that has started. */
+export const STATUSES: readonly RunRow["status"][] = [...UNFINISHED, "done", "undone"];
+
+/** The tags of a row that has none. */
+export const NO_TAGS = "[]";
 
 /** What the `run` table has of a workflow. */
 export interface RunRow {
@@ -21,8 +28,10 @@ export interface RunRow {
   readonly startedAt: number | undefined;
   /** In ms since 1970. If it is unknown for an ended workflow, the store takes the time of the journal's last event. */
   readonly endedAt: number | undefined;
-  /** Why it is held or undone, as JSON; empty if it is neither. */
+  /** Why it is held, failing or undone, as JSON; empty if it is none of these. */
   readonly text: string;
+  /** The distinct texts by which it can be found, as a JSON array. None has `\0` or half of a surrogate pair. */
+  readonly tags?: string;
 }
 
 /** A row that a turn writes. */
@@ -56,6 +65,51 @@ export interface RunCounts {
 export interface JournalKey {
   readonly key: string;
   readonly hasEnded: boolean;
+}
+
+/** A place in the order of a kind's workflows, which is by start and then by stream. */
+export interface RunPlace {
+  readonly startedAt: number;
+  readonly stream: string;
+}
+
+/** A part of that order, which is read from its end: newest first. */
+export interface RunRange {
+  readonly kind: string;
+  /** Only workflows that have this among their {@linkcode RunRow.tags}. */
+  readonly tag: string | undefined;
+  /** The earliest start. */
+  readonly since: number;
+  /** The exclusive end. */
+  readonly before: RunPlace;
+  /** The maximum number of workflows. */
+  readonly limit: number;
+}
+
+/** A whole row. */
+export interface FoundRun extends Required<RunRow>, RunPlace {
+  readonly startedAt: number;
+}
+
+/** How many workflows a range has. If they reach its limit, `last` is the oldest one that was counted. */
+export interface RunTally {
+  readonly count: number;
+  readonly last: RunPlace | undefined;
+}
+
+/** What a store knows of workflows, over all of its shards. The cost of a read depends only on its limit. */
+export interface RunStore {
+  /** Whether the rows of a kind are up to date in every shard. See {@linkcode RunCounts.isIndexed}. */
+  isIndexed(kind: string): Promise<boolean>;
+  /** The workflows in a range that have one of some distinct statuses, as of one moment. */
+  findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]>;
+  /** Counts the workflows in a range that have a status. */
+  tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally>;
+}
+
+/** Oldest first. */
+export function compareRuns(a: RunPlace, b: RunPlace): number {
+  return a.startedAt - b.startedAt || compareText(a.stream, b.stream);
 }
 
 /** The streams of a kind whose keys come after `after`: the first possible one, and the first one beyond them. */

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { RunStore } from "./runs.ts";
 import type { Claim, KeyRange, ProjectionStore, ReleaseStore, ShardStore } from "./store.ts";
 
 /**
@@ -12,7 +13,7 @@ import type { Claim, KeyRange, ProjectionStore, ReleaseStore, ShardStore } from 
  * A node is alive if it has not left and its last heartbeat is within `LEASE_MS`, by the store's clock. The lease only
  * keeps nodes from taking shards back and forth. The claim alone decides which node may write.
  */
-export interface SharedStore extends ProjectionStore, ReleaseStore {
+export interface SharedStore extends ProjectionStore, ReleaseStore, RunStore {
   /** The display name. */
   readonly name: string;
   /** Into how many shards each kind is divided. It is fixed when the store is made. */

@@ -7,7 +7,8 @@ import type { Clock } from "../../clock.ts";
 import { systemRandom } from "../../random.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import type { Batch, PlacedEvent } from "./batch.ts";
-import type { JournalKey, ListedRun, RunCounts, UnfinishedStatus } from "./runs.ts";
+import type { RowStore } from "./rows.ts";
+import type { JournalKey, ListedRun, RunCounts, RunStore, UnfinishedStatus } from "./runs.ts";
 import type { SharedStore } from "./shared_store.ts";
 import type { AnsweredRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
@@ -119,7 +120,7 @@ export function isLastPage(rows: readonly { readonly text: string }[]): boolean 
  * The storage of one shard. A read sees every commit that was confirmed before it began. A call that rejects has
  * changed nothing.
  */
-export interface ShardStore {
+export interface ShardStore extends RowStore {
   /** For tests: whether actors are reset to their stored state after each turn. */
   readonly forgets: boolean;
   /** The display name. */
@@ -157,7 +158,7 @@ export interface ShardStore {
   cursor(projection: string): Promise<number>;
   /** Stores the cursor of a projection. */
   moveCursor(projection: string, id: number): Promise<void>;
-  /** Removes answers that are too old, and events that nobody needs any more. */
+  /** Removes answers that are too old, and the events and rows that nobody needs any more. */
   tidy(now: number): Promise<void>;
 }
 
@@ -210,7 +211,7 @@ export interface ReleaseStore {
 }
 
 /** A store that one process uses: all of it is one shard. Calls are answered in the order in which they were made. */
-export interface ExclusiveStore extends ShardStore, ProjectionStore, ReleaseStore {
+export interface ExclusiveStore extends ShardStore, ProjectionStore, ReleaseStore, RunStore {
   /** Takes the shard over from its previous owner. */
   claim(): Promise<Claim>;
   /**

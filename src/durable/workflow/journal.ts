@@ -34,7 +34,7 @@ import { hasWork, isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
-import { runRowOf } from "./run_row.ts";
+import { hasSameSources, rowSourcesOf, runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
@@ -541,8 +541,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
-    const { isOver, end, round, result, version, held, pausedAt } = history;
+    const { isOver, end, round, result, held } = history;
     const status = kindOf(history, held);
+    const sources = rowSourcesOf(history);
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
@@ -565,10 +566,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     }
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
-    if (
-      status !== kindOf(history, history.held) || version !== history.version || held !== history.held ||
-      pausedAt !== history.pausedAt
-    ) {
+    if (status !== kindOf(history, history.held) || !hasSameSources(sources, history)) {
       ctx.open("write its row").run = runRowOf(history, status);
     }
   }

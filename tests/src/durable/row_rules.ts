@@ -9,7 +9,7 @@ import type { Turn } from "../../../src/durable/store/turn.ts";
 import { batch, state, turn, Writer } from "./engines.ts";
 
 /** What must be true of a store, as a sentence, and what finds out. */
-export const ROW_RULES: [sentence: string, check: (engine: ExclusiveStore & RowStore) => Promise<void>][] = [];
+export const ROW_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [];
 
 function rule(...rule: typeof ROW_RULES[number]): void {
   ROW_RULES.push(rule);

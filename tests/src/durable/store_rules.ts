@@ -3,13 +3,14 @@
 import { assert, assertEquals } from "@std/assert";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../../src/durable/limits.ts";
 import type { PlacedEvent } from "../../../src/durable/store/batch.ts";
-import type { RunChange } from "../../../src/durable/store/runs.ts";
+import { type RunChange, type RunRange, STATUSES } from "../../../src/durable/store/runs.ts";
 import { type DueTimer, type ExclusiveStore, isLastPage } from "../../../src/durable/store/store.ts";
 import { type AnsweredRow, DELETED, type TellRow, type Turn } from "../../../src/durable/store/turn.ts";
 import { batch, event, state, turn, Writer } from "./engines.ts";
+import { ROW_RULES } from "./row_rules.ts";
 
 /** What must be true of a store, as a sentence, and what finds out. */
-export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [];
+export const STORE_RULES: [sentence: string, check: (engine: ExclusiveStore) => Promise<void>][] = [...ROW_RULES];
 
 function rule(...rule: typeof STORE_RULES[number]): void {
   STORE_RULES.push(rule);
@@ -448,3 +449,40 @@ rule(
     assertEquals([await engine.journals("k", undefined), await engine.journals("k", "a")], [all, all.slice(2)]);
   },
 );
+
+rule("RunStore finds and counts workflows by status, tag and time, newest first", async (engine) => {
+  const writer = await Writer.of(engine);
+  const tag = JSON.stringify(["it's", '"\\é😀\0']);
+  const tagged = (status: RunChange["status"], at: number, ...tags: string[]) => ({
+    run: { ...run(status, at), tags: JSON.stringify(tags) },
+  });
+  await writer.write(
+    turn("k/a", tagged("running", 10, tag, "old")),
+    turn("k/B", tagged("held", 20, tag)),
+    turn("k/c", tagged("running", 20)),
+    turn("k/d", tagged("running", 30, tag)),
+    turn("k/gone", tagged("running", 40, tag)),
+    turn("kk/a", tagged("running", 10, tag)),
+  );
+  await writer.write(
+    turn("k/a", tagged("running", 10, tag, "new")),
+    turn("k/d", { run: { ...tagged("undone", 30, tag).run, endedAt: 31, text: '"why"' } }),
+    turn("k/gone", { isDeleted: true }),
+  );
+  const all: RunRange = { kind: "k", tag: undefined, since: 0, before: { startedAt: 99, stream: "" }, limit: 9 };
+  const keys = async (range: Partial<RunRange>, statuses = STATUSES) =>
+    (await engine.findRuns({ ...all, ...range }, statuses)).map(({ stream }) => stream.slice(2)).join("");
+  assertEquals([await keys({}), await keys({ limit: 2 }), await keys({ since: 20 })], ["dcBa", "dc", "dcB"]);
+  assertEquals([await keys({ tag }), await keys({ tag: "old" }), await keys({ tag: "new" })], ["dBa", "", "a"]);
+  assertEquals([await keys({}, ["running"]), await keys({ tag }, ["running", "held"])], ["ca", "Ba"]);
+  const before = { startedAt: 20, stream: "k/c" };
+  assertEquals([await keys({ before }), await keys({ tag, before, limit: 1 }), await keys({}, [])], ["Ba", "B", ""]);
+  const [row] = await engine.findRuns({ ...all, tag }, ["undone"]);
+  const fields = { version: "0", startedAt: 30, endedAt: 31, text: '"why"', tags: JSON.stringify([tag]) };
+  assertEquals(row, { stream: "k/d", status: "undone", ...fields });
+  assertEquals(await engine.tallyRuns(all, "running"), { count: 2, last: undefined });
+  assertEquals(await engine.tallyRuns({ ...all, limit: 1 }, "running"), { count: 1, last: before });
+  assertEquals(await engine.tallyRuns({ ...all, tag }, "running"), { count: 1, last: undefined });
+  assertEquals(await engine.tallyRuns({ ...all, tag }, "done"), { count: 0, last: undefined });
+  assertEquals(await engine.isIndexed("k"), true);
+});

@@ -1,7 +1,6 @@
 import { MemoryStore, SqliteStore } from "../../../src/durable/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { engineOf, inFolder } from "./engines.ts";
-import { ROW_RULES } from "./row_rules.ts";
 import { STORE_RULES } from "./store_rules.ts";
 
 needs("read", "write");
@@ -13,8 +12,4 @@ for (const [sentence, check] of STORE_RULES) {
       await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
       await check(engineOf(store));
     }));
-}
-
-for (const [sentence, check] of ROW_RULES) {
-  Deno.test(`${sentence} (in memory)`, () => check(engineOf(new MemoryStore()) as never));
 }

@@ -3,18 +3,29 @@
  * @module
  */
 
-import { compareText } from "../key_range.ts";
-import { isEnded, type ListedRun, type RunRow, type UnfinishedStatus } from "../runs.ts";
+import {
+  compareRuns,
+  type FoundRun,
+  isEnded,
+  type ListedRun,
+  NO_TAGS,
+  type RunRange,
+  type RunRow,
+  type RunTally,
+  type UnfinishedStatus,
+} from "../runs.ts";
 import { type EventRow, kindOf } from "../turn.ts";
 
-/** Keeps the rows of workflows by stream. */
+/** Keeps the rows of workflows by stream. It has no index, so every read visits all of them. */
 export class MemoryRuns {
-  readonly #rows: Map<string, ListedRun & Pick<RunRow, "status">> = new Map();
+  readonly #rows: Map<string, FoundRun> = new Map();
 
   /** Adds or replaces a row. `events` are those of its journal. */
-  put(stream: string, { status, startedAt, text }: RunRow, events: readonly EventRow[]): void {
-    const first = this.#rows.get(stream)?.startedAt ?? startedAt ?? events[0]?.at ?? 0;
-    this.#rows.set(stream, { stream, status, startedAt: first, text });
+  put(stream: string, row: RunRow, events: readonly EventRow[]): void {
+    const { status, version, text, tags = NO_TAGS } = row;
+    const startedAt = this.#rows.get(stream)?.startedAt ?? row.startedAt ?? events[0]?.at ?? 0;
+    const endedAt = isEnded(status) ? row.endedAt ?? events.at(-1)?.at ?? 0 : undefined;
+    this.#rows.set(stream, { stream, status, version, startedAt, endedAt, text, tags });
   }
 
   delete(stream: string): void {
@@ -34,8 +45,24 @@ export class MemoryRuns {
       .map(({ stream, startedAt, text }) => ({ stream, startedAt, text }))
       .toArray().sort(compareRuns);
   }
+
+  /** See `RunStore.findRuns`. */
+  find({ kind, tag, since, before, limit }: RunRange, statuses: readonly RunRow["status"][]): FoundRun[] {
+    const found = this.#rows.values()
+      .filter((row) => statuses.includes(row.status) && kindOf(row.stream) === kind)
+      .filter((row) => row.startedAt >= since && compareRuns(row, before) < 0)
+      .filter((row) => tag === undefined || JSON.parse(row.tags).includes(tag));
+    return newest([...found], limit);
+  }
 }
 
-function compareRuns(a: ListedRun, b: ListedRun): number {
-  return a.startedAt - b.startedAt || compareText(a.stream, b.stream);
+/** The newest of some rows, newest first. */
+export function newest(rows: readonly FoundRun[], limit: number): FoundRun[] {
+  return rows.toSorted((a, b) => compareRuns(b, a)).slice(0, limit);
+}
+
+/** The tally of the rows that were found in a range. */
+export function tallyOf(found: readonly FoundRun[], { limit }: RunRange): RunTally {
+  const last = found[limit - 1];
+  return { count: found.length, last: last && { startedAt: last.startedAt, stream: last.stream } };
 }

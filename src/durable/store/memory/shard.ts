@@ -7,7 +7,17 @@ import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent, Writes } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
-import { type JournalKey, type ListedRun, type RunCounts, UNFINISHED, type UnfinishedStatus } from "../runs.ts";
+import {
+  type FoundRun,
+  type JournalKey,
+  type ListedRun,
+  type RunCounts,
+  type RunRange,
+  type RunRow,
+  type RunTally,
+  UNFINISHED,
+  type UnfinishedStatus,
+} from "../runs.ts";
 import {
   type Claim,
   type Commit,
@@ -33,7 +43,7 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import { MemoryCollections } from "./collections.ts";
-import { MemoryRuns } from "./runs.ts";
+import { MemoryRuns, tallyOf } from "./runs.ts";
 
 /** What the shards of a store have in common. */
 export interface MemoryCommons {
@@ -210,6 +220,18 @@ export class MemoryShard implements ExclusiveStore {
 
   runs(kind: string, status: UnfinishedStatus, after: ListedRun | undefined): Promise<readonly ListedRun[]> {
     return Promise.resolve(pageOf(this.#runs.list(kind, status, after), () => true));
+  }
+
+  isIndexed(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
+    return Promise.resolve(this.#runs.find(range, statuses));
+  }
+
+  async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {
+    return tallyOf(await this.findRuns(range, [status]), range);
   }
 
   async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {

@@ -7,6 +7,7 @@ import type { Clock } from "../../../clock.ts";
 import { LEASE_MS } from "../../limits.ts";
 import type { Batch } from "../batch.ts";
 import { compareText, keysIn } from "../key_range.ts";
+import type { FoundRun, RunRange, RunRow, RunTally } from "../runs.ts";
 import type { Lease, OwnedShard, SharedShard, SharedStore, Taken, TakeTerms } from "../shared_store.ts";
 import {
   type Claim,
@@ -17,6 +18,7 @@ import {
   type StoredProjection,
 } from "../store.ts";
 import { storeTime } from "../store_time.ts";
+import { newest, tallyOf } from "./runs.ts";
 import { addRelease, type MemoryCommons, MemoryShard } from "./shard.ts";
 
 /** The shards of a `MemoryStore` and the leases of their nodes. */
@@ -72,6 +74,19 @@ export class SharedMemory implements SharedStore {
   async keys(kind: string, range: KeyRange): Promise<readonly string[]> {
     const all = await Promise.all([...this.#shards.values()].map((shard) => shard.keys(kind, range)));
     return keysIn(all.flat(), range);
+  }
+
+  isIndexed(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  async findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
+    const all = await Promise.all(this.#shards.values().map((shard) => shard.findRuns(range, statuses)));
+    return newest(all.flat(), range.limit);
+  }
+
+  async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {
+    return tallyOf(await this.findRuns(range, [status]), range);
   }
 
   sendersTo(target: string): Promise<readonly string[]> {

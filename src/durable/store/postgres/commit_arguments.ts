@@ -4,6 +4,8 @@
  */
 
 import type { Batch, Writes } from "../batch.ts";
+import type { RowWrites } from "../rows.ts";
+import { NO_TAGS } from "../runs.ts";
 import type { Claim } from "../store.ts";
 import { DELETED } from "../turn.ts";
 import { elementOf } from "./arrays.ts";
@@ -55,9 +57,10 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
     rows.add("events", shard, id, stream, seq, version, name, text, at);
   }
   if (writes.run !== undefined) {
-    const { status, version, startedAt = NO_TIME, endedAt = NO_TIME, text } = writes.run;
-    rows.add("runs", shard, stream, status, version, startedAt, endedAt, text);
+    const { status, version, startedAt = NO_TIME, endedAt = NO_TIME, text, tags = NO_TAGS } = writes.run;
+    rows.add("tagged", shard, stream, status, version, startedAt, endedAt, text, tags);
   }
+  writes.collections?.forEach((changes, name) => addCollection(rows, stream, name, changes));
   for (const { id, content, answer, at, until } of answered.values()) {
     rows.add("answers", stream, id, content, answer, at, until);
   }
@@ -70,12 +73,31 @@ function addWrites(rows: Rows, shard: string, stream: string, writes: Writes): v
   }
 }
 
+function addCollection(rows: Rows, stream: string, name: string, changes: RowWrites): void {
+  if (changes.isCleared) rows.add("cleared", stream, name);
+  if (changes.rows.size === 0) return;
+  const { items, removed } = rows;
+  for (const [key, row] of changes.rows) {
+    if (row === null) {
+      rows.add("removed", key);
+      rows.removed++;
+    } else {
+      rows.add("items", key, row.version, row.text);
+      rows.items++;
+    }
+  }
+  rows.add("changed", stream, name, items, rows.items, removed, rows.removed);
+}
+
 /** Collects rows column by column, in the layout of `LISTS`. */
 class Rows {
   readonly #columns: Partial<Record<ListName, string[]>> = {};
 
   /** The number of the shard whose rows are being added. */
   part = 0;
+  /** How many rows the lists of these names have. */
+  items = 0;
+  removed = 0;
 
   add(list: ListName, ...values: (string | number)[]): void {
     values.push(this.part);

@@ -1,9 +1,10 @@
 /**
- * The SQL function that writes a commit, and the layout of its arguments. It is part of format 2.
+ * The SQL function that writes a commit, and the layout of its arguments. Formats 2 and 3 each have one, so
+ * what this module generates for them must never change.
  * @module
  */
 
-import { DURABLY, FIXED_PLANS, TIMELINE } from "./sql.ts";
+import { DURABLY, FIXED_PLANS, LEASE, TIMELINE } from "./sql.ts";
 
 /** Stands for a time of a workflow that is to be looked up in its journal. */
 export const NO_TIME = -1;
@@ -12,6 +13,9 @@ export const NO_TIME = -1;
 export const FENCED = "ZC001";
 /** Why a shard's part was not stored: a message or idempotency key was already handled. */
 export const HANDLED = "ZC002";
+
+/** Why a shard's part was not stored: it has a collection, and a live node does not know collections. */
+export const OLD_NODE = "23Z01";
 
 /**
  * The rows that a commit can have, with their columns. Each column is an argument of the function, so a commit is one
@@ -62,6 +66,30 @@ export const LISTS = {
     ended_at: "bigint",
     error: "json",
   },
+  /** Since format 3, in place of `runs`. */
+  tagged: {
+    shard: "text",
+    stream: "text",
+    status: "text",
+    version: "json",
+    started_at: "bigint",
+    ended_at: "bigint",
+    error: "json",
+    tags: "json",
+  },
+  /** Collections whose earlier items are dropped. */
+  cleared: { stream: "text", name: "text" },
+  /** Collections that change. Their `items` and `removed` keys lie in those lists after one index and up to another. */
+  changed: {
+    stream: "text",
+    name: "text",
+    items_after: "int",
+    items_to: "int",
+    removed_after: "int",
+    removed_to: "int",
+  },
+  items: { key: "text", version: "int", text: "json" },
+  removed: { key: "text" },
 } as const;
 
 /** The name of a list. */
@@ -137,16 +165,92 @@ function removeInOrder(list: ListName, table: string, condition: string, order: 
           lateral (select ctid from cinema.${table} as t where ${condition} order by t.${order} offset 0) as found))`;
 }
 
+/** Upserts the rows of workflows. */
+function putRuns(list: "runs" | "tagged"): string {
+  const [tags, setTags] = list === "tagged" ? [", tags", ", tags = excluded.tags"] : ["", ""];
+  return `if ${list}_stream is not null then
+        insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
+          coalesce(nullif(started_at, ${NO_TIME}),
+            (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
+          case when status in ('done', 'undone') then
+            coalesce(nullif(ended_at, ${NO_TIME}),
+              (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
+          end, error${tags} from ${rows(list)}
+          on conflict (stream) do update
+          set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error${setTags};
+      end if;`;
+}
+
+/** Detaches and changes collections. One is added with its first item. */
+const PUT_COLLECTIONS = `if deleted_stream is not null then
+        update cinema.collection set stream = null where ctid = any (array(select found.ctid from ${rows("deleted")},
+          lateral (select ctid from cinema.collection where stream = r.stream order by name offset 0) as found));
+      end if;
+      if cleared_stream is not null then
+        update cinema.collection set stream = null where ctid = any (array(select found.ctid from ${rows("cleared")},
+          lateral (select ctid from cinema.collection where stream = r.stream and name = r.name offset 0) as found));
+      end if;
+      if changed_stream is not null then
+        declare
+          texts text[] := string_to_array(items_text, e'\\n');
+          one record;
+          this bigint;
+          growth int;
+          old_node text;
+        begin
+          for one in select * from ${rows("changed")} loop
+            select id into this from cinema.collection where stream = one.stream and name = one.name;
+            if this is null then
+              continue when one.items_after = one.items_to;
+              -- Once there is a collection, such a node can neither renew its lease nor take a shard.
+              select name into old_node from cinema.node where format < 3 and heard_at > now() - ${LEASE} order by name;
+              if found then
+                raise exception 'the node % runs a release of Cinema without collections. Upgrade or stop every such node before an actor writes to a collection',
+                  old_node using errcode = '${OLD_NODE}';
+              end if;
+              insert into cinema.collection(stream, name) values (one.stream, one.name) returning id into this;
+            end if;
+            growth := 0;
+            if one.items_after < one.items_to then
+              -- Only a row that is new has no xmax.
+              with written as (insert into cinema.item select this, * from unnest(${
+  ["items_key", "items_version", "texts"].map((column) => `${column}[one.items_after + 1:one.items_to]`).join(", ")
+})
+                on conflict (collection, key) do update set version = excluded.version, text = excluded.text
+                returning xmax = 0 as is_new)
+              select count(*) into growth from written where is_new;
+            end if;
+            if one.removed_after < one.removed_to then
+              delete from cinema.item where ctid = any (array(select (select ctid from cinema.item
+                where collection = this and key = r.key) from unnest(removed_key[one.removed_after + 1:one.removed_to]) as r(key)));
+              get diagnostics changed = row_count;
+              growth := growth - changed;
+            end if;
+            if growth <> 0 then
+              update cinema.collection set size = size + growth where id = this;
+            end if;
+          end loop;
+        end;
+      end if;`;
+
+/** What the function of each format has of its own: the lists that it does not take, and its last steps. */
+const VARIANTS: Readonly<Record<2 | 3, { readonly without: readonly ListName[]; readonly steps: string }>> = {
+  2: { without: ["tagged", "cleared", "changed", "items", "removed"], steps: putRuns("runs") },
+  3: { without: ["runs"], steps: `${putRuns("tagged")}\n      ${PUT_COLLECTIONS}` },
+};
+
 /**
  * The function that writes a commit. Calling it is one statement, and the server keeps its plans without prepared
  * statements, which some poolers do not allow. A part that cannot be stored costs the others no round trip: the
  * function halves the parts until it has found it.
  */
-export const COMMIT_FUNCTION =
-  `-- Writes the parts of a commit, one for each shard, and each whole or not at all. Returns those that it has left out.
+export function commitFunction(format: 2 | 3): string {
+  const { without, steps } = VARIANTS[format];
+  const lists = (Object.keys(LISTS) as ListName[]).filter((list) => !without.includes(list));
+  return `-- Writes the parts of a commit, one for each shard, and each whole or not at all. Returns those that it has left out.
 -- Each argument is a column of the rows of the commit.
-create function cinema.commit_2(
-  ${(Object.keys(LISTS) as ListName[]).map(argumentsOf).join(",\n  ")}
+create function cinema.commit_${format}(
+  ${lists.map(argumentsOf).join(",\n  ")}
 ) returns table(left_out int, code text, reason text) language plpgsql
 ${FIXED_PLANS}
 as $commit$
@@ -218,17 +322,7 @@ begin
       if tells_shard is not null then
         ${add("tells", "tell")};
       end if;
-      if runs_stream is not null then
-        insert into cinema.run select stream, shard, split_part(stream, '/', 1), status, version,
-          coalesce(nullif(started_at, ${NO_TIME}),
-            (select at from cinema.event as e where e.stream = r.stream order by seq limit 1), 0),
-          case when status in ('done', 'undone') then
-            coalesce(nullif(ended_at, ${NO_TIME}),
-              (select at from cinema.event as e where e.stream = r.stream order by seq desc limit 1), 0)
-          end, error from ${rows("runs")}
-          on conflict (stream) do update
-          set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error;
-      end if;
+      ${steps}
     exception when sqlstate '${HANDLED}' or data_exception or integrity_constraint_violation or program_limit_exceeded then
       if low < high then
         later := high || later;
@@ -244,4 +338,5 @@ begin
     high := later[1];
     later := later[2:];
   end loop;
-end $commit$;` as string;
+end $commit$;`;
+}

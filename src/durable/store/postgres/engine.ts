@@ -5,6 +5,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
+import type { FoundRun, RunRange, RunRow, RunTally } from "../runs.ts";
 import type { Lease, OwnedShard, ShardName, SharedShard, SharedStore } from "../shared_store.ts";
 import type { Claim, Commit, KeyRange, ReleaseRow, StoredProjection } from "../store.ts";
 import { afterPrefix, keyOf, kindOf, streamOf } from "../turn.ts";
@@ -15,7 +16,7 @@ import { Commits } from "./commits.ts";
 import type { Database, RunOptions, Session } from "./database.ts";
 import { tidy } from "./housekeeping.ts";
 import type { Answer } from "./pool.ts";
-import type { ReadFields, ReadName, ReadRequests } from "./read_function.ts";
+import type { ReadFields, ReadName, ReadRequests, RunRequest } from "./read_function.ts";
 import { type Reply, Requests } from "./requests.ts";
 import { PostgresShard } from "./shard.ts";
 import type { ShardChanges } from "./shard_function.ts";
@@ -154,6 +155,34 @@ export class PostgresEngine implements SharedStore {
     return rows.map(({ fields: [stream] }) => keyOf(stream));
   }
 
+  async isIndexed(kind: string): Promise<boolean> {
+    return (await this.read("list workflows", "unindexed", { kind })).rows.length === 0;
+  }
+
+  async findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
+    const name = range.tag === undefined ? "findRuns" : "findTagged";
+    const { rows } = await this.read("list workflows", name, { ...requestOf(range), statuses });
+    return rows.map(({ fields: [stream, status, version, startedAt, endedAt, tags], text }) => {
+      return {
+        stream,
+        status: status as RunRow["status"],
+        version,
+        startedAt,
+        endedAt: endedAt ?? undefined,
+        text,
+        tags,
+      };
+    });
+  }
+
+  async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {
+    const name = range.tag === undefined ? "tallyRuns" : "tallyTagged";
+    const { rows: [row] } = await this.read("count workflows", name, { ...requestOf(range), status });
+    if (row === undefined) return { count: 0, last: undefined };
+    const [count, startedAt, stream] = row.fields;
+    return { count, last: count === range.limit ? { startedAt, stream } : undefined };
+  }
+
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
   commit(commit: ShardCommit): Promise<Commit> {
     if (this.#closed !== undefined) return Promise.resolve({ kind: "failed", error: this.#closed });
@@ -236,4 +265,8 @@ export class PostgresEngine implements SharedStore {
     const parameters = values.map((value) => value === null ? null : `${value}`);
     return this.#track(() => this.#database.ask(action, inSchema(text, this.#schema), parameters, options));
   }
+}
+
+function requestOf({ kind, tag, since, before, limit }: RunRange): RunRequest {
+  return { kind, tag, since, "started_at": before.startedAt, stream: before.stream, count: limit };
 }

@@ -3,13 +3,14 @@
  * @module
  */
 
-import { COMMIT_FUNCTION } from "./commit_function.ts";
+import { commitFunction } from "./commit_function.ts";
 import { IMPORT_FUNCTION } from "./import_function.ts";
-import { READ_FUNCTION } from "./read_function.ts";
+import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
 
 /** Waiting for a lock holds up every statement behind it, so the migration soon gives up and can be tried again. */
-const LOCK = `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
+export const LOCK: string =
+  `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
 do $lock$ begin
   set local lock_timeout to '1s';
   lock table cinema.shard;
@@ -62,9 +63,9 @@ alter table cinema.shard add column indexed bigint not null default 0;
 create index cursor_imported on cinema.cursor(projection) where id < 0;
 alter table cinema.incoming add column tries int not null default 0;
 
-${COMMIT_FUNCTION}
+${commitFunction(2)}
 
-${READ_FUNCTION}
+${readFunction(2)}
 
 ${SHARD_FUNCTION}
 

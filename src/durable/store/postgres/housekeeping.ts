@@ -17,10 +17,11 @@ const ACTORS_AT_A_TIME = 100;
 
 const ACTION = "remove expired data";
 
-/** Removes answers that have expired at `now`, and the old epochs and obsolete events of some shards. */
+/** Removes answers that have expired at `now`, detached rows, and the old epochs and obsolete events of some shards. */
 export async function tidy(engine: PostgresEngine, shards: readonly string[], now: number): Promise<void> {
   await repeat(() => engine.ask(ACTION, sql.DELETE_EXPIRED, Math.floor(now), arrayOf(shards), EPOCHS_KEPT));
   await deleteObsolete(engine, shards, undefined);
+  await deleteDetached(engine, undefined);
 }
 
 /** Replaces events with their snapshots. `onProgress` receives the number of actors processed so far. */
@@ -42,6 +43,7 @@ export async function compact(
     onProgress?.(count);
   }
   await deleteObsolete(engine, undefined, signal);
+  await deleteDetached(engine, signal);
 }
 
 /** The id of an actor's shard. */
@@ -66,6 +68,20 @@ async function deleteObsolete(
     });
     await engine.ask(ACTION, sql.DELETE_OBSOLETE, ...actors);
     after = page.at(-1)!.map(String);
+  }
+}
+
+/** Removes the collections that were cleared or deleted. It keeps its place, because the index keeps deleted entries. */
+async function deleteDetached(engine: PostgresEngine, signal: AbortSignal | undefined): Promise<void> {
+  for (;;) {
+    const ids = (await engine.ask(ACTION, sql.DETACHED)).map(([id]) => Number(id));
+    if (ids.length === 0) return;
+    for (let last: Row | undefined = [ids[0], ""]; last !== undefined;) {
+      signal?.throwIfAborted();
+      const [id, key]: [number, string] = [Number(last[0]), `${last[1]}`];
+      [last] = await engine.ask(ACTION, sql.DELETE_DETACHED_ITEMS, arrayOf(ids.slice(ids.indexOf(id))), id, key);
+    }
+    await engine.ask(ACTION, sql.DELETE_DETACHED, arrayOf(ids));
   }
 }
 

@@ -1,10 +1,30 @@
 /**
- * The SQL function that answers many reads, of any sorts and shards, in one statement. It is part of format 2.
+ * The SQL function that answers many reads, of any sorts and shards, in one statement. Formats 2 and 3 each have
+ * one, so what this module generates for them must never change.
  * @module
  */
 
 import { PAGE_LENGTH, PAGE_ROWS } from "../../limits.ts";
-import { FIXED_PLANS } from "./sql.ts";
+import { FIXED_PLANS, tagHash } from "./sql.ts";
+
+/** A `RunRange`. */
+export interface RunRequest {
+  kind: string;
+  tag: string | undefined;
+  since: number;
+  "started_at": number;
+  stream: string;
+  count: number;
+}
+
+/** A `Span` of a collection, without its direction. */
+interface SpanRequest {
+  stream: string;
+  name: string;
+  low: string;
+  high: string;
+  count: number;
+}
 
 /** The fields of each sort of request. */
 export interface ReadRequests {
@@ -26,6 +46,16 @@ export interface ReadRequests {
   /** The actors from both `first` and `next` on, and before `beyond`. */
   streams: { first: string; next: string; beyond: string; count: number };
   history: { shard: string; id: number };
+  collections: { stream: string };
+  itemsAt: { stream: string; name: string; keys: readonly string[] };
+  itemsUp: SpanRequest;
+  itemsDown: SpanRequest;
+  /** A shard of a kind whose rows in `run` are behind. */
+  unindexed: { kind: string };
+  findRuns: RunRequest & { statuses: readonly string[] };
+  findTagged: RunRequest & { statuses: readonly string[] };
+  tallyRuns: RunRequest & { status: string };
+  tallyTagged: RunRequest & { status: string };
 }
 
 /** The name of a sort of read. */
@@ -36,6 +66,22 @@ export type EventFields = [seq: number, id: number, version: number, name: strin
 
 /** The small columns of a timer. */
 export type TimerFields = [name: string, dueAt: number, version: number, tries: number];
+
+/** The small columns of a row of a collection. */
+export type ItemFields = [key: string, version: number];
+
+/** The small columns of a workflow. */
+type RunFields = [
+  stream: string,
+  status: string,
+  version: string,
+  startedAt: number,
+  endedAt: number | null,
+  tags: string,
+];
+
+/** How many workflows there are, and the last one. */
+type TallyFields = [count: number, startedAt: number, stream: string];
 
 /** The small columns of the rows that each read finds. */
 export interface ReadFields {
@@ -56,6 +102,15 @@ export interface ReadFields {
   runs: [stream: string, startedAt: number];
   streams: [stream: string, isEndedWorkflow: boolean | null];
   history: [stream: string, ...EventFields];
+  collections: [name: string, size: number];
+  itemsAt: ItemFields;
+  itemsUp: ItemFields;
+  itemsDown: ItemFields;
+  unindexed: [];
+  findRuns: RunFields;
+  findTagged: RunFields;
+  tallyRuns: TallyFields;
+  tallyTagged: TallyFields;
 }
 
 /** The SQL of one sort of read. */
@@ -80,8 +135,8 @@ function page(fields: string, from: string, order: string, text = "text"): strin
 
 const EVENT = "seq, id, version, to_json(name), at";
 
-/** The reads, cheapest first. */
-const READS: Readonly<Record<ReadName, Read>> = {
+/** The reads of format 2, cheapest first. */
+const READS_2 = {
   shard: {
     request: "shard text, epoch bigint",
     query: `select json_build_array(s.epoch, s.claim, s.position,
@@ -188,6 +243,72 @@ const READS: Readonly<Record<ReadName, Read>> = {
     query: page(`to_json(stream), ${EVENT}`, "cinema.event where shard = r.shard and id > r.id", "id"),
     paged: "true",
   },
+} satisfies Partial<Record<ReadName, Read>>;
+
+/** The id of the collection of a request. */
+const COLLECTION = "(select id from cinema.collection where stream = r.stream and name = r.name)";
+
+function itemsIn(direction: "asc" | "desc"): Read {
+  return {
+    request: "stream text, name text, low text, high text, count int",
+    query: `select ${array("to_json(key), version")}, text from cinema.item
+      where collection = ${COLLECTION} and key >= r.low and key < r.high order by key ${direction} limit r.count`,
+    paged: "true",
+  };
+}
+
+const RUN_REQUEST = "kind text, tag text, since bigint, started_at bigint, stream text, count int";
+
+/** The places of the workflows with a status in the range `r`, newest first. */
+function newestRuns(index: "run" | "tag", status: string): string {
+  const among = index === "run" ? "kind = r.kind" : `tag = ${tagHash("r.kind", "r.tag")}`;
+  return `select started_at, stream from cinema.${index} where ${among} and status = ${status}
+        and started_at >= r.since and (started_at, stream) < (r.started_at, r.stream)
+        order by started_at desc, stream desc limit r.count`;
+}
+
+function findRuns(index: "run" | "tag"): Read {
+  return {
+    request: `${RUN_REQUEST}, statuses text[]`,
+    query: `select json_build_array(t.stream, t.status, t.version, t.started_at, t.ended_at, t.tags), t.error
+      from (select found.* from unnest(r.statuses) as s(wanted), lateral (${newestRuns(index, "s.wanted")}) as found
+        order by started_at desc, stream desc limit r.count) as place,
+      lateral (select * from cinema.run where stream between place.stream and place.stream order by stream limit 1) as t`,
+  };
+}
+
+function tallyRuns(index: "run" | "tag"): Read {
+  return {
+    request: `${RUN_REQUEST}, status text`,
+    query: `select json_build_array(n, started_at, stream), '' from (select *, row_number() over () as n
+      from (${newestRuns(index, "r.status")}) as found) as numbered order by n desc limit 1`,
+  };
+}
+
+const READS: Readonly<Record<ReadName, Read>> = {
+  ...READS_2,
+  collections: {
+    request: "stream text",
+    query: `select json_build_array(name, size), '' from cinema.collection where stream = r.stream and size > 0
+      order by name`,
+  },
+  itemsAt: {
+    request: "stream text, name text, keys text[]",
+    query: `select ${array("to_json(key), version")}, text from unnest(r.keys) as k(wanted),
+      lateral (select * from cinema.item where collection = ${COLLECTION} and key = k.wanted offset 0) as found`,
+    paged: "true",
+  },
+  itemsUp: itemsIn("asc"),
+  itemsDown: itemsIn("desc"),
+  unindexed: {
+    request: "kind text",
+    query: `select '[]', '' from cinema.shard
+      where shard > r.kind || '/' and shard < r.kind || '0' and indexed <> position limit 1`,
+  },
+  findRuns: findRuns("run"),
+  findTagged: findRuns("tag"),
+  tallyRuns: tallyRuns("run"),
+  tallyTagged: tallyRuns("tag"),
 };
 
 /** The sorts of reads, in the order in which the function answers them. */
@@ -259,10 +380,10 @@ function loopOf([name, read]: readonly [string, Read]): string {
 }
 
 /** The function that reads. Its reply is bounded, however many requests there are and however large their rows. */
-export const READ_FUNCTION =
-  `-- Answers requests, by sort and then in their order, as of one moment: one row for each that finds anything.
+export function readFunction(format: 2 | 3): string {
+  return `-- Answers requests, by sort and then in their order, as of one moment: one row for each that finds anything.
 -- A last row without fields names the first request for which the reply had no room.
-create function cinema.read_2(requests jsonb) returns table(request int, fields text, content text)
+create function cinema.read_${format}(requests jsonb) returns table(request int, fields text, content text)
 language plpgsql stable ${FIXED_PLANS}
 as $read$
 #variable_conflict use_column
@@ -275,5 +396,6 @@ begin
   if pg_is_in_recovery() then
     raise exception 'The server is a replica' using errcode = 'read_only_sql_transaction';
   end if;
-${Object.entries(READS).map(loopOf).join("\n")}
-end $read$;` as string;
+${Object.entries(format === 2 ? READS_2 : READS).map(loopOf).join("\n")}
+end $read$;`;
+}

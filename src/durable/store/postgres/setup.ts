@@ -80,8 +80,11 @@ export function scriptFor(options: PostgresScriptOptions): string {
   if (!Number.isInteger(from) || from < 0 || from > FORMATS.length) {
     throw new RangeError(`Cannot upgrade from format ${from}: from must be an integer from 0 to ${FORMATS.length}`);
   }
-  const steps = FORMATS.map((text, at) => tablesOf(at + 1, text, options)).slice(from);
-  return [...from === 0 ? [schemaFor(options)] : [], ...steps].join("\n");
+  return [...from === 0 ? [schemaFor(options)] : [], ...stepsFrom(from, FORMATS, options)].join("\n");
+}
+
+function stepsFrom(from: number, formats: readonly string[], options: PostgresTablesOptions): readonly string[] {
+  return formats.map((text, at) => tablesOf(at + 1, text, options)).slice(from);
 }
 
 function schemaFor({ schema = SCHEMA }: PostgresTablesOptions): string {
@@ -127,7 +130,8 @@ export async function prepareTables(
   for (let tries = 1; found.format < latest; tries++) {
     checkShards(found);
     const before = found.format;
-    const text = tablesOf(before + 1, formats[before]!, options);
+    // One transaction: after a failure, the release that wrote the store can still open it.
+    const text = stepsFrom(before, formats, options).join("\n");
     const { fault } = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
     found = await look(database, schema);
     // The statement may have failed because another node ran it first.

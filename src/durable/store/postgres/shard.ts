@@ -6,6 +6,7 @@
 import { StoreError } from "../../errors.ts";
 import { PAGE_ROWS } from "../../limits.ts";
 import type { Batch, PlacedEvent } from "../batch.ts";
+import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";
 import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
 import type { SharedShard, Taken, TakeTerms } from "../shared_store.ts";
 import {
@@ -28,8 +29,9 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import type { PostgresEngine } from "./engine.ts";
-import type { EventFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./read_function.ts";
+import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./read_function.ts";
 import type { Found } from "./requests.ts";
+import { CLAIM_MARK } from "./sql.ts";
 
 type Settled = Awaited<ReturnType<SharedShard["settle"]>>;
 
@@ -37,7 +39,15 @@ type Settled = Awaited<ReturnType<SharedShard["settle"]>>;
 type ClaimFields = [epoch: number, id: string, position: number];
 
 /** The reads that have no effect until a commit of the shard confirms it. */
-const OF_ACTORS: readonly ReadName[] = ["actor", "events", "answered"];
+const OF_ACTORS: readonly ReadName[] = [
+  "actor",
+  "events",
+  "answered",
+  "collections",
+  "itemsAt",
+  "itemsUp",
+  "itemsDown",
+];
 
 /** Before every time. */
 const EARLIEST = Number.MIN_SAFE_INTEGER;
@@ -61,7 +71,7 @@ export class PostgresShard implements SharedShard {
   }
 
   async take(node: string, { over = -1, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
-    const next = newClaimId();
+    const next = CLAIM_MARK + newClaimId();
     const terms = { node, next, over, version, "is_newest": isNewest };
     const answer = await this.#engine.change("take a shard", "take", this.id, terms);
     const [epoch, id, position, timeline, owner, newest] = answer as [...ClaimFields, string, string | null, number];
@@ -116,6 +126,33 @@ export class PostgresShard implements SharedShard {
     if (row === undefined) return undefined;
     const [content, at, until] = row.fields;
     return { id, content, answer: row.text, at, until };
+  }
+
+  async collections(stream: string): Promise<readonly StoredCollection[]> {
+    const rows = await this.#read("read an actor", "collections", { stream });
+    return rows.map(({ fields: [name, size] }) => ({ name, size }));
+  }
+
+  async rowsAt(
+    stream: string,
+    name: string,
+    keys: readonly string[],
+    lengthMax: number,
+  ): Promise<readonly CollectionRow[]> {
+    const rows = await this.#read("read a collection", "itemsAt", { stream, name, keys });
+    return rowsWithin(rows.map(rowFrom), lengthMax);
+  }
+
+  async rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]> {
+    const { low, high, isReverse, limit: count } = span;
+    const rows = await this.#read("read a collection", isReverse ? "itemsDown" : "itemsUp", {
+      stream,
+      name,
+      low,
+      high,
+      count,
+    });
+    return rowsWithin(rows.map(rowFrom), lengthMax);
   }
 
   async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
@@ -209,6 +246,10 @@ export class PostgresShard implements SharedShard {
 
 function eventFrom([seq, id, version, name, at]: EventFields, text: string): PlacedEvent {
   return { seq, id, version, name, at, text };
+}
+
+function rowFrom({ fields: [key, version], text }: Found<ItemFields>): CollectionRow {
+  return { key, version, text };
 }
 
 function timerFrom([name, dueAt, version, tries]: TimerFields, text: string): TimerRow {

@@ -11,6 +11,14 @@ export const LEASE = `interval '${LEASE_MS} ms'` as string;
 /** Identifies this run of the server. A promoted replica or a restored backup is another one. */
 export const TIMELINE = "extract(epoch from pg_postmaster_start_time())::text";
 
+/** What the table `tag` has in place of a kind and a tag: in an index, they may not fit beside a long key. */
+export function tagHash(kind: string, tag: string): string {
+  return `substr(sha256(convert_to(${kind} || '/' || ${tag}, 'UTF8')), 1, 16)`;
+}
+
+/** The start of the id of each claim that a node makes which knows collections. */
+export const CLAIM_MARK = "3:";
+
 /**
  * The settings of a function whose plans are made while the tables are small, and used when they are large. They leave
  * the planner nothing but lookups in an index, and the order that a query asks for decides in which one.

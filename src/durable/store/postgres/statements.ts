@@ -3,7 +3,7 @@
  * @module
  */
 
-import { PAGE_ROWS } from "../../limits.ts";
+import { PAGE_ROWS, REMOVED_BYTES_MAX } from "../../limits.ts";
 import { columnsOf, type ListName } from "./commit_function.ts";
 import { DURABLY, LEASE, TIMELINE } from "./sql.ts";
 
@@ -15,11 +15,11 @@ function statement(text: string): string {
 /** Writes a commit that has rows in these lists. Their columns are its parameters. */
 export function commitOf(lists: readonly ListName[]): string {
   const names = lists.flatMap((list) => Object.keys(columnsOf(list)).map((column) => `${list}_${column}`));
-  return `select * from cinema.commit_2(${names.map((name, at) => `${name} => $${at + 1}`).join(", ")})`;
+  return `select * from cinema.commit_3(${names.map((name, at) => `${name} => $${at + 1}`).join(", ")})`;
 }
 /** A further row, without a request, has the timeline of the server that has answered. */
 export const READ: string = statement(
-  `select request, fields, content from cinema.read_2($1::text::jsonb) union all select null, null, ${TIMELINE}`,
+  `select request, fields, content from cinema.read_3($1::text::jsonb) union all select null, null, ${TIMELINE}`,
 );
 /** It has the same further row. */
 export const CHANGE_SHARDS: string = statement(
@@ -30,8 +30,8 @@ export const SENDERS_TO = "select distinct shard from cinema.tell where target =
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const RENEW_LEASE: string = statement(
-  `with heard as (insert into cinema.node select $1, now() where ${DURABLY} is not null
-    on conflict (name) do update set heard_at = now())
+  `with heard as (insert into cinema.node select $1, now(), 3 where ${DURABLY} is not null
+    on conflict (name) do update set heard_at = now(), format = excluded.format)
   select (extract(epoch from now()) * 1000)::bigint, name, ${TIMELINE} from (select name from cinema.node
     where name <> $1 and heard_at > now() - ${LEASE} union all select $1) as living order by name`,
 );
@@ -89,6 +89,26 @@ export const DELETE_OBSOLETE: string = statement(
   `with spent as (delete from cinema.obsolete as o using ${ACTORS} where o.shard = r.shard and o.stream = r.stream
     and not exists (select from cinema.event as e where e.stream = o.stream and e.seq <= o.seq) returning o.stream)
   delete from cinema.state where text = '' and stream in (select stream from spent)`,
+);
+/** Some collections that were cleared or deleted, in the order of their ids. */
+export const DETACHED: string = statement(
+  `select id from (select id from cinema.collection where stream is null order by stream, name limit ${PAGE_ROWS}) as found
+  order by id`,
+);
+/** Removes a page of the items of the collections $1; of collection $2, after key $3. Returns the last item. */
+export const DELETE_DETACHED_ITEMS: string = statement(
+  `with page as (select * from (select *, sum(bytes) over (rows unbounded preceding) - bytes as before
+    from (select found.* from unnest($1::text::bigint[]) as r(id),
+      lateral (select ctid as place, collection, key, octet_length(text) as bytes from cinema.item
+        where collection = (select id from cinema.collection where id = r.id and stream is null)
+          and key > case when r.id = $2 then $3 else '' end order by key limit ${PAGE_ROWS}) as found
+      limit ${PAGE_ROWS}) as first) as measured where before < ${REMOVED_BYTES_MAX}),
+  gone as (delete from cinema.item where ctid = any (array(select place from page)))
+  select collection, key from page order by collection desc, key desc limit 1`,
+);
+export const DELETE_DETACHED: string = statement(
+  `delete from cinema.collection as c where id = any ($1::text::bigint[]) and stream is null
+  and (select key from cinema.item where collection = c.id order by key limit 1) is null`,
 );
 
 // ------------------------------------------------------------------------------------------------- importing

@@ -4,6 +4,7 @@
  */
 
 import { StoreError, type StoreErrorReason } from "../../errors.ts";
+import { OLD_NODE } from "./commit_function.ts";
 import { EXISTS, INVALID, LOCKED } from "./import_function.ts";
 
 /**
@@ -73,6 +74,7 @@ const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?
   [INVALID]: ["invalid"],
   [EXISTS]: ["exists"],
   [LOCKED]: ["locked"],
+  [OLD_NODE]: ["version"],
   [REPLACED]: ["unreachable"],
 };
 

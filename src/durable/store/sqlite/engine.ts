@@ -5,8 +5,20 @@
 
 import { ignore } from "../../../internal/ignore.ts";
 import { PAGE_ROWS } from "../../limits.ts";
-import type { Batch, PlacedEvent, Writes } from "../batch.ts";
-import { type JournalKey, journalRange, type ListedRun, type RunCounts, type UnfinishedStatus } from "../runs.ts";
+import type { Batch, PlacedEvent } from "../batch.ts";
+import { type CollectionRow, rowsWithin, type Span, type StoredCollection } from "../rows.ts";
+import {
+  type FoundRun,
+  type JournalKey,
+  journalRange,
+  type ListedRun,
+  type RunCounts,
+  type RunRange,
+  type RunRow,
+  type RunTally,
+  STATUSES,
+  type UnfinishedStatus,
+} from "../runs.ts";
 import {
   type Claim,
   type Commit,
@@ -24,9 +36,7 @@ import {
 import {
   afterPrefix,
   type AnsweredRow,
-  DELETED,
   keyOf,
-  kindOf,
   type StateRow,
   streamOf,
   type TellId,
@@ -39,6 +49,7 @@ import type { Query } from "./requests.ts";
 import { NUMBERS, type Statement } from "./statements.ts";
 import { storeError } from "./store_error.ts";
 import { SqliteError, type SqliteThread } from "./thread.ts";
+import { addWrites, Transaction } from "./transaction.ts";
 
 /** SQLite codes for a row that cannot be stored: too big, constraint, mismatch. The commit was rolled back. */
 const ROW_CODES: ReadonlySet<number> = new Set([18, 19, 20]);
@@ -140,6 +151,25 @@ export class SqliteEngine implements ExclusiveStore {
     return { id, content: content!, answer: answer!, at: Number(at), until: Number(until) };
   }
 
+  async collections(stream: string): Promise<readonly StoredCollection[]> {
+    return (await this.#read(["collections", 0, stream], 2)).map(([name, size]) => ({
+      name: name!,
+      size: Number(size),
+    }));
+  }
+
+  rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): Promise<readonly CollectionRow[]> {
+    return this.#readRows(["itemsAt", 1, stream, name, JSON.stringify(keys), "", keys.length], lengthMax);
+  }
+
+  rowsIn(stream: string, name: string, span: Span, lengthMax: number): Promise<readonly CollectionRow[]> {
+    const { low, high, isReverse, limit } = span;
+    return this.#readRows(
+      isReverse ? ["itemsDown", 1, stream, name, low, high, limit] : ["itemsUp", 1, stream, name, low, high, "", limit],
+      lengthMax,
+    );
+  }
+
   async dueTimers(now: number, after: DueTimer | undefined): Promise<readonly DueTimer[]> {
     const from = after === undefined ? [Number.MIN_SAFE_INTEGER, "", ""] : [after.dueAt, after.stream, after.name];
     const rows = await this.#read(["dueTimers", 3, Math.floor(now), ...from, PAGE_ROWS], 6);
@@ -186,6 +216,30 @@ export class SqliteEngine implements ExclusiveStore {
     const from = [after?.startedAt ?? Number.MIN_SAFE_INTEGER, after?.stream ?? ""];
     const rows = await this.#read(["runs", 2, kind, status, ...from, PAGE_ROWS], 3);
     return rows.map(([startedAt, stream, text]) => ({ stream: stream!, startedAt: Number(startedAt), text: text! }));
+  }
+
+  async isIndexed(kind: string): Promise<boolean> {
+    return (await this.#read(["unindexed", 0, kind], 1)).length === 0;
+  }
+
+  async findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]> {
+    const name = range.tag === undefined ? "findRuns" : "findTagged";
+    const rows = await this.#read([name, 0, ...parametersOf(range), ...STATUSES.map((_, at) => statuses[at] ?? "")], 7);
+    return rows.map(([startedAt, stream, status, version, endedAt, text, tags]) => ({
+      stream: stream!,
+      status: status as RunRow["status"],
+      version: version!,
+      startedAt: Number(startedAt),
+      endedAt: endedAt === "" ? undefined : Number(endedAt),
+      text: text!,
+      tags: tags!,
+    }));
+  }
+
+  async tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally> {
+    const name = range.tag === undefined ? "tallyRuns" : "tallyTagged";
+    const [count, startedAt, stream] = (await this.#read([name, 0, ...parametersOf(range), status], 3))[0]!;
+    return { count: Number(count), last: stream ? { startedAt: Number(startedAt), stream } : undefined };
   }
 
   async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
@@ -245,6 +299,9 @@ export class SqliteEngine implements ExclusiveStore {
   // Works in small transactions, so that commits can run in between.
   async tidy(now: number): Promise<void> {
     await this.#repeat(new Transaction().mustAdd("deleteOldAnswers", Math.floor(now), PAGE_ROWS));
+    while ((await this.#read(["detached", 0], 1)).length > 0) {
+      await this.#write(new Transaction().add("deleteDetachedItems").add("deleteDetached"));
+    }
     for (let after = "";;) {
       const page = await this.#read(["obsolete", 0, after, ACTORS_AT_A_TIME], 1);
       const last = page.at(-1)?.[0];
@@ -310,6 +367,14 @@ export class SqliteEngine implements ExclusiveStore {
     }
   }
 
+  async #readRows(query: NamedQuery, lengthMax: number): Promise<readonly CollectionRow[]> {
+    const rows = await this.#read(query, 3);
+    return rowsWithin(
+      rows.map(([key, version, text]) => ({ key: key!, version: Number(version), text: text! })),
+      lengthMax,
+    );
+  }
+
   async #read([name, ...rest]: NamedQuery, columns: number): Promise<string[][]> {
     const [text] = await this.#ask([NUMBERS[name], ...rest]);
     return rowsOf(text!, columns);
@@ -319,56 +384,8 @@ export class SqliteEngine implements ExclusiveStore {
 /** A {@linkcode Query} with the name of its statement. */
 type NamedQuery = readonly [name: Statement, keys: number, ...parameters: (string | number)[]];
 
-/** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
-class Transaction {
-  readonly #parts: (string | number)[] = [];
-
-  get text(): string {
-    return this.#parts.join("\0");
-  }
-
-  add(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}`, parameters);
-  }
-
-  /** Adds a statement that must change a row, or the transaction is rolled back. */
-  mustAdd(name: Statement, ...parameters: readonly (string | number)[]): this {
-    return this.#add(`${NUMBERS[name]}!`, parameters);
-  }
-
-  #add(number: string, parameters: readonly (string | number)[]): this {
-    this.#parts.push(number, parameters.length, ...parameters);
-    return this;
-  }
-}
-
-function addWrites(transaction: Transaction, stream: string, writes: Writes): void {
-  const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
-  if (isDeleted) {
-    transaction.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
-    transaction.add("deleteRun", stream);
-    const end = events.findLast(({ name }) => name === DELETED);
-    if (end !== undefined) transaction.add("putObsolete", stream, end.seq);
-  }
-  if (isCompacted) transaction.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
-  if (state !== undefined) transaction.add("putState", stream, state.seq, state.version, state.text, state.missing);
-  if (snapshot !== undefined) {
-    transaction.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
-  }
-  for (const { id, seq, version, name, text, at } of events) {
-    transaction.add("putEvent", id, stream, seq, version, name, text, at);
-  }
-  if (writes.run !== undefined) {
-    const { status, version, startedAt = "", endedAt = "", text } = writes.run;
-    transaction.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text);
-  }
-  for (const { id, content, answer, at, until } of answered.values()) {
-    transaction.mustAdd("putAnswer", stream, id, content, answer, at, until);
-  }
-  for (const [name, timer] of timers) {
-    if (timer === undefined) transaction.add("deleteTimer", stream, name);
-    else transaction.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
-  }
+function parametersOf({ kind, tag = "", since, before, limit }: RunRange): readonly (string | number)[] {
+  return [kind, tag, since, before.startedAt, before.stream, limit];
 }
 
 function rowsOf(text: string, columns: number): string[][] {

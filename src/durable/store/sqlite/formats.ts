@@ -58,8 +58,34 @@ const FORMAT_2: readonly string[] = [
   "insert into unindexed select distinct substr(stream, 1, instr(stream, '/') - 1) from state",
 ];
 
+const ADD_TAGS =
+  "insert into tag select new.kind, value, new.status, new.started_at, new.stream from json_each(new.tags);";
+const DELETE_TAGS = `delete from tag where kind = old.kind and tag in (select value from json_each(old.tags))
+    and status = old.status and started_at = old.started_at and stream = old.stream;`;
+
+const FORMAT_3: readonly string[] = [
+  // The collections of actors. One without a stream was cleared or deleted, and waits for its items to be removed.
+  "create table collection(id integer primary key, stream text, name text not null, size integer not null default 0)",
+  "create unique index collection_of on collection(stream, name)",
+  "create table item(collection integer not null, key text not null, version integer not null, text text not null)",
+  "create unique index item_of on item(collection, key)",
+  `create trigger item_added after insert on item
+    begin update collection set size = size + 1 where id = new.collection; end`,
+  `create trigger item_deleted after delete on item
+    begin update collection set size = size - 1 where id = old.collection; end`,
+
+  // A JSON array of texts. The table `tag` is an index of them, in the order of `run_status`.
+  "alter table run add column tags text not null default '[]'",
+  `create table tag(kind text not null, tag text not null, status text not null, started_at integer not null,
+    stream text not null, primary key (kind, tag, status, started_at, stream)) without rowid`,
+  `create trigger run_added after insert on run when new.tags <> '[]' begin ${ADD_TAGS} end`,
+  `create trigger run_changed after update on run when old.tags <> new.tags or new.tags <> '[]' and old.status <> new.status
+    begin ${DELETE_TAGS} ${ADD_TAGS} end`,
+  `create trigger run_deleted after delete on run when old.tags <> '[]' begin ${DELETE_TAGS} end`,
+];
+
 /** The statements at index `n` take a file from format `n` to the next. An empty file has format 0. */
-export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2];
+export const FORMATS: readonly (readonly string[])[] = [FORMAT_1, FORMAT_2, FORMAT_3];
 
 /** The format that this release writes. A file has its own in `user_version`. */
 export const FORMAT_VERSION: number = FORMATS.length;

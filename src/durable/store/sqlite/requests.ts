@@ -46,7 +46,8 @@ export type Query = readonly [statement: number, keys: number, ...parameters: (s
  * - `prepare`: sets up the connection, and takes the statements that the next two name by their number;
  * - `write`: runs statements in one transaction. Statements and parameters are joined with `\0`, because one string is
  *   ten times cheaper to send than its parts, so parameters must not contain `\0`. A statement marked with `!` must
- *   change a row; otherwise the transaction is rolled back, and the reply has that statement's index;
+ *   change a row; otherwise the transaction is rolled back, and the reply has that statement's index. The
+ *   value that one marked with `=` selects becomes the first parameter of the following ones marked with `+`;
  * - `read`: runs groups of prepared queries, formatted as for `query`. A page ends early once its last column totals
  *   `PAGE_LENGTH` characters. The reply has the same limit, so it may have fewer results than groups. An error always
  *   belongs to the first group;

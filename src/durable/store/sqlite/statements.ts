@@ -3,6 +3,8 @@
  * @module
  */
 
+import { PAGE_ROWS, REMOVED_BYTES_MAX } from "../../limits.ts";
+import { STATUSES } from "../runs.ts";
 import { ADD_LINK, NEXT_LINK } from "./chain.ts";
 
 /**
@@ -17,6 +19,35 @@ export const SETTINGS: readonly string[] = [
 
 /** The time of a timer. It is capped, because the driver refuses to read integers that are not safe. */
 const DUE_AT = `min(due_at, ${Number.MAX_SAFE_INTEGER})`;
+
+/** The items of the collection whose stream and name are the first two parameters. */
+const OF_COLLECTION = "collection = (select id from collection where stream = ?1 and name = ?2)";
+
+/** The collections that housekeeping works on next. */
+const DETACHED = `select id from collection where stream is null order by name limit ${PAGE_ROWS}`;
+
+/** The workflows with a status in a `RunRange`, which is in the parameters 1 to 6. `t` is the index to read. */
+function inRange(index: "run" | "tag", status: string): string {
+  return `t.kind = ?1 ${index === "tag" ? "and t.tag = ?2" : ""} and t.status = ${status} and t.started_at >= ?3
+    and (t.started_at, t.stream) < (?4, ?5)`;
+}
+
+const NEWEST_FIRST = "order by 1 desc, 2 desc";
+
+/** Takes a parameter for each status after the range. SQLite merges their rows, and reads no more than it returns. */
+function findRuns(index: "run" | "tag"): string {
+  const [run, from] = index === "run" ? ["t", "run as t"] : ["run", "tag as t cross join run using (stream)"];
+  const columns = `t.started_at, t.stream, t.status, ${run}.version, ${run}.ended_at, ${run}.error, ${run}.tags`;
+  const selects = STATUSES.map((_, at) => `select ${columns} from ${from} where ${inRange(index, `?${7 + at}`)}`);
+  return `${selects.join(" union all ")} ${NEWEST_FIRST} limit ?6 + 0`;
+}
+
+/** Takes the status after the range. Only a range that falls short of its limit has to be counted. */
+function tallyRuns(index: "run" | "tag"): string {
+  const from = `from ${index} as t where ${inRange(index, "?7")}`;
+  return `select iif(stream is null, (select count(*) ${from}), ?6), started_at, stream from shard
+    left join (select started_at, stream ${from} ${NEWEST_FIRST} limit 1 offset ?6 - 1)`;
+}
 
 /**
  * By name; the store refers to them by their number. Limits are written as `? + 0`, because with a bare `limit ?`
@@ -52,10 +83,17 @@ const SQL = {
   putRun: `insert into run values(?1, ?2, ?3, ?4,
     coalesce(nullif(?5, ''), (select at from event where stream = ?1 order by seq limit 1), 0),
     iif(?3 in ('done', 'undone'),
-      coalesce(nullif(?6, ''), (select at from event where stream = ?1 order by seq desc limit 1), 0), null), ?7)
-    on conflict(stream) do update
-    set status = excluded.status, version = excluded.version, ended_at = excluded.ended_at, error = excluded.error`,
+      coalesce(nullif(?6, ''), (select at from event where stream = ?1 order by seq desc limit 1), 0), null), ?7, ?8)
+    on conflict(stream) do update set status = excluded.status, version = excluded.version,
+    ended_at = excluded.ended_at, error = excluded.error, tags = excluded.tags`,
   deleteRun: "delete from run where stream = ?",
+  detachAll: "update collection set stream = null where stream = ?",
+  detach: "update collection set stream = null where stream = ? and name = ?",
+  addCollection: "insert into collection(stream, name) values(?, ?) on conflict do nothing",
+  collectionId: "select id from collection where stream = ? and name = ?",
+  putItem: `insert into item values(?, ?, ?, ?) on conflict(collection, key) do update
+    set version = excluded.version, text = excluded.text`,
+  deleteItem: "delete from item where collection = ? and key = ?",
   markIndexed: "delete from unindexed where kind = ? and exists(select 1 from shard where epoch = ? and claim = ?)",
   putCursor: "insert into cursor values(?, ?) on conflict(projection) do update set id = excluded.id",
   deleteCursor: "delete from cursor where projection = ?",
@@ -82,11 +120,24 @@ const SQL = {
     order by position, n limit ? + 0`,
   keys:
     `select stream from state where stream >= ? and stream < ? and stream > ? and text <> '' order by stream limit ? + 0`,
+  collections: "select name, size from collection where stream = ? and size > 0 order by name",
+  itemsAt: `select item.key, version, /* large */ text from json_each(?3) as wanted cross join item
+    where ${OF_COLLECTION} and item.key = wanted.value and wanted.value > ?4 limit ?5 + 0` as string,
+  // One lower bound, because SQLite would search for only one of two.
+  itemsUp: `select key, version, /* large */ text from item where ${OF_COLLECTION}
+    and key >= max(?3, ?5) and key < ?4 and key <> ?5 order by key limit ?6 + 0` as string,
+  itemsDown: `select key, version, /* large */ text from item where ${OF_COLLECTION}
+    and key >= ?3 and key < ?4 order by key desc limit ?5 + 0` as string,
   countRuns: `select position, not exists(select 1 from unindexed where kind = ?1),
     (select count(*) from run where kind = ?1 and status in ('running', 'undoing', 'held')),
     (select count(*) from run where kind = ?1 and status = 'held') from shard`,
   runs: `select started_at, stream, /* large */ error from run where kind = ? and status = ?
     and (started_at, stream) > (?, ?) order by started_at, stream limit ? + 0`,
+  unindexed: "select kind from unindexed where kind = ?",
+  findRuns: findRuns("run") as string,
+  findTagged: findRuns("tag") as string,
+  tallyRuns: tallyRuns("run") as string,
+  tallyTagged: tallyRuns("tag") as string,
   journals: `select stream, (select count(ended_at) from run where run.stream = state.stream) from state
     where stream >= ? and stream < ? and text <> '' order by stream limit ? + 0`,
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
@@ -112,6 +163,13 @@ const SQL = {
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq))`,
   deleteObsolete: `delete from obsolete where stream > ? and stream <= ? and not exists
     (select 1 from event where event.stream = obsolete.stream and event.seq <= obsolete.seq)`,
+  detached: "select id from collection where stream is null limit 1",
+  deleteDetachedItems: `delete from item where rowid in (select id from
+    (select id, sum(bytes) over (rows unbounded preceding) - bytes as before from
+    (select item.rowid as id, octet_length(text) as bytes from (${DETACHED}) as detached
+    cross join item on collection = detached.id limit ${PAGE_ROWS})) where before < ${REMOVED_BYTES_MAX})` as string,
+  deleteDetached: `delete from collection where id in (${DETACHED})
+    and not exists(select 1 from item where item.collection = collection.id)` as string,
   snapshots: "select stream from snapshot where stream > ? order by stream limit ? + 0",
   // The snapshot becomes the base state, which makes the events before it obsolete.
   compact: `insert into state select stream, seq, version, text, missing from snapshot where stream > ? and stream <= ?

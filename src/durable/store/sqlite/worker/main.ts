@@ -212,11 +212,16 @@ const requests: Requests = {
     checkFilesIfDue();
     begin!.run();
     try {
+      let selected: Row[number] = "";
       for (let at = 0, step = 0; at < parts.length; step++) {
         const name = parts[at]!;
         const count = Number(parts[at + 1]);
-        const { changes } = prepared[parseInt(name)]!.run(...parts.slice(at + 2, at + 2 + count));
-        if (changes === 0 && name.endsWith("!")) {
+        const statement = prepared[parseInt(name)]!;
+        const parameters = parts.slice(at + 2, at + 2 + count);
+        const mark = name[name.length - 1];
+        if (mark === "=") selected = statement.all(...parameters)[0]?.[0] ?? "";
+        else if (mark === "+") statement.run(selected, ...parameters);
+        else if (statement.run(...parameters).changes === 0 && mark === "!") {
           rollback!.run();
           return { stoppedAt: step };
         }

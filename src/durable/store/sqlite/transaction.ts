@@ -1,0 +1,85 @@
+/**
+ * Encodes writes as the statements of one transaction.
+ * @module
+ */
+
+import type { Writes } from "../batch.ts";
+import type { RowWrites } from "../rows.ts";
+import { NO_TAGS } from "../runs.ts";
+import { DELETED, kindOf } from "../turn.ts";
+import { NUMBERS, type Statement } from "./statements.ts";
+
+/** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
+export class Transaction {
+  readonly #parts: (string | number)[] = [];
+
+  get text(): string {
+    return this.#parts.join("\0");
+  }
+
+  add(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}`, parameters);
+  }
+
+  /** Adds a statement that must change a row, or the transaction is rolled back. */
+  mustAdd(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}!`, parameters);
+  }
+
+  /** Adds a query for the value that {@linkcode Transaction.addForSelected} uses. */
+  select(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}=`, parameters);
+  }
+
+  /** Adds a statement whose first parameter is the value that was selected last. */
+  addForSelected(name: Statement, ...parameters: readonly (string | number)[]): this {
+    return this.#add(`${NUMBERS[name]}+`, parameters);
+  }
+
+  #add(number: string, parameters: readonly (string | number)[]): this {
+    this.#parts.push(number, parameters.length, ...parameters);
+    return this;
+  }
+}
+
+/** Adds the writes of a commit for one actor. */
+export function addWrites(transaction: Transaction, stream: string, writes: Writes): void {
+  const { isDeleted, isCompacted, state, snapshot, events, answered, timers } = writes;
+  if (isDeleted) {
+    transaction.add("deleteState", stream).add("deleteSnapshot", stream).add("deleteTimers", stream);
+    transaction.add("deleteRun", stream).add("detachAll", stream);
+    const end = events.findLast(({ name }) => name === DELETED);
+    if (end !== undefined) transaction.add("putObsolete", stream, end.seq);
+  }
+  if (isCompacted) transaction.add("deleteSnapshot", stream).add("putObsolete", stream, state!.seq);
+  if (state !== undefined) transaction.add("putState", stream, state.seq, state.version, state.text, state.missing);
+  if (snapshot !== undefined) {
+    transaction.add("putSnapshot", stream, snapshot.seq, snapshot.version, snapshot.text, snapshot.missing);
+  }
+  for (const { id, seq, version, name, text, at } of events) {
+    transaction.add("putEvent", id, stream, seq, version, name, text, at);
+  }
+  if (writes.run !== undefined) {
+    const { status, version, startedAt = "", endedAt = "", text, tags = NO_TAGS } = writes.run;
+    transaction.add("putRun", stream, kindOf(stream), status, version, startedAt, endedAt, text, tags);
+  }
+  writes.collections?.forEach((rows, name) => addRows(transaction, stream, name, rows));
+  for (const { id, content, answer, at, until } of answered.values()) {
+    transaction.mustAdd("putAnswer", stream, id, content, answer, at, until);
+  }
+  for (const [name, timer] of timers) {
+    if (timer === undefined) transaction.add("deleteTimer", stream, name);
+    else transaction.add("putTimer", stream, name, timer.dueAt, timer.text, timer.version ?? 0, timer.tries ?? 0);
+  }
+}
+
+function addRows(transaction: Transaction, stream: string, name: string, { isCleared, rows }: RowWrites): void {
+  if (isCleared) transaction.add("detach", stream, name);
+  if (rows.size === 0) return;
+  if (rows.values().some((row) => row !== null)) transaction.add("addCollection", stream, name);
+  transaction.select("collectionId", stream, name);
+  for (const [key, row] of rows) {
+    if (row === null) transaction.addForSelected("deleteItem", key);
+    else transaction.addForSelected("putItem", key, row.version, row.text);
+  }
+}
