@@ -363,6 +363,12 @@ export const QUEUE_LOOK_AHEAD = 100;
 /** Groups to which a queue applies a new `groupLimit` in one turn. */
 export const QUEUE_SWEEP_ROWS = 500;
 
+/** Ms for which a start waits to reach a queue that keeps order: time for another node to take the queue over. */
+export const QUEUE_JOIN_MS = 15_000;
+
+/** Ms between two tries to reach it. */
+export const QUEUE_JOIN_PAUSE_MS = 250;
+
 /** Ms for which metrics wait for queues and schedules: well within the timeout of a scrape. */
 export const METRICS_WAIT_MS = 2_000;
 

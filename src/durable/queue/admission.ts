@@ -32,6 +32,11 @@ export class Admission {
     this.#timeoutMs = checkNumber(`the timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });
   }
 
+  /** Whether workflows run one after the other, so that users rely on their order. */
+  get keepsOrder(): boolean {
+    return this.limits?.limit === 1 || this.limits?.groupLimit === 1;
+  }
+
   /** Puts a workflow that has started into the queue, or lets it begin. Returns why neither can be done. */
   enter(journal: AnyDurable, ctx: TurnContext): HeldError | undefined {
     const history = stateOf(journal) as History;

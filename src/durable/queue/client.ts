@@ -1,14 +1,15 @@
 /**
- * How a process configures and reads queues.
+ * How a process configures, awaits and reads queues.
  * @module
  */
 
 import type { SendOptions } from "../../addr.ts";
-import { waitAtMost } from "../../internal/delay.ts";
+import { Delay, waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { EntitiesHome } from "../host/home.ts";
-import { METRICS_WAIT_MS, PAGE_ROWS } from "../limits.ts";
+import type { Shard } from "../host/shard.ts";
+import { METRICS_WAIT_MS, PAGE_ROWS, QUEUE_JOIN_PAUSE_MS } from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
 import { QUEUE_KIND, type QueueMessage, type StoredStatus } from "./messages.ts";
 import type { Limits, QueueStatus } from "./options.ts";
@@ -17,6 +18,22 @@ import type { Limits, QueueStatus } from "./options.ts";
 export function configureQueue(home: EntitiesHome, kind: string, limits: Limits): void {
   send(home, kind, { type: "configure", limits }, { timeout: Infinity })
     .catch(ignore("The next start or end of a workflow brings the limits, too"));
+}
+
+/**
+ * Waits until the queue of a kind has what a shard has told it so far, but for `ms` at most. The tells of different
+ * shards keep no order, so a later start could otherwise overtake an earlier one. Returns whether it has.
+ */
+export async function awaitJoins(shard: Shard, kind: string, ms: number, signal?: AbortSignal): Promise<boolean> {
+  const { tells, clock } = shard;
+  if (tells.shard === undefined) return true;
+  const [queue, time, until] = [streamOf(QUEUE_KIND, kind), shard.now() + 1, clock.now() + ms];
+  const pause = () => shard.isOpen ? new Delay(clock, QUEUE_JOIN_PAUSE_MS).over : undefined;
+  while (tells.hasEarlier(queue, time)) {
+    if (!shard.isOpen || signal?.aborted || clock.now() >= until) return false;
+    await waitAtMost(clock, until - clock.now(), tells.progress(queue, time).catch(pause));
+  }
+  return true;
 }
 
 /** The status of the queue of a kind; undefined if it never had one. */

@@ -31,6 +31,8 @@ export type Operation =
   | { readonly name: "wait" }
   /** Waits for the reply to a ticket, and returns it. */
   | { readonly name: "reply"; readonly ticket: number }
+  /** Waits for at most `ms` until the queue has heard of the start. */
+  | { readonly name: "joined"; readonly ms: number }
   | { readonly name: "retry" }
   /** Like `retry`, with another version. Returns `true`, or why it cannot be done. */
   | { readonly name: "move"; readonly version: string }

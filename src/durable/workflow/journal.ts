@@ -77,7 +77,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   // ------------------------------------------------------------------------------------------------- from clients
 
-  start(request: Request.Start, ctx: TurnContext): boolean {
+  start(request: Request.Start, ctx: TurnContext): boolean | "in order" {
     const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors, scheduledAt } = request;
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) return false;
@@ -100,7 +100,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
       } else this.#host.admission.enter(this, ctx);
     });
-    if (this.#history.queue !== "waiting") this.#happened(ctx);
+    if (this.#history.queue === "waiting") return this.#host.admission.keepsOrder ? "in order" : true;
+    this.#happened(ctx);
     return true;
   }
 
@@ -213,7 +214,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#label(labels);
     });
     ctx.cancelLater("forget");
-    return this.start({ type: "start", input, scheduledAt }, ctx);
+    return this.start({ type: "start", input, scheduledAt }, ctx) !== false;
   }
 
   // ---------------------------------------------------------------------------------------------- from other actors

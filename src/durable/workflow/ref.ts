@@ -6,9 +6,11 @@
 import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
+import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { encode } from "../actor/storable.ts";
 import { checkKey, typeIn } from "../kind.ts";
+import { QUEUE_JOIN_MS } from "../limits.ts";
 import { type OutputOptions, outputStream } from "../output/reader.ts";
 import { streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
@@ -46,7 +48,11 @@ export function workflowRef(
   const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key" | "output"> = {
     start: async (input, options) => {
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
-      return await client.send(stream, message, options, idempotencyKey);
+      const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey);
+      if (reply !== "in order") return reply;
+      const joined = { name: "joined", ms: Math.min(options?.timeout ?? Infinity, QUEUE_JOIN_MS) } as const;
+      await client.operate(stream, joined, options).catch(ignore("The start is stored; only its order is at stake"));
+      return true;
     },
     send: async (msg, options) => void await deliver("deliver", msg, options),
     ask: (msg, options) => {

@@ -47,8 +47,11 @@ export interface Progress {
   readonly isTaken: boolean;
 }
 
-/** Starts the workflow. The reply is `false` if it was already started. */
-export interface Start extends Message<boolean> {
+/**
+ * Starts the workflow. The reply is `false` if it was already started, and `"in order"` if the caller should wait until
+ * the queue has it.
+ */
+export interface Start extends Message<boolean | "in order"> {
   readonly type: "start";
   readonly input?: string | undefined;
   /** The caller's trace context, if this message is delivered outside of that trace. */

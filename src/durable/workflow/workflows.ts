@@ -14,6 +14,7 @@ import { RunIndex } from "../host/run_index.ts";
 import type { Shard } from "../host/shard.ts";
 import type { WorkflowView } from "../inspection.ts";
 import { KEPT_ENTRIES_MIN, RECALL_GAP_MS, WAITING_SHOWN_MAX } from "../limits.ts";
+import { awaitJoins } from "../queue/client.ts";
 import type { ActorOperation } from "../repair/operations.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "./client.ts";
@@ -184,6 +185,8 @@ export class Workflows implements RunHost {
         signal?.throwIfAborted();
         return reply;
       }
+      case "joined":
+        return await awaitJoins(this.shard, this.plan.name, operation.ms, signal);
       case "retry":
         return await this.#restart(key, { type: "retry" });
       case "move":

@@ -333,6 +333,25 @@ test("the limit holds for a cluster whose nodes are killed, and a node without t
   assertEquals(record.most, 2);
 });
 
+test("a mutex keeps the order of the starts while the node of its queue cannot be reached", async () => {
+  await using nodes = new Nodes(new MemoryStore({ forgets: false }));
+  const record = new Record();
+  const client = await nodes.start("client", () => {});
+  for (const id of ["a", "b", "c"]) {
+    await nodes.start(id, (entities) => record.host(entities, byTask({ groupLimit: 1 })));
+  }
+  await nodes.run(client.queue(Tasks));
+  await nodes.clock.advance(20_000);
+  const cut = (isCut: boolean) => ["ab", "ac", "bc"].forEach(([one, other]) => nodes.network.cut(one!, other!, isCut));
+  cut(true);
+  const starting = startAll(client, same(8, { ms: 1 }));
+  await nodes.clock.advance(3_000);
+  cut(false);
+  await nodes.clock.advance(MINUTE);
+  await starting;
+  assertEquals(record.order, "t0 t1 t2 t3 t4 t5 t6 t7");
+});
+
 test("of nodes whose limits differ, the one that the queue has heard last counts", async () => {
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));
   const record = new Record();
