@@ -13,6 +13,7 @@ import {
   entity,
   type Workflow,
   workflow,
+  type WorkflowCode,
 } from "@cinema/cinema/durable";
 
 /** What the shop sells, and for how many cents. */
@@ -141,25 +142,41 @@ export type Ship = (order: Order, idempotencyKey: string) => Promise<void>;
 /** The orders; the result is what was paid. */
 export const Orders: Workflow<Order, number> = workflow<Order, number>("order");
 
+/** The parcel of each order. */
+export const Parcels: Workflow<Order, void> = workflow<Order>("parcel");
+
 /** Lets this process run the shop. */
 export function hostShop(entities: Entities, ship: Ship): void {
   entities.host(Carts, () => new Cart({ items: {}, orders: 0 }));
   entities.host(Accounts, () => new Account(new Balance()));
   entities.host(Shelves, () => new Shelf({ left: 0 }));
-  entities.host(Orders, async (order, { step }) => {
+  const shipping: WorkflowCode<Order, void> = (order, { step }) =>
+    step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
+  // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
+  entities.host(Parcels, shipping, { queue: { limit: 10, group: ({ customer }) => customer } });
+  // If the parcel is refused, its rejection is thrown in the order, and undoes the steps before it.
+  entities.host(Orders, ordering((order, { key, call }) => call(Parcels, key, order)), {
+    version: "parcels",
+    older: { "0": ordering(shipping) }, // for orders in the store that ship by themselves
+  });
+}
+
+/** The code of an order: it takes the things from the shelves, charges for them, and has them delivered. */
+function ordering(deliver: WorkflowCode<Order, void>): WorkflowCode<Order, number> {
+  return async (order, ctx) => {
     let cents = 0;
     for (const [sku, count] of Object.entries(order.items)) {
       cents += count * PRICES[sku]!;
-      await step(`take ${sku}`, ({ at }) => at(Shelves, sku).send({ type: "take", count }), {
+      await ctx.step(`take ${sku}`, ({ at }) => at(Shelves, sku).send({ type: "take", count }), {
         undo: (_, { at }) => at(Shelves, sku).send({ type: "fill", count }),
       });
     }
-    await step("charge", ({ at }) => at(Accounts, order.customer).send({ type: "pay", cents }), {
+    await ctx.step("charge", ({ at }) => at(Accounts, order.customer).send({ type: "pay", cents }), {
       undo: (_, { at }) => at(Accounts, order.customer).send({ type: "deposit", cents }),
     });
-    await step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
+    await deliver(order, ctx);
     return cents;
-  });
+  };
 }
 
 /** What the shop and its customers have, and how its orders have ended. */
