@@ -29,7 +29,7 @@ export { type Backoff, backoffMs } from "./internal/backoff.ts";
 export { brand } from "./internal/brand.ts";
 export { checkNumber, type NumberRule, refuseText } from "./internal/check_number.ts";
 export { Deadline, Deadlines } from "./internal/deadlines.ts";
-export { Delay } from "./internal/delay.ts";
+export { Delay, waitAtMost } from "./internal/delay.ts";
 export { askActor, endOf, offerTo } from "./internal/delivery.ts";
 export { Heap, isDueBefore } from "./internal/heap.ts";
 export { ignore } from "./internal/ignore.ts";

@@ -152,6 +152,7 @@ function troubleOf(
       return { kind, about: "", error: event.error };
     case "committed":
     case "slow":
+    case "gateway-failed":
     case "repaired":
     case "shard-taken":
     case "shard-given-up":

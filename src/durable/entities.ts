@@ -28,6 +28,7 @@ import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./ho
 import { ProjectionStart } from "./host/projection_start.ts";
 import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
+import { setInternals } from "./internals.ts";
 import { checkKey, checkKindName, type Entity, isWorkflow, type Kind } from "./kind.ts";
 import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { OUTPUTS } from "./output/actor.ts";
@@ -231,6 +232,7 @@ export class Entities implements AsyncDisposable {
       feeds: entities.#feeds,
     };
     entities.#home = await homeOf(context, options);
+    setInternals(entities, { clock: system.clock, now: () => entities.#home.now(), emit: entities.#emit });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);
     return entities;
   }

@@ -8,7 +8,7 @@ import { showAs } from "../internal/shown.ts";
 import type { AnyMessage } from "../message.ts";
 import { MessageRefusedError } from "../message_errors.ts";
 import { textHash } from "./actor/answers.ts";
-import { Delivery } from "./actor/delivery.ts";
+import { Delivery, type Origin } from "./actor/delivery.ts";
 import { encode, flatCopyOf } from "./actor/storable.ts";
 import type { Routes } from "./host/routes.ts";
 import { typeIn } from "./kind.ts";
@@ -62,6 +62,14 @@ export class KeyedRef {
   /** The address of an actor; which messages it takes is the compiler's concern. */
   static of<M extends AnyMessage>(routes: Routes, stream: string, idempotencyKey?: KeyOf | string): EntityRef<M> {
     return new KeyedRef(routes, stream, idempotencyKey) as unknown as EntityRef<M>;
+  }
+
+  /** Like `send` with an idempotency key, for a message that may have been handled before. */
+  static async repeat(ref: EntityRef<never>, msg: AnyMessage, options: SendOptions): Promise<unknown> {
+    const keyed = ref as unknown as KeyedRef;
+    const { message, origin } = keyed.#copy(msg) as Delivery;
+    const repeated = new Delivery(message, { ...origin, isRepeat: true } as Origin);
+    return await keyed.#routes.to(keyed.#stream).send(keyed.#stream, repeated, options);
   }
 
   get key(): string {

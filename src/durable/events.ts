@@ -33,6 +33,8 @@
  *   waited;
  * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
  *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
+ * - `"gateway-failed"`: a gateway could not `action` for a client, which was told only the outcome. `entity` and `key`
+ *   are empty if it did not get that far;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
@@ -107,6 +109,13 @@ export type DurableEvent =
     readonly entity: string;
     readonly key: string;
     readonly details: Readonly<Record<string, string | number>>;
+  }
+  | {
+    readonly kind: "gateway-failed";
+    readonly entity: string;
+    readonly key: string;
+    readonly action: string;
+    readonly error: unknown;
   }
   | { readonly kind: "shard-taken"; readonly entity: string; readonly shard: number }
   | {

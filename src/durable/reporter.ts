@@ -102,6 +102,10 @@ function failureOf(event: DurableEvent): Failure | undefined {
       const text = `The schedule "${name}" has skipped ${runs}, because ${SKIP_REASONS[reason]}`;
       return { stream: streamOf(workflow, name), text, cause: undefined };
     }
+    case "gateway-failed": {
+      const stream = event.entity === "" ? "~gateway/clients" : streamOf(event.entity, event.key);
+      return { stream, text: `The gateway cannot ${event.action}`, cause: event.error };
+    }
     case "projection-failed":
       return { stream: `~projection/${event.name}`, text: `Stuck at event ${event.id}`, cause: event.error };
     case "projection-incomplete": {

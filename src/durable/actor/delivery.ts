@@ -11,6 +11,7 @@ export type Origin =
   /**
    * An idempotency key, whose answer is kept for `keptMs`. `content` is a hash that detects reuse of the key for
    * another message. With `marksReads`, the reply says if the message has changed nothing; see `unwrapRead`.
+   * With `isRepeat`, it may have been handled before, so an in-memory actor, which cannot tell, does not get it.
    */
   | {
     readonly kind: "key";
@@ -18,6 +19,7 @@ export type Origin =
     readonly content: string;
     readonly keptMs: number;
     readonly marksReads?: boolean;
+    readonly isRepeat?: boolean;
   }
   /** A timer of the actor itself is due. One that `isGivenUp` has used up its tries, and is only deleted. */
   | { readonly kind: "timer"; readonly timer: Pick<TimerRow, "name" | "dueAt">; readonly isGivenUp?: boolean }

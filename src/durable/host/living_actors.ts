@@ -11,7 +11,7 @@ import { backoffMs } from "../../internal/backoff.ts";
 import { askActor } from "../../internal/delivery.ts";
 import { cellOf } from "../../internal/sending.ts";
 import type { AnyMessage } from "../../message.ts";
-import { ActorFailedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
+import { ActorFailedError, HandlerAbandonedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
 import type { ActorSystem } from "../../system.ts";
 import type { Terminated } from "../../watch.ts";
 import { Delivery, isQuery, markUnawaited } from "../actor/delivery.ts";
@@ -183,6 +183,10 @@ export class InMemoryActors extends LivingActors {
   }
 
   override send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
+    if (message instanceof Delivery && message.origin.kind === "key" && message.origin.isRepeat) {
+      const about = { target: `/${stream}`, messageType: message.type };
+      return Promise.reject(new HandlerAbandonedError(`Cannot repeat "${message.type}": ${NO_REPEATS}`, about));
+    }
     // A query that this causes comes after the message.
     if (!isQuery(message)) this.#publisher.changed(stream);
     return super.send(stream, unwrap(message), options);
@@ -195,6 +199,13 @@ export class InMemoryActors extends LivingActors {
   override trySend(stream: string, message: AnyMessage): TrySendResult {
     return super.trySend(stream, unwrap(message));
   }
+}
+
+const NO_REPEATS = "an in-memory actor does not know whether it has handled it";
+
+/** Whether an error says that an in-memory actor was not given a repeated message. */
+export function isRefusedRepeat(error: unknown): boolean {
+  return error instanceof HandlerAbandonedError && error.message.endsWith(NO_REPEATS);
 }
 
 function unwrap(received: AnyMessage): AnyMessage {

@@ -1,0 +1,28 @@
+/**
+ * What a gateway needs of `Entities` besides its public methods.
+ * @module
+ */
+
+import type { Clock } from "../clock.ts";
+import type { DurableEvent } from "./events.ts";
+
+/** The parts of open entities that the layers above may use. */
+export interface EntitiesInternals {
+  readonly clock: Clock;
+  /** The store's time, in ms since 1970. */
+  now(): number;
+  /** Reports an event, as `Reporter.emit` does. */
+  emit(event: DurableEvent): void;
+}
+
+const internals: WeakMap<object, EntitiesInternals> = new WeakMap();
+
+/** Makes the parts of entities known. */
+export function setInternals(entities: object, parts: EntitiesInternals): void {
+  internals.set(entities, parts);
+}
+
+/** The parts of entities; undefined for any other value. */
+export function internalsOf(entities: object): EntitiesInternals | undefined {
+  return internals.get(entities);
+}
