@@ -37,6 +37,7 @@
  * - `@cinema/cinema/remote`: the same typed messages to actors of another process, encrypted, with back-pressure;
  * - `@cinema/cinema/cluster`: many processes as one system, and messages by name;
  * - `@cinema/cinema/durable`: state and workflows that survive the process, and actors by key;
+ * - `@cinema/cinema/web` and `@cinema/cinema/client`: pages that call those actors and follow their events;
  * - `@cinema/cinema/observer`: a page that shows what all of them are doing;
  * - `@cinema/cinema/threads`: an actor system on every core;
  * - `@cinema/cinema/telemetry`: traces and metrics, by OpenTelemetry;

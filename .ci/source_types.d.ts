@@ -23,6 +23,12 @@ declare module "@cinema/cinema/cluster" {
 declare module "@cinema/cinema/durable" {
   export * from "#source/src/durable/mod.ts";
 }
+declare module "@cinema/cinema/web" {
+  export * from "#source/remote/gateway/mod.ts";
+}
+declare module "@cinema/cinema/client" {
+  export * from "#source/remote/gateway/browser/mod.ts";
+}
 declare module "@cinema/cinema/threads" {
   export * from "#source/cluster/threads/mod.ts";
 }

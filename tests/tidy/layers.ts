@@ -29,6 +29,8 @@ const OWN_EXPORTS: Readonly<Record<string, string>> = {
   [`${OWN_NAME}/remote`]: "remote/mod.ts",
   [`${OWN_NAME}/cluster`]: "cluster/mod.ts",
   [`${OWN_NAME}/durable`]: "src/durable/mod.ts",
+  [`${OWN_NAME}/web`]: "remote/gateway/mod.ts",
+  [`${OWN_NAME}/client`]: "remote/gateway/browser/mod.ts",
   [`${OWN_NAME}/threads`]: "cluster/threads/mod.ts",
   [`${OWN_NAME}/observer`]: "cluster/observer/mod.ts",
   [`${OWN_NAME}/telemetry`]: "cluster/telemetry/mod.ts",
@@ -43,8 +45,16 @@ export const LAYERS: readonly Layer[] = [
   { path: "src/durable/schedule/", files: ["src/"], except: ["src/testing/"], packages: ["croner"] },
   { path: "src/", files: ["src/"], except: ["src/testing/"], packages: [] },
   { path: "remote/wire/", files: ["remote/wire/", "src/spi.ts", "proto/gen/"], packages: ["protobufjs"] },
+  // It is sent to browsers, so it has none of the server's code.
+  { path: "remote/gateway/browser/", files: ["remote/gateway/browser/"], packages: [] },
+  {
+    path: "remote/gateway/",
+    files: ["remote/gateway/", "mod.ts", "src/spi.ts", "src/durable/mod.ts", "src/durable/spi.ts"],
+    packages: [],
+  },
   {
     path: "remote/",
+    except: ["remote/gateway/"],
     files: ["remote/", "mod.ts", "src/spi.ts", "proto/gen/"],
     packages: ["@std/", "protobufjs", "node:crypto", "node:net", "node:tls", "node:stream"],
   },
@@ -171,15 +181,16 @@ export const SANS_IO: readonly string[] = [
 /** The adapters: the only files of the library that may say `Deno`. */
 export const DENO_ADAPTERS: readonly string[] = [
   "cluster/node/system_lookup.ts",
+  "remote/gateway/upgrade.ts",
   "remote/transport/tcp.ts",
   "src/durable/store/sqlite/platform.ts",
 ];
 
 /** Where the time and the timers of the platform are wrapped; everything else is handed a `Clock`. */
-export const TIME_HOMES: readonly string[] = ["src/clock.ts"];
+export const TIME_HOMES: readonly string[] = ["remote/gateway/browser/platform.ts", "src/clock.ts"];
 
 /** Where the randomness of the platform is wrapped; everything else is handed a generator. */
-export const ENTROPY_HOMES: readonly string[] = ["src/clock.ts", "src/random.ts"];
+export const ENTROPY_HOMES: readonly string[] = [...TIME_HOMES, "src/random.ts"];
 
 /** Whether `file` is one of `places`, or is in one of their folders. */
 export function isIn(file: string, places: readonly string[]): boolean {

@@ -1,0 +1,88 @@
+/**
+ * Puts the client together.
+ * @module
+ */
+
+import { Calls, copyOf } from "./calls.ts";
+import { Link } from "./link.ts";
+import { type Platform, webPlatform } from "./platform.ts";
+import { Presences } from "./presence.ts";
+import { everyItem, latestValue, subscribe } from "./streams.ts";
+import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
+
+/**
+ * Makes a client for a gateway. It connects when it is first used, and then again whenever its socket is lost: calls
+ * are repeated safely, and streams go on where they were. It gives up only when two tokens in a row are refused; the
+ * next call or subscription then starts anew.
+ *
+ * @typeParam G The type of the gateway: `typeof api`, imported with `import type`.
+ * @param url Where the gateway is served. On a page it may be relative. A function is called for each socket.
+ * @param token What the gateway's `authenticate` gets. A function is called for each socket.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "@cinema/cinema/client";
+ * import type { Gateway } from "@cinema/cinema/web";
+ *
+ * declare const api: Gateway<unknown>; // import type { api } from "./server.ts";
+ * const client = connect<typeof api>("https://chat.example/api", () => "a fresh token");
+ * // await client.at("room", "lobby").send({ type: "say", text: "Hello" });
+ * client.close();
+ * ```
+ */
+export function connect<G extends { readonly "~kinds"?: unknown }>(
+  url: string | URL | (() => string | URL),
+  token?: string | (() => string | null | undefined | Promise<string | null | undefined>),
+  options: ConnectOptions = {},
+): Client<NonNullable<G["~kinds"]>> {
+  return connectOn(webPlatform, { url, token, ...options });
+}
+
+/** Like {@linkcode connect}, on any platform. */
+export function connectOn<A>(
+  platform: Platform,
+  { url, token, onStatus }: ConnectOptions & {
+    readonly url: Parameters<typeof connect>[0];
+    readonly token?: Parameters<typeof connect>[1];
+  },
+): Client<A> {
+  const link = new Link(platform, {
+    url: typeof url === "function" ? url : () => url,
+    token: typeof token === "function" ? token : () => token,
+    onStatus: (status) => onStatus?.(status),
+  });
+  const calls = new Calls(link);
+  const presences = new Presences(link, calls);
+
+  function at(kind: string, key: string): ClientRef<Listing> {
+    if (typeof key !== "string") throw new TypeError(`A key must be a string, but is ${key}`);
+    const target = { kind, key };
+    return {
+      send: (value, options) => calls.make({ ...target, op: "send", value }, options),
+      ask: (value, options) => calls.make({ ...target, op: "ask", value }, options),
+      start: (value, options) => calls.make({ ...target, op: "start", value }, options) as Promise<boolean>,
+      cancel: (options) => calls.make({ ...target, op: "cancel" }, options) as Promise<boolean>,
+      output: ({ after } = {}) => everyItem(link, { ...target, op: "output", after }),
+      follow({ after, last, onPresence } = {}) {
+        return everyItem(
+          link,
+          { ...target, op: "follow", after, last },
+          onPresence && ((ending) => presences.join(target, ending, onPresence)),
+        );
+      },
+      live(question) {
+        const value = copyOf(question);
+        return latestValue((ending, put) => {
+          const begin = () => ({ ...target, op: "live", value } as const);
+          return subscribe(link, ending, { begin, receive: ({ reply }) => put(reply) }).cancel;
+        });
+      },
+      presence() {
+        return latestValue((ending, put) => presences.join(target, ending, (values, total) => put({ values, total })));
+      },
+      setPresence: (value) => presences.set(target, value),
+    };
+  }
+
+  return { at, close: () => link.close() } as Client<unknown> as Client<A>;
+}

@@ -1,0 +1,29 @@
+import type { CallOutcome } from "./wire.ts";
+
+/**
+ * A call or a subscription has not succeeded. The client has already retried what was safe to retry.
+ *
+ * @example
+ * ```ts
+ * import { CallError } from "@cinema/cinema/client";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const error = new CallError("rejected", "The seat is taken", { seat: "A1" });
+ * assertEquals([error.outcome, error.detail], ["rejected", { seat: "A1" }]);
+ * ```
+ */
+export class CallError extends Error {
+  /** The name of the class. */
+  override name = "CallError";
+  /** What became of the call. */
+  readonly outcome: CallOutcome;
+  /** The detail of a `Rejection`. */
+  readonly detail: unknown;
+
+  /** Creates the error. */
+  constructor(outcome: CallOutcome, message: string, detail?: unknown) {
+    super(message);
+    this.outcome = outcome;
+    this.detail = detail;
+  }
+}

@@ -1,0 +1,247 @@
+/**
+ * The one socket of a client, and the next when that is lost.
+ * @module
+ */
+
+import { BURST_SHARE, PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS, RATE_SHARE } from "./limits.ts";
+import type { ClientSocket, Platform } from "./platform.ts";
+import type { ClientStatus } from "./types.ts";
+import { type Call, type ClientFrame, type Failure, type Ready, type ServerFrame, type Subscribe, TOKEN_REFUSED } from "./wire.ts";
+
+/** A call or a subscription. It outlives sockets. */
+export interface Exchange {
+  /** The frame that opens it. Called when that is written: on each socket, and after each transient failure. */
+  begin(): Call | Subscribe;
+  /** Gets each frame with its number, except errors. */
+  receive(frame: ServerFrame): void;
+  /** The try is over, for this reason or with its socket. Another one may follow. */
+  interrupt(failure?: Failure): void;
+  /** It is over, for this reason or because the client was closed. */
+  end(failure?: Failure): void;
+  /** Whether it cannot go on for another user. */
+  isBound?(): boolean;
+}
+
+/** Where a link leads, and who hears how it is. */
+export interface LinkOptions {
+  url(): string | URL;
+  token(): string | null | undefined | Promise<string | null | undefined>;
+  onStatus(status: ClientStatus): void;
+}
+
+interface Open {
+  readonly exchange: Exchange;
+  failures: number;
+  cancelRetry?: () => void;
+}
+
+/** Connects when there is something to do, keeps to the gateway's pace, and opens every exchange on each socket. */
+export class Link {
+  readonly platform: Platform;
+  readonly #options: LinkOptions;
+  readonly #open: Map<number, Open> = new Map();
+  /** The writes that wait for their turn on this socket. */
+  readonly #queue: Set<() => void> = new Set();
+  #lastNumber = 0;
+  #status: ClientStatus = "disconnected";
+  #isClosed = false;
+  #socket: ClientSocket | undefined;
+  /** Undefined until the token is accepted on this socket. */
+  #ready: Ready | undefined;
+  #user: string | undefined;
+  #failures = 0;
+  #wasRefused = false;
+  #heardAt = 0;
+  /** The time up to which the frames so far have used the gateway's rate. */
+  #spentUntil = 0;
+  /** Of the next ping, or of the next dial. */
+  #cancelTimer: (() => void) | undefined;
+  #cancelFlush: (() => void) | undefined;
+
+  constructor(platform: Platform, options: LinkOptions) {
+    this.platform = platform;
+    this.#options = options;
+  }
+
+  /** Opens an exchange, and returns its number. It hears nothing before this has returned. */
+  add(exchange: Exchange): number {
+    const n = ++this.#lastNumber;
+    this.#open.set(n, { exchange, failures: 0 });
+    if (this.#ready) this.#begin(n);
+    else {
+      queueMicrotask(() => {
+        if (this.#isClosed) this.#endAll();
+        else if (this.#status === "disconnected") this.#dial();
+      });
+    }
+    return n;
+  }
+
+  /** Forgets an exchange. */
+  remove(n: number): void {
+    this.#open.get(n)?.cancelRetry?.();
+    this.#open.delete(n);
+  }
+
+  /** Writes a frame on this socket, if there is one. */
+  write(frame: ClientFrame): void {
+    this.#enqueue(() => this.#socket!.send(JSON.stringify(frame)));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#endAll();
+  }
+
+  #dial(): void {
+    if (this.#open.size === 0) return this.#setStatus("disconnected");
+    this.#setStatus("connecting");
+    let socket: ClientSocket;
+    try {
+      socket = this.#socket = this.platform.open(this.#options.url());
+    } catch (error) {
+      return this.#endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });
+    }
+    socket.onopen = async () => {
+      try {
+        const token = await this.#options.token() ?? undefined;
+        if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token }));
+      } catch (error) {
+        if (socket !== this.#socket) return;
+        this.#redial({ outcome: "not-delivered", message: `Cannot get a token: ${error}` });
+      }
+    };
+    socket.onmessage = ({ data }: { data: string }) => this.#receive(JSON.parse(data));
+    socket.onclose = ({ code }: { code: number }) => {
+      // The first token may have expired on its way.
+      if (code === TOKEN_REFUSED && this.#wasRefused) {
+        return this.#endAll({ outcome: "refused", message: "The gateway has refused the token" });
+      }
+      this.#wasRefused ||= code === TOKEN_REFUSED;
+      this.#redial();
+    };
+    this.#heardAt = this.platform.now();
+    this.#watch();
+  }
+
+  #watch(): void {
+    const heardAt = this.#heardAt;
+    const leftMs = heardAt + PING_AFTER_MS - this.platform.now();
+    if (leftMs <= 0) this.write({ op: "ping" });
+    this.#cancelTimer = this.platform.schedule(leftMs > 0 ? leftMs : PONG_MS, () => {
+      if (leftMs <= 0 && this.#heardAt === heardAt) this.#redial();
+      else this.#watch();
+    });
+  }
+
+  #receive(frame: ServerFrame): void {
+    const { ready, ping, n = 0, error } = frame;
+    this.#heardAt = this.platform.now();
+    if (ready) return this.#resume(ready);
+    if (ping) return this.write({ op: "pong" });
+    const open = this.#open.get(n);
+    if (open === undefined) return;
+    if (error === undefined) {
+      open.failures = 0;
+      return open.exchange.receive(frame);
+    }
+    open.exchange.interrupt(error);
+    if (!error.isTransient) return this.#end(n, error);
+    open.cancelRetry = this.platform.schedule(this.#pauseMs(open.failures++), () => this.#begin(n));
+  }
+
+  #resume(ready: Ready): void {
+    for (const [n, { exchange }] of this.#open) {
+      if (ready.user === this.#user || !exchange.isBound?.()) continue;
+      this.#end(n, { outcome: "refused", message: "The token now belongs to another user" });
+    }
+    this.#ready = ready;
+    this.#user = ready.user;
+    this.#failures = this.#spentUntil = 0;
+    this.#wasRefused = false;
+    this.#setStatus("connected");
+    for (const n of [...this.#open.keys()]) this.#begin(n);
+  }
+
+  #begin(n: number): void {
+    this.#enqueue(() => {
+      const exchange = this.#open.get(n)?.exchange;
+      if (exchange === undefined) return;
+      const text = JSON.stringify({ ...exchange.begin(), n });
+      const [bytes, { frameBytes }] = [new TextEncoder().encode(text).length, this.#ready!];
+      if (bytes <= frameBytes) return this.#socket!.send(text);
+      // The gateway would close the socket, and with it everything else.
+      const failure = { outcome: "refused", message: `Cannot send ${bytes} bytes: the limit is ${frameBytes}` } as const;
+      exchange.interrupt(failure);
+      this.#end(n, failure);
+    });
+  }
+
+  #enqueue(write: () => void): void {
+    if (!this.#ready) return;
+    this.#queue.add(write);
+    // Never at once, so that no exchange ends within its own call.
+    if (this.#queue.size === 1) queueMicrotask(() => this.#flush());
+  }
+
+  #flush(): void {
+    this.#cancelFlush?.();
+    for (const write of this.#queue) {
+      const now = this.platform.now();
+      const waitMs = this.#spentUntil - now - 1_000 * BURST_SHARE;
+      if (waitMs > 0) {
+        this.#cancelFlush = this.platform.schedule(Math.ceil(waitMs), () => this.#flush());
+        return;
+      }
+      this.#spentUntil = Math.max(this.#spentUntil, now) + 1_000 / (this.#ready!.framesPerSecond * RATE_SHARE);
+      this.#queue.delete(write);
+      write();
+    }
+  }
+
+  #redial(failure?: Failure): void {
+    this.#hangUp(failure);
+    this.#setStatus("connecting");
+    this.#cancelTimer = this.platform.schedule(this.#pauseMs(this.#failures++), () => this.#dial());
+  }
+
+  #hangUp(failure?: Failure): void {
+    const socket = this.#socket;
+    if (socket) {
+      socket.onopen = socket.onmessage = socket.onclose = null;
+      socket.close();
+    }
+    this.#socket = this.#ready = undefined;
+    this.#queue.clear();
+    this.#cancelTimer?.();
+    this.#cancelFlush?.();
+    for (const { exchange, cancelRetry } of this.#open.values()) {
+      cancelRetry?.();
+      exchange.interrupt(failure);
+    }
+  }
+
+  /** Also ends the exchanges that these make room for. */
+  #endAll(failure?: Failure): void {
+    this.#hangUp();
+    this.#wasRefused = false;
+    this.#setStatus("disconnected");
+    for (const n of this.#open.keys()) this.#end(n, failure);
+  }
+
+  #end(n: number, failure?: Failure): void {
+    const { exchange } = this.#open.get(n)!;
+    this.remove(n);
+    exchange.end(failure);
+  }
+
+  /** Random, so that the clients of a node that has died do not all come back at once. */
+  #pauseMs(failures: number): number {
+    return this.platform.random() * Math.min(PAUSE_MIN_MS * 2 ** failures, PAUSE_MAX_MS);
+  }
+
+  #setStatus(status: ClientStatus): void {
+    if (status !== this.#status) queueMicrotask(() => this.#options.onStatus(status));
+    this.#status = status;
+  }
+}

@@ -1,0 +1,19 @@
+/**
+ * The client of a gateway of `@cinema/cinema/web`, for pages and for any runtime with `WebSocket`. It takes its types
+ * from the server's definition, and contains none of the server's code.
+ *
+ * ```ts ignore
+ * import { connect } from "@cinema/cinema/client";
+ * import type { api } from "./server.ts";
+ *
+ * const room = connect<typeof api>("/api", () => freshToken()).at("room", "lobby");
+ * await room.send({ type: "say", text: "Hello" });
+ * for await (const item of room.follow({ last: 50 })) console.log(item);
+ * ```
+ *
+ * @module
+ */
+export { connect } from "./connect.ts";
+export { CallError } from "./errors.ts";
+export type { CallOptions, Client, ClientRef, ClientStatus, ConnectOptions, Listing } from "./types.ts";
+export type { CallOutcome } from "./wire.ts";

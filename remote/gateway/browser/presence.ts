@@ -1,0 +1,81 @@
+/**
+ * A client's presence at keys.
+ * @module
+ */
+
+import { type Calls, copyOf } from "./calls.ts";
+import { CallError } from "./errors.ts";
+import type { Link } from "./link.ts";
+import { type Ending, subscribe } from "./streams.ts";
+import type { Target } from "./wire.ts";
+
+/** What a client shows at one key, for as long as it has subscriptions there. */
+interface Place {
+  subscriptions: number;
+  /** The last value that the gateway has accepted. A new socket begins with it. */
+  accepted?: unknown;
+  wanted?: unknown;
+  /** The call that is under way, and the one that will carry `wanted`. */
+  current?: Promise<void>;
+  next?: Promise<void> | undefined;
+}
+
+/** Keeps the lists of who is present, and what this client shows in them. */
+export class Presences {
+  readonly #link: Link;
+  readonly #calls: Calls;
+  readonly #places: Map<string, Place> = new Map();
+
+  constructor(link: Link, calls: Calls) {
+    this.#link = link;
+    this.#calls = calls;
+  }
+
+  /** Is present until the returned function is called, and passes each list to `put`. */
+  join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void {
+    const name = nameOf(target);
+    const place = this.#places.get(name) ?? { subscriptions: 0 };
+    this.#places.set(name, place);
+    place.subscriptions++;
+    const entries = new Map<string, unknown>();
+    let hasLeft = false;
+    const leave = () => {
+      if (hasLeft) return;
+      hasLeft = true;
+      subscription.cancel();
+      if (--place.subscriptions === 0) this.#places.delete(name);
+    };
+    const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
+    const subscription = subscribe(this.#link, leaving, {
+      begin: () => ({ ...target, op: "presence", value: place.accepted }),
+      receive({ present }) {
+        const { isWhole, joined, left, total } = present!;
+        if (isWhole) entries.clear();
+        for (const id of left) entries.delete(id);
+        for (const [id, value] of joined) entries.set(id, value);
+        put([...entries.values()], total);
+      },
+    });
+    return leave;
+  }
+
+  /** Shows a value. One call is under way at a time, and only the latest value waits for it. */
+  async set(target: Target, value: unknown): Promise<void> {
+    const place = this.#places.get(nameOf(target));
+    if (place === undefined) {
+      throw new CallError("refused", "Cannot set a presence here: call presence(), or follow() with onPresence, first");
+    }
+    place.wanted = copyOf(value);
+    const send = async () => {
+      const { wanted } = place;
+      [place.current, place.next] = [place.next!, undefined];
+      await this.#calls.make({ ...target, op: "setPresence", value: wanted }, { ordered: false });
+      place.accepted = wanted;
+    };
+    await (place.next ??= Promise.resolve(place.current).then(send, send));
+  }
+}
+
+function nameOf({ kind, key }: Target): string {
+  return JSON.stringify([kind, key]);
+}

@@ -1,0 +1,107 @@
+/**
+ * Subscriptions as streams.
+ * @module
+ */
+
+import { CallError } from "./errors.ts";
+import { CREDIT } from "./limits.ts";
+import type { Link } from "./link.ts";
+import type { ServerFrame, Subscribe } from "./wire.ts";
+
+/** What a kind of subscription does with its frames. */
+interface Reader {
+  begin(): Subscribe;
+  receive(frame: ServerFrame): void;
+  interrupt?(): void;
+}
+
+/** An open subscription. */
+export interface Subscription {
+  readonly n: number;
+  /** Ends it without a word to its stream. */
+  cancel(): void;
+}
+
+/** Where the end of a subscription goes. */
+export type Ending = Pick<ReadableStreamDefaultController, "close" | "error">;
+
+/** Opens a subscription. */
+export function subscribe(link: Link, ending: Ending, reader: Reader): Subscription {
+  const n = link.add({
+    interrupt() {},
+    ...reader,
+    end: (failure) =>
+      failure ? ending.error(new CallError(failure.outcome, failure.message, failure.detail)) : ending.close(),
+  });
+  return {
+    n,
+    cancel() {
+      link.remove(n);
+      link.write({ op: "end", n });
+    },
+  };
+}
+
+/**
+ * A stream of every item. It grants credit as it is read, and resumes from its cursor on a new socket. `beside` opens a
+ * second subscription that ends together with it.
+ */
+export function everyItem(link: Link, target: Subscribe, beside?: (ending: Ending) => () => void): ReadableStream {
+  let { after } = target;
+  /** How many items the gateway may still send; undefined between tries. */
+  let credit: number | undefined;
+  let subscription: Subscription;
+  let cancelOther: (() => void) | undefined;
+  const cancel = () => {
+    subscription.cancel();
+    cancelOther?.();
+  };
+  const grant = ({ desiredSize }: ReadableStreamDefaultController) => {
+    if (credit === undefined || desiredSize! - credit < CREDIT / 2) return;
+    link.write({ op: "more", n: subscription.n, credit: desiredSize! - credit });
+    credit = desiredSize!;
+  };
+  return new ReadableStream({
+    start(out) {
+      const ending: Ending = { close: () => (cancel(), out.close()), error: (error) => (cancel(), out.error(error)) };
+      subscription = subscribe(link, ending, {
+        begin: () => ({ ...target, after, credit: credit = Math.max(0, out.desiredSize!) }),
+        interrupt: () => credit = undefined,
+        receive({ items = [], after: next, isLast }) {
+          after = next ?? after;
+          credit! -= items.length;
+          // `enqueue` may call `pull`, which must not count the items that are still to be enqueued as room.
+          const left = credit;
+          credit = undefined;
+          for (const item of items) out.enqueue(item);
+          credit = left;
+          if (isLast) ending.close();
+          else grant(out);
+        },
+      });
+      cancelOther = beside?.(ending);
+    },
+    pull: grant,
+    cancel,
+  }, { highWaterMark: CREDIT });
+}
+
+/** A stream in which each value replaces the one that was not read yet. `open` returns what cancels its source. */
+export function latestValue(open: (ending: Ending, put: (value: unknown) => void) => () => void): ReadableStream {
+  let unread: [value: unknown] | undefined;
+  let isAwaited = false;
+  let cancel: () => void;
+  const deliver = (out: ReadableStreamDefaultController) => {
+    if (!isAwaited || !unread) return;
+    const [value] = unread;
+    [isAwaited, unread] = [false, undefined];
+    out.enqueue(value);
+  };
+  return new ReadableStream({
+    start(out) {
+      cancel = open(out, (value) => (unread = [value], deliver(out)));
+    },
+    pull: (out) => (isAwaited = true, deliver(out)),
+    cancel: () => cancel(),
+  }, { highWaterMark: 0 });
+}

@@ -1,0 +1,113 @@
+/**
+ * The frames between a client and a gateway. Each is one JSON object in a text message of a WebSocket.
+ *
+ * The client begins with `hello` and waits for `ready`. After that it numbers its calls and subscriptions, and every
+ * frame about one of them has that number as `n`. The gateway remembers nothing of a socket that has closed, so on a
+ * new one the client opens them all again.
+ * @module
+ */
+
+/** The subprotocol, whose number is the version of these frames. */
+export const SUBPROTOCOL = "cinema.1";
+
+/** The close code for a token that was refused. */
+export const TOKEN_REFUSED = 4401;
+
+/** What a client can ask for once. */
+export type CallName = "send" | "ask" | "start" | "cancel" | "setPresence";
+
+/** What a client can subscribe to. */
+export type SubscriptionName = "follow" | "output" | "live" | "presence";
+
+/** What a call or a subscription is for. */
+export interface Target {
+  readonly kind: string;
+  readonly key: string;
+  /** The message, input, question or presence, as the client gave it. */
+  readonly value?: unknown;
+}
+
+/** A call, without its number. */
+export interface Call extends Target {
+  readonly op: CallName;
+  /** The same for all tries. */
+  readonly id?: string | undefined;
+  /** The ms that the client will still wait. */
+  readonly timeout?: number | undefined;
+  /** Whether an earlier try may have been handled. */
+  readonly isRepeat?: boolean | undefined;
+}
+
+/** A subscription, without its number. */
+export interface Subscribe extends Target {
+  readonly op: SubscriptionName;
+  readonly after?: string | undefined;
+  readonly last?: number | undefined;
+  /** How many `items` may be sent. `more` adds to it. */
+  readonly credit?: number | undefined;
+}
+
+/** What a client sends. */
+export type ClientFrame =
+  | { readonly op: "hello"; readonly token?: string | undefined }
+  | { readonly op: "ping" | "pong" }
+  | ((Call | Subscribe) & { readonly n: number })
+  | { readonly op: "more"; readonly n: number; readonly credit: number }
+  | { readonly op: "end"; readonly n: number };
+
+/**
+ * What became of a call:
+ *
+ * - `"refused"`: the gateway did not pass it on, because it is not listed, not allowed, not valid or too large;
+ * - `"rejected"`: the server's code has thrown a `Rejection`;
+ * - `"failed"`: the server's code has thrown another error;
+ * - `"not-delivered"`: it has had no effect, and is safe to send again;
+ * - `"unknown"`: it may or may not have been handled.
+ */
+export type CallOutcome = "refused" | "rejected" | "failed" | "not-delivered" | "unknown";
+
+/** Why a call or a subscription has ended. */
+export interface Failure {
+  readonly outcome: CallOutcome;
+  readonly message: string;
+  readonly detail?: unknown;
+  /** Whether another try may succeed. */
+  readonly isTransient?: boolean | undefined;
+  /** Whether it is the stored answer, and so also holds for all earlier tries. */
+  readonly isAnswer?: boolean | undefined;
+}
+
+/** How the present readers of a key have changed. */
+export interface PresenceChange {
+  /** Whether `joined` has all entries, so that the earlier ones are to be dropped. */
+  readonly isWhole?: boolean | undefined;
+  /** New and changed entries. */
+  readonly joined: readonly (readonly [id: string, value: unknown])[];
+  readonly left: readonly string[];
+  readonly total: number;
+}
+
+/** The answer to `hello`. */
+export interface Ready {
+  /** A hash of the user's id. Idempotency keys hold for one user only. */
+  readonly user: string;
+  readonly frameBytes: number;
+  readonly framesPerSecond: number;
+}
+
+/** What a gateway sends. The answer to a `ping` has no fields. */
+export interface ServerFrame {
+  readonly ready?: Ready;
+  /** Asks for a `pong`. */
+  readonly ping?: true;
+  readonly n?: number;
+  readonly error?: Failure;
+  /** Of a call, or the latest of a live question. */
+  readonly reply?: unknown;
+  readonly items?: readonly unknown[];
+  /** Where the subscription resumes, once `items` are taken. */
+  readonly after?: string;
+  /** Whether no more items follow. */
+  readonly isLast?: boolean;
+  readonly present?: PresenceChange;
+}

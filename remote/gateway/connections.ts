@@ -1,0 +1,131 @@
+/**
+ * What sockets and HTTP requests have in common: a place among a limited number, a user, and an end.
+ * @module
+ */
+
+import { type ClockTimer, waitAtMost } from "../../src/spi.ts";
+import type { Door } from "./door.ts";
+import { unavailable } from "./failure.ts";
+import { BEAT_MS, type GatewayLimits, GOODBYE_MS } from "./limits.ts";
+import type { Sources } from "./sources.ts";
+import type { GatewayUser } from "./types.ts";
+
+/** Why the gateway ends a connection whose client has done nothing wrong. */
+export type Dismissal = "expired" | "closing";
+
+/** The connections of one gateway, and what they share. */
+export class Connections {
+  readonly door: Door;
+  readonly sources: Sources;
+  readonly limits: GatewayLimits;
+  readonly #all: Set<Connection> = new Set();
+  #beat: ClockTimer | undefined;
+  #emptied: PromiseWithResolvers<void> | undefined;
+
+  constructor(door: Door, sources: Sources, limits: GatewayLimits) {
+    this.door = door;
+    this.sources = sources;
+    this.limits = limits;
+  }
+
+  get isClosing(): boolean {
+    return this.#emptied !== undefined;
+  }
+
+  /** @throws {ClientFailure} If there is no place for it. */
+  add(connection: Connection): void {
+    if (this.isClosing) throw unavailable("The gateway is closing");
+    if (this.#all.size >= this.limits.sockets) throw unavailable("The gateway has too many connections");
+    this.#all.add(connection);
+    this.#beat ??= this.#nextBeat();
+  }
+
+  delete(connection: Connection): void {
+    if (!this.#all.delete(connection) || this.#all.size > 0) return;
+    this.#beat?.cancel();
+    this.#beat = undefined;
+    this.#emptied?.resolve();
+  }
+
+  disconnect(userId: string): void {
+    for (const connection of this.#all) connection.disconnect(userId);
+  }
+
+  /** Lets each connection answer its open calls, and then end. */
+  async close(timeoutMs: number): Promise<void> {
+    const { promise: emptied } = this.#emptied = Promise.withResolvers();
+    if (this.#all.size === 0) return;
+    const answered = Promise.all([...this.#all].map((connection) => connection.drain()));
+    await (timeoutMs === Infinity ? answered : waitAtMost(this.door.clock, timeoutMs, answered));
+    for (const connection of this.#all) connection.dismiss("closing");
+    await waitAtMost(this.door.clock, GOODBYE_MS, emptied);
+    for (const connection of this.#all) this.delete(connection);
+  }
+
+  #nextBeat(): ClockTimer {
+    return this.door.clock.schedule(BEAT_MS, () => {
+      this.#beat = this.#nextBeat();
+      for (const connection of this.#all) connection.beat();
+    });
+  }
+}
+
+/** A socket or an HTTP request. */
+export abstract class Connection {
+  protected readonly connections: Connections;
+  protected user: GatewayUser | undefined;
+  /** How many of its calls are not answered yet. */
+  protected calls = 0;
+  #isOver = false;
+  #expiry: ClockTimer | undefined;
+  /** The users that were disconnected while its own was being looked up, perhaps with the rights of before. */
+  #disconnected: string[] | undefined;
+  #drained: (() => void) | undefined;
+
+  /** @throws {ClientFailure} If there is no place for it. */
+  constructor(connections: Connections) {
+    this.connections = connections;
+    connections.add(this);
+  }
+
+  /** Is called every `BEAT_MS`. */
+  abstract beat(): void;
+
+  /** Ends it. Its client may come back. */
+  abstract dismiss(why: Dismissal): void;
+
+  /** Ends it if it is this user's. */
+  disconnect(userId: string): void {
+    if (this.user?.id === userId) this.dismiss("expired");
+    this.#disconnected?.push(userId);
+  }
+
+  /** Ends it when its calls are answered. */
+  async drain(): Promise<void> {
+    if (this.calls > 0) await new Promise<void>((resolve) => this.#drained = resolve);
+    this.dismiss("closing");
+  }
+
+  /** Finds the user, and ends the connection when that expires. */
+  protected async signIn(token: string | undefined, request: Request): Promise<GatewayUser> {
+    const { door } = this.connections;
+    const disconnected: string[] = this.#disconnected = [];
+    const user = await door.authenticate(token, request).finally(() => this.#disconnected = undefined);
+    if (this.#isOver || disconnected.includes(user.id)) throw unavailable();
+    const leftMs = door.leftMsOf(user);
+    if (leftMs < Infinity) this.#expiry = door.clock.schedule(leftMs, () => this.dismiss("expired"));
+    return this.user = user;
+  }
+
+  /** A call is answered. */
+  protected answered(): void {
+    if (--this.calls === 0) this.#drained?.();
+  }
+
+  /** Gives up its place. */
+  protected release(): void {
+    this.#isOver = true;
+    this.#expiry?.cancel();
+    this.connections.delete(this);
+  }
+}

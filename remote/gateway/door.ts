@@ -1,0 +1,176 @@
+/**
+ * The checks that every call and subscription passes, over a socket or HTTP, and the calls themselves.
+ * @module
+ */
+
+import { type AnyMessage, Rejection } from "../../mod.ts";
+import type { Entities, Entity, Workflow } from "../../src/durable/mod.ts";
+import { checkKey, type EntitiesInternals, isKeyConflict, KeyedRef } from "../../src/durable/spi.ts";
+import type { Clock } from "../../src/spi.ts";
+import type { Call, Subscribe } from "./browser/wire.ts";
+import { ClientFailure, failureOf, refusal, unavailable } from "./failure.ts";
+import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
+import type { Listed } from "./listed.ts";
+import type { GatewayUser } from "./types.ts";
+
+/** The user's function that says who a token belongs to. */
+export type Authenticate = (token: string | undefined, request: Request) => unknown;
+
+/** It has no space, so it cannot reach into the user's id that follows it. */
+const CALL_ID = new RegExp(`^[!-~]{1,${ID_LENGTH_MAX}}$`);
+
+/** Seconds since 1970, as in a JWT, are between these. As ms they would be days of the early 1970s. */
+const SECONDS = { min: 1e9, max: 1e10 };
+
+/** Lets through what is listed, for those who may. */
+export class Door {
+  readonly entities: Entities;
+  readonly clock: Clock;
+  readonly #internals: EntitiesInternals;
+  readonly #kinds: ReadonlyMap<string, Listed>;
+  readonly #authenticate: Authenticate;
+
+  constructor(entities: Entities, parts: {
+    readonly internals: EntitiesInternals;
+    readonly kinds: ReadonlyMap<string, Listed>;
+    readonly authenticate: Authenticate;
+  }) {
+    this.entities = entities;
+    this.clock = parts.internals.clock;
+    this.#internals = parts.internals;
+    this.#kinds = parts.kinds;
+    this.#authenticate = parts.authenticate;
+  }
+
+  /**
+   * The user of a token.
+   *
+   * @throws {ClientFailure} With the status 401 if there is none, and 503 if `authenticate` has failed.
+   */
+  async authenticate(token: string | undefined, request: Request): Promise<GatewayUser> {
+    try {
+      const user = await this.#authenticate(token, request) as GatewayUser | undefined;
+      if (user && this.#leftMsOfChecked(user) > 0) return user;
+    } catch (error) {
+      if (!(error instanceof Rejection)) {
+        this.report("authenticate a client", error);
+        throw unavailable();
+      }
+    }
+    throw refusal(401, "The token is missing, wrong or expired");
+  }
+
+  /** The ms until a user's connections end. */
+  leftMsOf({ expiresAt }: GatewayUser): number {
+    return Number(expiresAt ?? Infinity) - this.#internals.now();
+  }
+
+  #leftMsOfChecked(user: GatewayUser): number {
+    const { id, expiresAt } = user;
+    if (typeof id !== "string" || id.length > USER_ID_LENGTH_MAX) {
+      throw new TypeError(`A user must have an id, which is a string of at most ${USER_ID_LENGTH_MAX} characters`);
+    }
+    checkKey(id);
+    const leftMs = this.leftMsOf(user);
+    const isSeconds = leftMs <= 0 && Number(expiresAt) > SECONDS.min && Number(expiresAt) < SECONDS.max;
+    if (!isSeconds && !Number.isNaN(leftMs)) return leftMs;
+    throw new RangeError(`Cannot use ${expiresAt} as expiresAt: it must be a Date or ms since 1970, not seconds`);
+  }
+
+  /** The kind that a call or subscription is for, if that is listed, and the user may reach the key. */
+  async enter(user: GatewayUser, request: Call | Subscribe): Promise<Listed> {
+    const { op, kind, key } = request;
+    const listed = this.#kinds.get(kind);
+    if (listed === undefined) throw refusal(404, "This kind is not listed");
+    if (!listed.options[op]) throw refusal(404, `"${op}" is not listed for this kind`);
+    try {
+      checkKey(key);
+    } catch (error) {
+      throw refusal(400, (error as Error).message);
+    }
+    try {
+      if (await listed["~allow"](user, key) === true) return listed;
+    } catch (error) {
+      if (error instanceof Rejection) throw error;
+      // It may ask a database. A subscription must outlast a moment without that.
+      this.report("check a user's rights", error, request);
+      throw unavailable();
+    }
+    throw refusal(403, "This key is not allowed");
+  }
+
+  /** Whether a name stands for a kind of workflow. */
+  isWorkflow(kind: string): boolean {
+    return this.#kinds.get(kind)?.isWorkflow ?? false;
+  }
+
+  /**
+   * Makes a call, and returns the reply as JSON; undefined if there is none.
+   *
+   * @throws {ClientFailure} And nothing else.
+   */
+  async call(user: GatewayUser, call: Call): Promise<string | undefined> {
+    const timeout = Math.min(call.timeout ?? WAIT_MS, CALL_MS_MAX);
+    const endsAt = this.clock.now() + timeout;
+    let isSent = false;
+    try {
+      const send = await this.within(timeout, this.#prepare(user, call));
+      isSent = true;
+      return JSON.stringify(await send({ timeout: Math.max(0, endsAt - this.clock.now()) }));
+    } catch (error) {
+      if (call.isRepeat && isKeyConflict(error)) {
+        const text = "A retry has made another message: the function in accept() must give the same fields each time";
+        this.report(actionOf(call), new TypeError(text), call);
+      }
+      const { status, failure } = this.failure(error, call);
+      throw new ClientFailure(status, isSent && status === 422 ? { ...failure, isAnswer: true } : failure);
+    }
+  }
+
+  /** Checks a call, and returns the function that sends it. */
+  async #prepare(user: GatewayUser, call: Call): Promise<(options: { timeout: number }) => Promise<unknown>> {
+    const { op, key, value, id, isRepeat } = call;
+    const listed = await this.enter(user, call);
+    if (id !== undefined && !CALL_ID.test(id)) {
+      throw refusal(400, `An idempotency key must have 1 to ${ID_LENGTH_MAX} visible ASCII characters`);
+    }
+    // With the user's id in it, nobody can get another's reply, or use up another's key.
+    const at = { idempotencyKey: id && `~gateway ${id} ${user.id}` };
+    if (!listed.isWorkflow) {
+      const message = await listed.message("send", value, user);
+      const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);
+      return (options) => isRepeat && id ? KeyedRef.repeat(actor, message, options) : actor.send(message, options);
+    }
+    const workflow = this.entities.at(listed.kind as Workflow<unknown, unknown, AnyMessage>, key, at);
+    if (op === "cancel") return (options) => workflow.cancel(undefined, options);
+    if (op === "send" || op === "ask") {
+      const message = await listed.message(op, value, user);
+      return (options) => op === "send" ? workflow.send(message, options) : workflow.ask(message, options);
+    }
+    const input = await listed.value("start", value, user);
+    return (options) => workflow.start(input, options);
+  }
+
+  /** Gives up waiting for the user's functions, or for a client, so that neither can hold a place for ever. */
+  within<T>(timeoutMs: number, promise: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = this.clock.schedule(timeoutMs, () => reject(unavailable("The request has taken too long")));
+      promise.then(resolve, reject).then(() => timer.cancel());
+    });
+  }
+
+  /** What the client is told of an error. The operator hears of the rest. */
+  failure(error: unknown, request: Call | Subscribe): ClientFailure {
+    return failureOf(error, (error) => this.report(actionOf(request), error, request));
+  }
+
+  /** Tells the operator what the gateway cannot do. */
+  report(action: string, error: unknown, { kind = "", key = "" }: { kind?: string; key?: string } = {}): void {
+    const entity = this.#kinds.get(kind)?.kind.name ?? "";
+    this.#internals.emit({ kind: "gateway-failed", entity, key, action, error });
+  }
+}
+
+function actionOf({ op }: Call | Subscribe): string {
+  return `serve "${op}"`;
+}

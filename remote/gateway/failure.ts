@@ -1,0 +1,63 @@
+/**
+ * What a client is told when something goes wrong. The text of an error stays on the server, unless it was written for
+ * the client.
+ * @module
+ */
+
+import { MessageError, Rejection } from "../../mod.ts";
+import { isKeyConflict, isRefusedRepeat } from "../../src/durable/spi.ts";
+import type { Failure } from "./browser/wire.ts";
+
+/** A failure as the client sees it, with its status in HTTP. */
+export class ClientFailure extends Error {
+  readonly status: number;
+  readonly failure: Failure;
+
+  constructor(status: number, failure: Failure) {
+    super(failure.message);
+    this.status = status;
+    this.failure = failure;
+  }
+}
+
+/** The client has asked for something that it cannot have. */
+export function refusal(status: number, message: string, isTransient?: true): ClientFailure {
+  return new ClientFailure(status, { outcome: "refused", message, isTransient });
+}
+
+/** Nothing has happened, and another try may succeed. */
+export function unavailable(message: string = "The server cannot take this now"): ClientFailure {
+  return new ClientFailure(503, { outcome: "not-delivered", message, isTransient: true });
+}
+
+/** Errors that say "not delivered", and would say so again until other code is deployed. */
+const LASTING = ["ActorHeldError", "UnhandledMessageError"];
+
+/** What a client may know of an error. `report` gets those that the operator must see instead. */
+export function failureOf(error: unknown, report: (error: unknown) => void): ClientFailure {
+  if (error instanceof ClientFailure) return error;
+  if (isKeyConflict(error)) return refusal(409, "The idempotency key was used before for another message");
+  if (error instanceof Rejection) {
+    try {
+      return new ClientFailure(422, { outcome: "rejected", message: error.message, detail: shown(error.detail) });
+    } catch (cause) {
+      return failureOf(cause, report);
+    }
+  }
+  const unknown = { outcome: "unknown", message: "The message may or may not have been handled" } as const;
+  if (isRefusedRepeat(error)) return new ClientFailure(504, unknown);
+  report(error);
+  if (!(error instanceof MessageError) || error.outcome === "handled" || error.name === "MessageRefusedError") {
+    return new ClientFailure(500, { outcome: "failed", message: "The server has failed" });
+  }
+  if (error.outcome === "unknown") return new ClientFailure(504, { ...unknown, isTransient: true });
+  return new ClientFailure(503, { ...unavailable().failure, isTransient: !LASTING.includes(error.name) });
+}
+
+/** A copy of a rejection's detail without errors, which people put there as a `cause`. */
+export function shown(detail: unknown): unknown {
+  const text = JSON.stringify({ detail }, function (this: Record<string, unknown>, name: string, value: unknown) {
+    return this[name] instanceof Error ? undefined : value;
+  });
+  return JSON.parse(text).detail;
+}

@@ -1,0 +1,77 @@
+/**
+ * Reads what clients send. Nothing in it is trusted.
+ * @module
+ */
+
+import type { ClientFrame } from "./browser/wire.ts";
+import { DEPTH_MAX } from "./limits.ts";
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * The frame that a text stands for, with only its known fields; undefined if no client would send it. Its `value` and
+ * its cursor come from the page's own code, so they are checked later, and refuse only their call.
+ */
+export function parseFrame(text: string): ClientFrame | undefined {
+  const fields = parseJson(text)?.value;
+  if (!isObject(fields)) return undefined;
+  const { op, n, kind, key, value, credit = 0 } = fields;
+  if (op === "ping" || op === "pong") return { op };
+  if (op === "hello") {
+    const { token } = fields;
+    return token === undefined || typeof token === "string" ? { op, token } : undefined;
+  }
+  if (!isCount(n) || !isCount(credit)) return undefined;
+  if (op === "end") return { op, n };
+  if (op === "more") return { op, n, credit };
+  if (typeof kind !== "string" || typeof key !== "string") return undefined;
+  if (op === "follow" || op === "output" || op === "live" || op === "presence") {
+    // `localStorage` has null for a cursor that was never kept. Any other wrong type becomes a wrong value.
+    const { after = null, last = null } = fields;
+    return {
+      ...{ op, n, kind, key, value, credit },
+      after: after === null ? undefined : typeof after === "string" ? after : "?",
+      last: last === null ? undefined : isCount(last) ? last : -1,
+    };
+  }
+  if (op !== "send" && op !== "ask" && op !== "start" && op !== "cancel" && op !== "setPresence") return undefined;
+  const { id, timeout, isRepeat } = fields;
+  if ((id !== undefined && typeof id !== "string") || (timeout !== undefined && !isCount(timeout))) return undefined;
+  return { op, n, kind, key, value, id, timeout, isRepeat: isRepeat === true };
+}
+
+/** The value of a text; undefined if that is not JSON. */
+export function parseJson(text: string): { readonly value: unknown } | undefined {
+  try {
+    return { value: JSON.parse(text) };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Why a value from JSON must not be given to a schema or a handler, if it must not. */
+export function hazardIn(value: unknown, depth: number = 1): string | undefined {
+  if (typeof value === "number" && !Number.isFinite(value)) return "it has a number that is too large";
+  if (typeof value !== "object" || value === null) return undefined;
+  if (depth > DEPTH_MAX) return `it is nested more than ${DEPTH_MAX} levels deep`;
+  if (Object.hasOwn(value, "__proto__")) return 'it has a field "__proto__"';
+  for (const part of Object.values(value)) {
+    const hazard = hazardIn(part, depth + 1);
+    if (hazard !== undefined) return hazard;
+  }
+  return undefined;
+}
+
+/** Whether a text has more bytes in UTF-8 than the limit. Most are not encoded for that. */
+export function isLonger(text: string, bytesMax: number): boolean {
+  return text.length > bytesMax || (text.length * 3 > bytesMax && new TextEncoder().encode(text).length > bytesMax);
+}
+
+/** Whether a value is an object other than an array. */
+export function isObject(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0;
+}

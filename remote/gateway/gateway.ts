@@ -1,0 +1,211 @@
+/**
+ * The entrance of the gateway: its options, origins, and the choice between a socket and plain HTTP.
+ * @module
+ */
+
+import type { Entities } from "../../src/durable/mod.ts";
+import { feedsOf, internalsOf } from "../../src/durable/spi.ts";
+import { checkNumber } from "../../src/spi.ts";
+import { SUBPROTOCOL } from "./browser/wire.ts";
+import { Connections } from "./connections.ts";
+import { Door } from "./door.ts";
+import { failureOf, refusal } from "./failure.ts";
+import { HttpExchange, METHODS, responseOf } from "./http.ts";
+import { CLOSE_MS, DEFAULT_LIMITS, type GatewayLimits } from "./limits.ts";
+import { Listed, TOOLS } from "./listed.ts";
+import { Session } from "./session.ts";
+import { Sources } from "./sources.ts";
+import type { Exposed, GatewayTools, GatewayUser } from "./types.ts";
+import { type Upgrade, upgradeOnDeno } from "./upgrade.ts";
+
+/**
+ * Options of {@linkcode gateway}.
+ *
+ * @typeParam U The user.
+ * @typeParam A The exposed kinds.
+ */
+export interface GatewayOptions<U, A> {
+  /**
+   * The origins of the pages that may use the gateway, such as `https://chat.example`, including its own. There is no
+   * wildcard. Programs other than browsers name no origin, and are not held back by this.
+   */
+  readonly origins: readonly string[];
+  /**
+   * The user of a token, or `undefined` to refuse it. It may also read the request's cookies. Any error but a
+   * `Rejection` counts as a failure of the server, and the client tries again.
+   */
+  readonly authenticate: (
+    token: string | undefined,
+    request: Request,
+  ) => U | null | undefined | Promise<U | null | undefined>;
+  /** Lists what clients may reach, under the names by which they ask for it. */
+  readonly kinds: (tools: GatewayTools<NoInfer<U>>) => A;
+  /** Other limits than the defaults. */
+  readonly limits?: Partial<GatewayLimits> | undefined;
+}
+
+/**
+ * Serves durable actors and workflows to pages. Give its type to `connect` of `@cinema/cinema/client`.
+ *
+ * @typeParam A The exposed kinds.
+ */
+export interface Gateway<out A> extends AsyncDisposable {
+  /**
+   * Answers a request, at any path. Never rejects.
+   *
+   * @param upgrade Accepts a WebSocket on a runtime other than Deno. See {@linkcode nodeHandlers} and
+   * {@linkcode bunHandlers}.
+   */
+  fetch(request: Request, upgrade?: Upgrade): Promise<Response>;
+  /**
+   * Ends a user's sockets and event streams on this node. The clients come back, and pass `authenticate` and `allow`
+   * again, so call it when you have taken a right away.
+   */
+  disconnect(userId: string): void;
+  /**
+   * Takes no more requests, answers the open calls, and closes the sockets. The clients resume on any node. Call it
+   * before the server shuts down and the entities close.
+   *
+   * @param options `timeout` is how many ms it waits for open calls, by default 5,000.
+   */
+  close(options?: { readonly timeout?: number | undefined }): Promise<void>;
+  /** The limits that apply. */
+  readonly limits: GatewayLimits;
+  /** Phantom: never present at run time. */
+  readonly "~kinds"?: A;
+}
+
+/**
+ * Makes a handler from `Request` to `Response` through which pages reach the listed kinds, and nothing else.
+ *
+ * @throws {TypeError} If an origin or a list is not valid.
+ * @throws {RangeError} If a limit is not a whole number > 0.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem, type Message } from "@cinema/cinema";
+ * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { gateway } from "@cinema/cinema/web";
+ * import { assertEquals } from "@std/assert";
+ *
+ * interface Like extends Message<number> {
+ *   type: "like";
+ * }
+ * const Posts = entity<Like>("post");
+ * class Post extends DurableActor<Like, { likes: number }> {
+ *   like(): number {
+ *     return ++this.state.likes;
+ *   }
+ * }
+ *
+ * await using system = new ActorSystem();
+ * await using store = new MemoryStore();
+ * await using entities = await Entities.open(system, { store });
+ * entities.host(Posts, () => new Post({ likes: 0 }));
+ * await using api = gateway(entities, {
+ *   origins: ["https://blog.example"],
+ *   authenticate: (token) => token === "secret" ? { id: "ada" } : undefined,
+ *   kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: () => true, send: { like: accept() } }) }),
+ * });
+ *
+ * // Deno.serve((request) => api.fetch(request));
+ * const headers = { "authorization": "Bearer secret", "content-type": "application/json" };
+ * const request = new Request("https://blog.example/api/post/17", { method: "POST", headers, body: '{"type":"like"}' });
+ * assertEquals(await (await api.fetch(request)).json(), { reply: 1 });
+ * ```
+ */
+export function gateway<U extends GatewayUser, A extends Record<string, Exposed<U, unknown>>>(
+  entities: Entities,
+  options: GatewayOptions<U, A>,
+): Gateway<A> {
+  const internals = internalsOf(entities);
+  if (internals === undefined) throw new TypeError("Cannot make a gateway: pass what `await Entities.open()` gives");
+  const { authenticate } = options;
+  if (typeof authenticate !== "function") throw new TypeError("Cannot make a gateway without authenticate()");
+  const origins = checkOrigins(options.origins);
+  const limits = checkLimits(options.limits);
+  const feeds = feedsOf(entities);
+  const kinds = new Map<string, Listed>();
+  for (const [name, listed] of Object.entries<unknown>(options.kinds(TOOLS as unknown as GatewayTools<U>))) {
+    if (!(listed instanceof Listed)) throw new TypeError(`Cannot list "${name}": it must be what expose() returns`);
+    if (listed.options.follow !== undefined) feeds.checkFollowable(listed.kind, listed.options.follow.state);
+    kinds.set(name, listed);
+  }
+  const door = new Door(entities, { internals, kinds, authenticate });
+  const connections = new Connections(door, new Sources(door, feeds), limits);
+  let closing: Promise<void> | undefined;
+
+  async function fetch(request: Request, upgrade?: Upgrade): Promise<Response> {
+    const origin = request.headers.get("origin");
+    if (origin !== null && !origins.has(origin)) return responseOf(refusal(403, "This origin is not listed"));
+    let response: Response;
+    try {
+      if (request.headers.get("upgrade")?.toLowerCase() === "websocket") {
+        // `Deno.serve(api.fetch)` passes something else.
+        return acceptSocket(connections, request, typeof upgrade === "function" ? upgrade : upgradeOnDeno);
+      }
+      response = request.method === "OPTIONS"
+        ? new Response(null, { status: 204, headers: PREFLIGHT })
+        : await new HttpExchange(connections).answer(request);
+    } catch (error) {
+      response = responseOf(failureOf(error, (error) => door.report("accept a connection", error)));
+    }
+    response.headers.set("vary", "origin");
+    if (origin === null) return response;
+    response.headers.set("access-control-allow-origin", origin);
+    response.headers.set("access-control-allow-credentials", "true");
+    return response;
+  }
+
+  function close({ timeout = CLOSE_MS }: { readonly timeout?: number | undefined } = {}): Promise<void> {
+    checkNumber("timeout", timeout, { orInfinity: true });
+    return closing ??= connections.close(timeout);
+  }
+
+  return { fetch, close, limits, disconnect: (id) => connections.disconnect(id), [Symbol.asyncDispose]: () => close() };
+}
+
+const PREFLIGHT = {
+  "access-control-allow-methods": METHODS,
+  "access-control-allow-headers": "authorization, content-type, idempotency-key, last-event-id",
+  "access-control-max-age": "600",
+};
+
+function acceptSocket(connections: Connections, request: Request, upgrade: Upgrade): Response {
+  const offered = request.headers.get("sec-websocket-protocol")?.split(",").map((name) => name.trim());
+  if (!offered?.includes(SUBPROTOCOL)) throw refusal(400, `The subprotocol must be ${SUBPROTOCOL}`);
+  const session = new Session(connections, request);
+  try {
+    return upgrade(request, session);
+  } catch (error) {
+    session.closed();
+    throw error;
+  }
+}
+
+function checkOrigins(origins: readonly string[]): ReadonlySet<string> {
+  if (!Array.isArray(origins)) {
+    throw new TypeError('Cannot make a gateway without origins: list those of your pages, as ["https://chat.example"]');
+  }
+  for (const origin of origins) {
+    // The schemes of apps, such as `capacitor:`, have no origin by the rules of URLs.
+    const isWeb = /^https?:/.test(origin);
+    if (/^[a-z][a-z\d+.-]*:\/\/[^/*\s]+$/.test(origin) && (!isWeb || URL.parse(origin)?.origin === origin)) continue;
+    throw new TypeError(
+      `Cannot use ${JSON.stringify(origin)} as an origin: write it as a browser does, like "https://chat.example" ` +
+        'or "http://localhost:8000", without a path or a wildcard',
+    );
+  }
+  return new Set(origins);
+}
+
+function checkLimits(given: Partial<GatewayLimits> = {}): GatewayLimits {
+  const limits: Record<string, number> = { ...DEFAULT_LIMITS };
+  for (const [name, value] of Object.entries(given)) {
+    if (!Object.hasOwn(limits, name)) {
+      throw new TypeError(`Cannot set the limit "${name}": the limits are ${Object.keys(limits).join(", ")}`);
+    }
+    limits[name] = checkNumber(`limits.${name}`, value ?? limits[name], { above: 0, isWhole: true });
+  }
+  return Object.freeze(limits) as unknown as GatewayLimits;
+}

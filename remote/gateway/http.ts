@@ -1,0 +1,167 @@
+/**
+ * One request of plain HTTP: a call, or a subscription as server-sent events.
+ * @module
+ */
+
+import { ignore } from "../../src/spi.ts";
+import type { Call, Subscribe } from "./browser/wire.ts";
+import { Connection } from "./connections.ts";
+import { type ClientFailure, refusal, unavailable } from "./failure.ts";
+import { parseJson } from "./frames.ts";
+import { CREDIT_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
+import type { Opener, Source } from "./sources.ts";
+
+/** The methods that a gateway answers. */
+export const METHODS = "GET, POST, PUT, DELETE";
+
+const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
+
+/** The response for a failure. */
+export function responseOf({ status, failure: { outcome, message, detail } }: ClientFailure): Response {
+  const headers = { 401: { "www-authenticate": "Bearer" }, 405: { allow: METHODS }, 503: { "retry-after": "1" } };
+  return Response.json({ error: { outcome, message, detail } }, { status, headers: headers[status as 401] ?? {} });
+}
+
+/** Answers one request. */
+export class HttpExchange extends Connection {
+  /** Of an event stream. */
+  #out: ReadableStreamDefaultController<Uint8Array> | undefined;
+  #source: Source | undefined;
+  #isDismissed = false;
+
+  /** Never rejects. */
+  async answer(request: Request): Promise<Response> {
+    const { door, sources } = this.connections;
+    let asked: Call | Subscribe = { op: "send", kind: "", key: "" };
+    this.calls++;
+    try {
+      const token = /^Bearer +(.*)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
+      const user = await door.within(WAIT_MS, this.signIn(token, request));
+      asked = await this.#read(request);
+      if (this.#isDismissed) throw unavailable();
+      if (request.method === "GET") return this.#stream(await sources.check(user, asked as Subscribe));
+      const text = await door.call(user, asked as Call);
+      const headers = { "content-type": "application/json" };
+      return new Response(text === undefined ? "{}" : `{"reply":${text}}`, { headers });
+    } catch (error) {
+      return responseOf(door.failure(error, asked));
+    } finally {
+      this.answered();
+      if (this.#out === undefined) this.release();
+    }
+  }
+
+  beat(): void {
+    // A proxy would close a silent stream, and only a write shows that the client has gone.
+    if (!this.#isFull()) this.#write(":\n\n");
+  }
+
+  dismiss(): void {
+    this.#isDismissed = true;
+    const out = this.#out;
+    if (out === undefined) return;
+    this.#stop();
+    out.close();
+  }
+
+  /** What a request asks for. The last two parts of its path are the kind and the key. */
+  async #read(request: Request): Promise<Call | Subscribe> {
+    const { method, headers } = request;
+    const { pathname, searchParams: query } = new URL(request.url);
+    const [kind = "", key = ""] = pathname.split("/").slice(-2).map(decodePart);
+    if (method === "GET") {
+      const question = query.get("live");
+      if (question !== null) return { op: "live", kind, key, value: valueOf(question) };
+      const last = query.get("last");
+      return {
+        ...{ op: this.connections.door.isWorkflow(kind) ? "output" : "follow", kind, key },
+        after: headers.get("last-event-id") || query.get("after") || undefined,
+        last: last === null ? undefined : /^\d+$/.test(last) ? Number(last) : -1,
+      };
+    }
+    const id = headers.get("idempotency-key") ?? undefined;
+    if (method === "DELETE") return { op: "cancel", kind, key };
+    if (method !== "POST" && method !== "PUT") throw refusal(405, `The method must be one of ${METHODS}`);
+    // A page can post other types to any origin without asking first.
+    if (!JSON_TYPE.test(headers.get("content-type") ?? "")) throw refusal(415, "The body must be application/json");
+    const op = method === "PUT" ? "start" : query.has("ask") ? "ask" : "send";
+    const text = await this.#body(request);
+    return { op, kind, key, id, value: text === "" ? undefined : valueOf(text) };
+  }
+
+  /** Counts the bytes while it reads them, because a body need not say its length. */
+  async #body({ body, headers }: Request): Promise<string> {
+    const { door, limits: { frameBytes } } = this.connections;
+    const tooLarge = () => refusal(413, `The body must have at most ${frameBytes} bytes`);
+    if (Number(headers.get("content-length")) > frameBytes) throw tooLarge();
+    if (body === null) return "";
+    const reader = body.getReader();
+    const read = async () => {
+      const decoder = new TextDecoder("utf-8", { fatal: true });
+      let [text, bytes] = ["", 0];
+      for (let chunk; (chunk = (await reader.read()).value) !== undefined;) {
+        if ((bytes += chunk.length) > frameBytes) return undefined;
+        text += decoder.decode(chunk, { stream: true });
+      }
+      return text + decoder.decode();
+    };
+    const text = await door.within(WAIT_MS, read())
+      .catch(() => Promise.reject(refusal(400, "The body is incomplete, or is not UTF-8")))
+      .finally(() => void reader.cancel().catch(ignore("The body has failed, which is answered")));
+    if (text === undefined) throw tooLarge();
+    return text;
+  }
+
+  #stream(open: Opener): Response {
+    if (this.#isDismissed) throw unavailable();
+    const source = this.#source = open({
+      isFull: () => this.#isFull(),
+      room: () => this.#isFull() ? 0 : CREDIT_MAX,
+      page: (page) => this.#out?.enqueue(page.events.slice()),
+      latest: (_, text) => this.#write(`data: ${text ?? null}\n\n`),
+      finish: () => this.dismiss(),
+      ended: (error) => {
+        const { outcome, message, detail, isTransient } = (error ?? unavailable()).failure;
+        if (!isTransient) this.#write(`event: failure\ndata: ${JSON.stringify({ outcome, message, detail })}\n\n`);
+        this.dismiss();
+      },
+    });
+    const body = new ReadableStream<Uint8Array>({
+      start: (out) => void (this.#out = out),
+      pull: () => source.wake(),
+      cancel: () => this.#stop(),
+    }, new ByteLengthQueuingStrategy({ highWaterMark: UNSENT_BYTES_MAX }));
+    // Some runtimes send the headers only with the first bytes. nginx would hold the events back.
+    this.#write(":\n\n");
+    const headers = { "content-type": "text/event-stream", "cache-control": "no-store, no-transform" };
+    return new Response(body, { headers: { ...headers, "x-accel-buffering": "no" } });
+  }
+
+  #isFull(): boolean {
+    return (this.#out?.desiredSize ?? 0) <= 0;
+  }
+
+  #write(text: string): void {
+    this.#out?.enqueue(new TextEncoder().encode(text));
+  }
+
+  #stop(): void {
+    this.#out = undefined;
+    this.#source?.close();
+    this.release();
+  }
+}
+
+function decodePart(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    throw refusal(400, "The path is not encoded properly");
+  }
+}
+
+function valueOf(text: string): unknown {
+  const parsed = parseJson(text);
+  if (parsed === undefined) throw refusal(400, "The value is not JSON");
+  return parsed.value;
+}

@@ -1,0 +1,98 @@
+/**
+ * The limits of a gateway, with their reasons.
+ * @module
+ */
+
+/** What a gateway takes from its clients. */
+export interface GatewayLimits {
+  /**
+   * The size of a client's frame or body. Beyond it, the socket is closed, or the status is 413.
+   *
+   * @default {65_536}
+   */
+  readonly frameBytes: number;
+  /**
+   * Sockets and HTTP requests that are open together. Beyond it, the status is 503.
+   *
+   * @default {10_000}
+   */
+  readonly sockets: number;
+  /**
+   * Unanswered calls on one socket. Further ones are refused, and the client tries them again.
+   *
+   * @default {64}
+   */
+  readonly calls: number;
+  /**
+   * Subscriptions on one socket. Further ones are refused.
+   *
+   * @default {128}
+   */
+  readonly subscriptions: number;
+  /**
+   * Frames of one socket in a second. Beyond it, the socket is closed. The client keeps below it by itself.
+   *
+   * @default {100}
+   */
+  readonly framesPerSecond: number;
+}
+
+/** Enough for people who type and point, and little enough for one socket not to be felt by the others. */
+export const DEFAULT_LIMITS: GatewayLimits = {
+  frameBytes: 65_536,
+  sockets: 10_000,
+  calls: 64,
+  subscriptions: 128,
+  framesPerSecond: 100,
+};
+
+/** How long a socket may be open without a user, since anybody can open one. */
+export const HELLO_MS = 5_000;
+
+/** How long a request may take to arrive, and `allow` and a schema to answer. Also the timeout of a call over HTTP. */
+export const WAIT_MS = 30_000;
+
+/** The longest timeout that a client gets for one try. It may try again. */
+export const CALL_MS_MAX = 60_000;
+
+/** How deep a client's value may be nested. Schemas and handlers recurse. */
+export const DEPTH_MAX = 64;
+
+/** The length of an idempotency key, and of a cursor. */
+export const ID_LENGTH_MAX = 128;
+
+/** The length of a user's id, which must fit into an idempotency key beside that of the client. */
+export const USER_ID_LENGTH_MAX = 800;
+
+/** How much of a schema's complaint is sent back. It may quote the value. */
+export const ISSUE_LENGTH_MAX = 200;
+
+/** The most credit that a subscription can have. */
+export const CREDIT_MAX = 256;
+
+/** With this much unsent, a connection gets no more items, and falls behind. */
+export const UNSENT_BYTES_MAX = 1_048_576;
+
+/** Items are cut into frames of about this length, so that a slow network is not taken for a silent server. */
+export const PAGE_LENGTH = 65_536;
+
+/** How often a full socket is looked at. No event says that it has room again. */
+export const DRAIN_POLL_MS = 50;
+
+/** The frames that a client may send while it reads nothing. Their answers would pile up. */
+export const UNREAD_FRAMES_MAX = 1_000;
+
+/** The beat by which silent sockets are pinged and then closed, and event streams are kept open through proxies. */
+export const BEAT_MS = 10_000;
+
+/** The least time between two asks of a live question. */
+export const LIVE_INTERVAL_MS = 50;
+
+/** How long a call waits for a subscription to its key that was opened before it, so that this sees its effect. */
+export const OPENING_MS = 1_000;
+
+/** How long `close` waits for open calls by default. */
+export const CLOSE_MS = 5_000;
+
+/** How long it then waits for clients to confirm, so that the server's shutdown does not cut off the last answers. */
+export const GOODBYE_MS = 1_000;

@@ -1,0 +1,103 @@
+/**
+ * The lists of a gateway at run time: `expose` and `accept`, and the checks of their arguments.
+ * @module
+ */
+
+import type { AnyMessage } from "../../mod.ts";
+import type { Kind } from "../../src/durable/mod.ts";
+import { keepStart } from "../../src/spi.ts";
+import { refusal } from "./failure.ts";
+import { hazardIn, isObject } from "./frames.ts";
+import { ISSUE_LENGTH_MAX } from "./limits.ts";
+import type { Accepted, GatewayTools, GatewayUser, StandardSchema } from "./types.ts";
+
+type AnyAccepted = Accepted<GatewayUser, unknown, unknown>;
+
+/** The options of both forms of `expose`. */
+interface ExposeOptions {
+  readonly allow: (user: GatewayUser, key: string) => boolean | Promise<boolean>;
+  readonly send?: Readonly<Record<string, AnyAccepted>>;
+  readonly ask?: Readonly<Record<string, AnyAccepted>>;
+  readonly live?: Readonly<Record<string, AnyAccepted>>;
+  readonly follow?: { readonly state: abstract new (...args: never) => object; readonly events: readonly string[] };
+  readonly presence?: (user: GatewayUser) => unknown;
+  readonly setPresence?: AnyAccepted;
+  readonly start?: AnyAccepted;
+  readonly cancel?: boolean;
+  readonly output?: boolean;
+}
+
+const OF_ACTORS = ["allow", "send", "live", "follow", "presence", "setPresence"];
+const OF_WORKFLOWS = ["allow", "start", "send", "ask", "cancel", "output"];
+
+/** One exposed kind. */
+export class Listed {
+  readonly kind: Kind;
+  readonly isWorkflow: boolean;
+  readonly options: ExposeOptions;
+  readonly "~allow": ExposeOptions["allow"];
+
+  constructor(kind: Kind, options: ExposeOptions) {
+    this.kind = kind;
+    this.isWorkflow = "~workflow" in kind;
+    this.options = options;
+    this["~allow"] = options.allow;
+    const problem = problemIn(options, this.isWorkflow ? OF_WORKFLOWS : OF_ACTORS);
+    if (problem !== undefined) throw new TypeError(`Cannot expose "${kind.name}": ${problem}`);
+  }
+
+  /** The server's message for a client's. It has the listed type, and only the fields that `accept` has made. */
+  async message(op: "send" | "ask" | "live", value: unknown, user: GatewayUser): Promise<AnyMessage> {
+    if (!isObject(value) || typeof value["type"] !== "string") throw refusal(400, "A message must have a type");
+    const { type, ...fields } = value;
+    const list = this.options[op] ?? {};
+    if (!Object.hasOwn(list, type)) throw refusal(404, `This type of message is not listed under "${op}"`);
+    const made = await list[type]!["~make"](fields, user);
+    if (isObject(made)) return { ...made, type };
+    throw new TypeError(`Cannot make the message "${type}": accept() must give an object with its fields`);
+  }
+
+  /** The server's value for a client's. */
+  async value(op: "start" | "setPresence", value: unknown, user: GatewayUser): Promise<unknown> {
+    return await this.options[op]!["~make"](value, user);
+  }
+}
+
+function problemIn(options: ExposeOptions, known: readonly string[]): string | undefined {
+  const { allow, send, ask, live, start, setPresence, follow, presence } = options;
+  const stranger = Object.keys(options).find((name) => !known.includes(name));
+  if (stranger !== undefined) return `"${stranger}" is not one of its options, which are ${known.join(", ")}`;
+  if (typeof allow !== "function") return "allow(user, key) is required, and says who may reach which key";
+  if (setPresence !== undefined && presence === undefined) return "setPresence needs presence too";
+  if (follow !== undefined && !Array.isArray(follow.events)) return "follow.events must list the types that go out";
+  const entries = [
+    ...[send, ask, live].flatMap((list) => Object.entries(list ?? {})),
+    ...Object.entries({ start, setPresence }).filter(([, accepted]) => accepted !== undefined),
+  ];
+  const wrong = entries.find(([, accepted]) => typeof accepted?.["~make"] !== "function");
+  return wrong && `"${wrong[0]}" must be what accept() returns`;
+}
+
+function accept(schema?: StandardSchema, make?: (checked: unknown, user: GatewayUser) => unknown): AnyAccepted {
+  if (schema === undefined && make === undefined) return { "~make": () => Promise.resolve({}) };
+  if (typeof schema?.["~standard"]?.validate !== "function") {
+    throw new TypeError("Cannot accept a value without a Standard Schema, such as one of Zod, Valibot or ArkType");
+  }
+  return {
+    async "~make"(value, user) {
+      const hazard = hazardIn(value);
+      if (hazard !== undefined) throw refusal(400, `Cannot accept the value: ${hazard}`);
+      const result = await schema["~standard"].validate(value);
+      if (!result.issues) return make === undefined ? result.value : await make(result.value, user);
+      const { message = "The value is not valid", path = [] } = result.issues[0] ?? {};
+      const place = Array.from(path, (part) => String(typeof part === "object" ? part.key : part)).join(".");
+      throw refusal(400, keepStart(place === "" ? message : `${place}: ${message}`, ISSUE_LENGTH_MAX));
+    },
+  };
+}
+
+/** What `kinds` is given. */
+export const TOOLS = {
+  accept,
+  expose: (kind: Kind, options: ExposeOptions) => new Listed(kind, options),
+} as unknown as GatewayTools<never>;

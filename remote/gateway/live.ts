@@ -1,0 +1,93 @@
+/**
+ * Live questions: each is asked again when its actor has changed, once for all who watch it.
+ * @module
+ */
+
+import type { AnyMessage } from "../../mod.ts";
+import type { Entity } from "../../src/durable/mod.ts";
+import type { Feeds, Subscription } from "../../src/durable/spi.ts";
+import type { Clock, ClockTimer } from "../../src/spi.ts";
+import type { ClientFailure } from "./failure.ts";
+import { LIVE_INTERVAL_MS } from "./limits.ts";
+
+/** Who watches a question. */
+export interface Watcher {
+  /** There is a new `reply`. */
+  changed(): void;
+  /** Without a failure, the entities are closed. */
+  ended(failure?: ClientFailure): void;
+}
+
+/** A question, and what it needs from outside. */
+export interface QuestionOptions {
+  readonly kind: Entity<AnyMessage>;
+  readonly key: string;
+  readonly message: AnyMessage;
+  readonly feeds: Feeds;
+  readonly clock: Clock;
+  failureOf(error: unknown): ClientFailure;
+  /** Nobody watches it any more. */
+  closed(): void;
+}
+
+/** One question to one actor. */
+export class Question {
+  /** The latest reply as JSON, which is undefined if it has no value. Each new reply is a new object. */
+  reply: { readonly text: string | undefined } | undefined;
+  readonly #options: QuestionOptions;
+  readonly #watchers: Set<Watcher> = new Set();
+  readonly #subscription: Subscription;
+  #isStale = false;
+  /** Whether it is being asked, or was less than the interval ago. */
+  #isBusy = false;
+  #isClosed = false;
+  #timer: ClockTimer | undefined;
+
+  constructor(options: QuestionOptions) {
+    this.#options = options;
+    this.#subscription = options.feeds.watch(options.kind, options.key, {
+      changed: () => {
+        this.#isStale = true;
+        this.#refresh();
+      },
+      ended: (error) => this.#end(error && options.failureOf(error)),
+    });
+  }
+
+  add(watcher: Watcher): void {
+    this.#watchers.add(watcher);
+  }
+
+  delete(watcher: Watcher): void {
+    if (this.#watchers.delete(watcher) && this.#watchers.size === 0) this.#end();
+  }
+
+  #refresh(): void {
+    if (!this.#isStale || this.#isBusy) return;
+    [this.#isStale, this.#isBusy] = [false, true];
+    // A client subscribes again if the failure is transient.
+    this.#ask().catch((error) => this.#isClosed || this.#end(this.#options.failureOf(error)));
+  }
+
+  async #ask(): Promise<void> {
+    const { feeds, kind, key, message, clock } = this.#options;
+    const text: string | undefined = JSON.stringify(await feeds.query(kind, key, message));
+    if (this.#isClosed) return;
+    this.#timer = clock.schedule(LIVE_INTERVAL_MS, () => {
+      this.#isBusy = false;
+      this.#refresh();
+    });
+    if (this.reply !== undefined && this.reply.text === text) return;
+    this.reply = { text };
+    for (const watcher of this.#watchers) watcher.changed();
+  }
+
+  #end(failure?: ClientFailure): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#subscription.close();
+    this.#options.closed();
+    for (const watcher of this.#watchers) watcher.ended(failure);
+  }
+}

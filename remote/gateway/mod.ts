@@ -1,0 +1,25 @@
+/**
+ * A gateway through which pages reach durable actors and workflows, over HTTP, server-sent events and one WebSocket.
+ * Nothing is reachable until it is listed. A page sees every stored event once and in order, and what it sends is
+ * handled once, through reloads, slow readers, moves and kills. Its side is `@cinema/cinema/client`.
+ *
+ * See {@linkcode gateway}.
+ *
+ * @module
+ */
+export { type BunHandlers, bunHandlers, type BunSocket } from "./bun.ts";
+export { type Gateway, gateway, type GatewayOptions } from "./gateway.ts";
+export type { GatewayLimits } from "./limits.ts";
+export { type NodeHandlers, nodeHandlers, type NodeRequest, type NodeSocketServer, type NodeWritable } from "./node.ts";
+export type {
+  Accepted,
+  AcceptedMessages,
+  Exposed,
+  GatewayTools,
+  GatewayUser,
+  ListedMessages,
+  OnlyMessages,
+  SchemaResult,
+  StandardSchema,
+} from "./types.ts";
+export type { GatewaySocket, SocketListener, Upgrade } from "./upgrade.ts";

@@ -1,0 +1,78 @@
+/**
+ * The items of a subscription as text, encoded once for all readers that are in step.
+ * @module
+ */
+
+import type { EventBatch } from "../../src/durable/spi.ts";
+import { PAGE_LENGTH } from "./limits.ts";
+
+/** An item as JSON, and its cursor if it has one. */
+export interface Item {
+  readonly text: string;
+  readonly cursor?: string | undefined;
+}
+
+/** Items that travel together. */
+export class Page {
+  readonly items: readonly Item[];
+  /** Where the subscription resumes after them. That may be behind events that are not listed. */
+  readonly after: string | undefined;
+  #fields: string | undefined;
+  #events: Uint8Array | undefined;
+
+  constructor(items: readonly Item[], after?: string) {
+    this.items = items;
+    this.after = after;
+  }
+
+  /** As the fields of a frame. */
+  get fields(): string {
+    if (this.#fields !== undefined) return this.#fields;
+    const after = this.after === undefined ? "" : `,"after":${JSON.stringify(this.after)}`;
+    return this.#fields = `"items":[${this.items.map(({ text }) => text).join()}]${after}`;
+  }
+
+  /** As server-sent events. */
+  get events(): Uint8Array {
+    if (this.#events !== undefined) return this.#events;
+    const events = this.items.map(({ text, cursor }) => `${cursor ? `id: ${cursor}\n` : ""}data: ${text}\n\n`);
+    if (this.after !== undefined && this.after !== this.items.at(-1)?.cursor) events.push(`id: ${this.after}\n\n`);
+    return this.#events = new TextEncoder().encode(events.join(""));
+  }
+}
+
+/** Tells a follower to drop what it has. */
+export const RESET: Page = new Page([{ text: '{"kind":"reset"}' }]);
+
+/** Makes the pages of the listed events of one kind. */
+export class EventPages {
+  readonly #types: ReadonlySet<string>;
+  readonly #pages: WeakMap<EventBatch, readonly Page[]> = new WeakMap();
+
+  constructor(types: readonly string[]) {
+    this.#types = new Set([...types, "~deleted"]);
+  }
+
+  /** The pages of a batch: at least one. */
+  of(batch: EventBatch): readonly Page[] {
+    let pages = this.#pages.get(batch);
+    if (pages === undefined) this.#pages.set(batch, pages = this.#cut(batch));
+    return pages;
+  }
+
+  #cut({ events, cursor: end }: EventBatch): Page[] {
+    const pages: Page[] = [];
+    let items: Item[] = [];
+    let length = 0;
+    for (const [index, { type, text, cursor, at }] of events.entries()) {
+      if (!this.#types.has(type)) continue;
+      items.push({ text: `{"kind":"event","event":${text},"cursor":${JSON.stringify(cursor)},"at":${at}}`, cursor });
+      length += text.length;
+      // Of the parts of an event that a migration has split, only the last moves the cursor. They stay together.
+      if (length < PAGE_LENGTH || index === 0 || cursor === events[index - 1]!.cursor) continue;
+      pages.push(new Page(items, cursor));
+      [items, length] = [[], 0];
+    }
+    return [...pages, new Page(items, end)];
+  }
+}

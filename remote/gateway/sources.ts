@@ -1,0 +1,192 @@
+/**
+ * The four kinds of subscription, for sockets and event streams alike.
+ * @module
+ */
+
+import type { AnyMessage } from "../../mod.ts";
+import type { Entity, OutputItem, Workflow } from "../../src/durable/mod.ts";
+import { type Feeds, isCursor, PRESENCE_LENGTH_MAX, type PresenceChange } from "../../src/durable/spi.ts";
+import { ignore } from "../../src/spi.ts";
+import type { Call, Subscribe } from "./browser/wire.ts";
+import type { Door } from "./door.ts";
+import { type ClientFailure, refusal, shown } from "./failure.ts";
+import { WAIT_MS } from "./limits.ts";
+import type { Listed } from "./listed.ts";
+import { Question, type Watcher } from "./live.ts";
+import { EventPages, Page, RESET } from "./pages.ts";
+import type { GatewayUser } from "./types.ts";
+
+/** Where a subscription's data goes. When it has room again, it wakes the source. */
+export interface Outlet {
+  /** Whether the connection has too much unsent. */
+  isFull(): boolean;
+  /** How many items it takes now. */
+  room(): number;
+  page(page: Page): void;
+  /** Takes a value, as JSON, for which a later one can stand in. */
+  latest(field: "reply" | "present", text: string | undefined): void;
+  /** There are no more items. */
+  finish(): void;
+  /** It cannot go on. Without a failure, the entities are closed, and the client should try another node. */
+  ended(failure?: ClientFailure): void;
+}
+
+/** An open subscription. After `close` its outlet hears no more. */
+export interface Source {
+  wake(): void;
+  close(): void;
+  /** Of a presence: shows another value. */
+  set?(text: string): void;
+}
+
+/** Opens a subscription that has passed the checks. Its outlet hears nothing before this has returned. */
+export type Opener = (outlet: Outlet) => Source;
+
+/** The subscriptions of one gateway. */
+export class Sources {
+  readonly #door: Door;
+  readonly #feeds: Feeds;
+  readonly #pages: Map<Listed, EventPages> = new Map();
+  readonly #questions: Map<string, Question> = new Map();
+  /** All readers of a key get the same change, which is encoded once. */
+  readonly #changes: WeakMap<PresenceChange, string> = new WeakMap();
+
+  constructor(door: Door, feeds: Feeds) {
+    this.#door = door;
+    this.#feeds = feeds;
+  }
+
+  /** Checks a subscription. */
+  check(user: GatewayUser, request: Subscribe): Promise<Opener> {
+    return this.#door.within(WAIT_MS, this.#check(user, request));
+  }
+
+  /** Checks a `setPresence`, and returns what is to be shown, as JSON. */
+  async checkPresence(user: GatewayUser, call: Call): Promise<string> {
+    const listed = await this.#door.enter(user, call);
+    return presenceText(await listed.value("setPresence", call.value, user) ?? null)!;
+  }
+
+  async #check(user: GatewayUser, request: Subscribe): Promise<Opener> {
+    const { op, after, last, value } = request;
+    const listed = await this.#door.enter(user, request);
+    if (after !== undefined && !isCursor(after)) throw refusal(400, "after must be the cursor of an item");
+    if (last !== undefined && !(Number.isSafeInteger(last) && last >= 0)) {
+      throw refusal(400, "last must be a whole number >= 0");
+    }
+    if (op === "follow") return (outlet) => this.#follow(listed, request, outlet);
+    if (op === "output") return (outlet) => this.#output(listed, request, outlet);
+    if (op === "live") {
+      const message = await listed.message("live", value, user);
+      return (outlet) => this.#live(this.#question(listed, request, message), outlet);
+    }
+    const text = value === undefined
+      ? presenceText(await listed.options.presence!(user))
+      : await this.checkPresence(user, { ...request, op: "setPresence" });
+    return (outlet) => this.#presence(listed, { ...request, text }, outlet);
+  }
+
+  #follow(listed: Listed, request: Subscribe, outlet: Outlet): Source {
+    const { key, after, last } = request;
+    const pages = this.#pages.get(listed) ?? new EventPages(listed.options.follow!.events);
+    this.#pages.set(listed, pages);
+    return this.#feeds.follow(listed.kind, key, { after, last }, {
+      room: () => outlet.room(),
+      events(batch) {
+        for (const page of pages.of(batch)) outlet.page(page);
+      },
+      reset: () => outlet.page(RESET),
+      ended: (error) => outlet.ended(error && this.#door.failure(error, request)),
+    });
+  }
+
+  #output({ kind }: Listed, request: Subscribe, outlet: Outlet): Source {
+    const workflow = this.#door.entities.at(kind as Workflow<unknown, unknown>, request.key);
+    const reader = workflow.output({ after: request.after }).getReader();
+    let isClosed = false;
+    let wake: (() => void) | undefined;
+    const pump = async () => {
+      for (;;) {
+        const { value: item } = await reader.read();
+        while (!isClosed && item !== undefined && outlet.room() <= 0) await new Promise<void>((go) => wake = go);
+        if (isClosed) return;
+        if (item === undefined) return outlet.ended();
+        outlet.page(new Page([{ text: outputText(item), cursor: item.cursor }], item.cursor));
+        if (item.type === "ended") return outlet.finish();
+      }
+    };
+    pump().catch((error) => isClosed || outlet.ended(this.#door.failure(error, request)));
+    return {
+      wake: () => wake?.(),
+      close() {
+        isClosed = true;
+        wake?.();
+        reader.cancel().catch(ignore("The stream has failed, which its reader was told"));
+      },
+    };
+  }
+
+  #question({ kind }: Listed, request: Subscribe, message: AnyMessage): Question {
+    const name = JSON.stringify([kind.name, request.key, message]);
+    const question = this.#questions.get(name) ?? new Question({
+      ...{ kind: kind as Entity<AnyMessage>, key: request.key, message, feeds: this.#feeds, clock: this.#door.clock },
+      failureOf: (error) => this.#door.failure(error, request),
+      closed: () => this.#questions.delete(name),
+    });
+    this.#questions.set(name, question);
+    return question;
+  }
+
+  #live(question: Question, outlet: Outlet): Source {
+    let sent: Question["reply"];
+    let isClosed = false;
+    const wake = () => {
+      if (isClosed || question.reply === sent || outlet.isFull()) return;
+      sent = question.reply;
+      outlet.latest("reply", sent!.text);
+    };
+    const watcher: Watcher = { changed: wake, ended: (failure) => outlet.ended(failure) };
+    question.add(watcher);
+    queueMicrotask(wake);
+    return { wake, close: () => (isClosed = true, question.delete(watcher)) };
+  }
+
+  #presence({ kind }: Listed, request: Subscribe & { readonly text: string | undefined }, outlet: Outlet): Source {
+    let isBehind = false;
+    const send = (change: PresenceChange) => {
+      if (!this.#changes.has(change)) this.#changes.set(change, changeText(change));
+      outlet.latest("present", this.#changes.get(change));
+    };
+    const joined = this.#feeds.join(kind, request.key, request.text, {
+      presence(change) {
+        isBehind ||= outlet.isFull();
+        if (!isBehind) send(change);
+      },
+      ended: (error) => outlet.ended(error && this.#door.failure(error, request)),
+    });
+    return {
+      wake() {
+        if (!isBehind || outlet.isFull()) return;
+        isBehind = false;
+        send(joined.whole());
+      },
+      close: () => joined.close(),
+      set: (text) => joined.set(text),
+    };
+  }
+}
+
+function presenceText(value: unknown): string | undefined {
+  const text: string | undefined = JSON.stringify(value);
+  if (text === undefined || text.length <= PRESENCE_LENGTH_MAX) return text;
+  throw refusal(413, `Cannot show a presence of ${text.length} characters: the limit is ${PRESENCE_LENGTH_MAX}`);
+}
+
+function changeText({ isWhole, set, gone, count }: PresenceChange): string {
+  const joined = set.map(([id, text]) => `[${JSON.stringify(id)},${text}]`).join();
+  return `{"isWhole":${isWhole},"joined":[${joined}],"left":${JSON.stringify(gone)},"total":${count}}`;
+}
+
+function outputText(item: OutputItem<unknown>): string {
+  return JSON.stringify(item.type === "ended" ? shown(item) : item);
+}

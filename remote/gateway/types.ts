@@ -1,0 +1,200 @@
+/**
+ * How users say what a gateway lets through. The client's types are computed from it.
+ * @module
+ */
+
+import type { AnyMessage, Reply } from "../../mod.ts";
+import type { Entity, EventOf, Followed, OutputItem, Workflow } from "../../src/durable/mod.ts";
+
+/** What `authenticate` returns. It may have any other fields. */
+export interface GatewayUser {
+  /** The same for each token of the user, on all nodes. Calls are told apart by it. */
+  readonly id: string;
+  /** When the user's connections end, as a `Date` or in ms since 1970. The client then resumes with a fresh token. */
+  readonly expiresAt?: Date | number | undefined;
+}
+
+/**
+ * A schema of Zod, Valibot, ArkType, or any other library that follows [Standard Schema](https://standardschema.dev).
+ *
+ * @typeParam I What it takes.
+ * @typeParam O What it gives.
+ */
+export interface StandardSchema<I = unknown, O = I> {
+  /** The part that such libraries have in common. */
+  readonly "~standard": {
+    readonly validate: (value: unknown) => SchemaResult<O> | Promise<SchemaResult<O>>;
+    readonly types?: { readonly input: I; readonly output: O } | undefined;
+  };
+}
+
+/**
+ * What a {@linkcode StandardSchema} says of a value.
+ *
+ * @typeParam O The checked value.
+ */
+export type SchemaResult<O> =
+  | { readonly value: O; readonly issues?: undefined }
+  | {
+    readonly issues: readonly {
+      readonly message: string;
+      readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+    }[];
+  };
+
+/**
+ * What `accept` returns.
+ *
+ * @typeParam U The user.
+ * @typeParam I What a client sends.
+ * @typeParam F What is made of it.
+ */
+export interface Accepted<in U, out I, out F> {
+  /** Checks a client's value, and makes the server's of it. */
+  readonly "~make": (value: unknown, user: U) => Promise<F>;
+  /** Phantom: never present at run time. */
+  readonly "~input"?: [I];
+}
+
+/**
+ * The types of message that clients may send, each with what `accept` has returned for it.
+ *
+ * @typeParam U The user.
+ * @typeParam M The messages of the kind.
+ */
+export type AcceptedMessages<U, M extends AnyMessage> = {
+  readonly [T in M as T["type"]]?: Accepted<U, unknown, Omit<T, "type" | "~reply">>;
+};
+
+/**
+ * A list of accepted messages in which a type that the kind does not have is a compile-time error.
+ *
+ * @typeParam D The list.
+ * @typeParam M The messages of the kind.
+ */
+export type OnlyMessages<D, M extends AnyMessage> =
+  & D
+  & { readonly [K in Exclude<keyof D, M["type"]>]: "the kind has no message of this type" };
+
+/**
+ * The fields that a client sends, and the reply that it gets, for each type in a list.
+ *
+ * @typeParam D The list.
+ * @typeParam M The messages that have replies.
+ */
+export type ListedMessages<D, M> = {
+  readonly [K in keyof D]-?: readonly [
+    // The type of an empty object in Zod has no room for `type`.
+    fields: D[K] extends { readonly "~input"?: [infer I] } ? I extends Record<string, never> ? unknown : I : never,
+    reply: [M] extends [never] ? void : Reply<Extract<M, { readonly type: K }>>,
+  ];
+};
+
+/**
+ * What `expose` returns.
+ *
+ * @typeParam U The user.
+ * @typeParam T What a client can do with it.
+ */
+export interface Exposed<in U, out T> {
+  /** The rights of users. */
+  readonly "~allow": (user: U, key: string) => boolean | Promise<boolean>;
+  /** Phantom: never present at run time. */
+  readonly "~types"?: T;
+}
+
+/**
+ * The functions with which `kinds` lists what clients may reach.
+ *
+ * @typeParam U The user.
+ */
+export interface GatewayTools<U> {
+  /** Accepts a message without fields. */
+  accept(this: void): Accepted<U, unknown, Record<never, never>>;
+  /** Accepts what a schema gives. The schema of a message does not see its `type`. */
+  accept<I, O>(this: void, schema: StandardSchema<I, O>): Accepted<U, I, O>;
+  /**
+   * Accepts what a schema lets through, and lets `make` build the fields of the message from that and the user. `make`
+   * may throw a `Rejection`. It runs again for each retry and must then give the same, so it must not read the clock or
+   * draw an id.
+   */
+  accept<I, O, F>(
+    this: void,
+    schema: StandardSchema<I, O>,
+    make: (checked: O, user: U) => F | Promise<F>,
+  ): Accepted<U, I, F>;
+
+  /** Lets clients reach a kind of actor, as far as is listed. */
+  expose<
+    M extends AnyMessage,
+    D extends AcceptedMessages<U, M> = Record<never, never>,
+    L extends AcceptedMessages<U, M> = Record<never, never>,
+    S = never,
+    E extends EventOf<S>["type"] = never,
+    P = never,
+    V = never,
+  >(this: void, kind: Entity<M>, options: {
+    /** Whether a user may reach a key. It is asked for each call, and when a subscription begins or resumes. */
+    readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
+    /** The messages that clients may send. */
+    readonly send?: OnlyMessages<D, M>;
+    /** The questions whose replies clients may watch. Their handlers must not change anything. */
+    readonly live?: OnlyMessages<L, M>;
+    /** The class of the state, and those of its events that every follower of a key sees. */
+    readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
+    /** What the other readers see of a user who is present. With `undefined` the user only watches. */
+    readonly presence?: (user: U) => P | undefined;
+    /** What a client may put in the place of that. */
+    readonly setPresence?: Accepted<U, V, NoInfer<P>>;
+  }): Exposed<U, {
+    readonly methods:
+      | ([keyof D] extends [never] ? never : "send")
+      | ([keyof L] extends [never] ? never : "live")
+      | ([E] extends [never] ? never : "follow")
+      | ([P] extends [never] ? never : "presence")
+      | ([V] extends [never] ? never : "setPresence");
+    readonly send: ListedMessages<D, M>;
+    readonly live: ListedMessages<L, M>;
+    readonly ask: Record<never, never>;
+    readonly item: Followed<Extract<EventOf<S>, { readonly type: E }>>;
+    readonly input: V;
+    readonly presence: P;
+  }>;
+  /** Lets clients reach a kind of workflow, as far as is listed. */
+  expose<
+    I,
+    R,
+    M extends AnyMessage,
+    D extends AcceptedMessages<U, M> = Record<never, never>,
+    Q extends AcceptedMessages<U, M> = Record<never, never>,
+    V = never,
+    C extends boolean = false,
+    O extends boolean = false,
+  >(this: void, kind: Workflow<I, R, M>, options: {
+    /** Whether a user may reach a key. It is asked for each call, and when a subscription begins or resumes. */
+    readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
+    /** The input with which clients may start it. */
+    readonly start?: Accepted<U, V, NoInfer<I>>;
+    /** The messages that clients may send. */
+    readonly send?: OnlyMessages<D, M>;
+    /** The messages whose replies clients may wait for. */
+    readonly ask?: OnlyMessages<Q, M>;
+    /** Whether clients may cancel it. */
+    readonly cancel?: C;
+    /** Whether clients may read its output, which ends with its result or rejection. */
+    readonly output?: O;
+  }): Exposed<U, {
+    readonly methods:
+      | ([V] extends [never] ? never : "start")
+      | ([keyof D] extends [never] ? never : "send")
+      | ([keyof Q] extends [never] ? never : "ask")
+      | (C extends true ? "cancel" : never)
+      | (O extends true ? "output" : never);
+    readonly send: ListedMessages<D, never>;
+    readonly live: Record<never, never>;
+    readonly ask: ListedMessages<Q, M>;
+    readonly item: OutputItem<R>;
+    readonly input: V;
+    readonly presence: never;
+  }>;
+}

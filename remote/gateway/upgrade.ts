@@ -1,0 +1,50 @@
+/**
+ * The one step that differs between runtimes: turning a request into a WebSocket. Here is the way of Deno.
+ * @module
+ */
+
+import { SUBPROTOCOL } from "./browser/wire.ts";
+import { refusal } from "./failure.ts";
+
+/** What a gateway needs of a WebSocket. */
+export interface GatewaySocket {
+  /** The bytes that are not sent yet. */
+  readonly bufferedAmount: number;
+  /** Sends a text message. */
+  send(text: string): unknown;
+  /** Begins to close it. */
+  close(code: number, reason: string): void;
+}
+
+/** Where the events of a WebSocket go. */
+export interface SocketListener {
+  /** The socket can send. */
+  open(socket: GatewaySocket): void;
+  /** It has a message, which is a string if it is text. */
+  message(data: unknown): void;
+  /** It has closed, or never opened. */
+  closed(): void;
+}
+
+/** Accepts a request for a WebSocket with the subprotocol `cinema.1`, and passes its events to the listener. */
+export type Upgrade = (request: Request, listener: SocketListener) => Response;
+
+/** The default. */
+export function upgradeOnDeno(request: Request, listener: SocketListener): Response {
+  if (typeof Deno === "undefined") {
+    throw new TypeError("Cannot accept a WebSocket: on this runtime, serve with nodeHandlers() or bunHandlers()");
+  }
+  let upgraded;
+  try {
+    upgraded = Deno.upgradeWebSocket(request, { protocol: SUBPROTOCOL });
+  } catch {
+    throw refusal(400, "The request is not a valid handshake of a WebSocket");
+  }
+  const socket: WebSocket = upgraded.socket;
+  // A binary frame is refused, and needs no blob for that.
+  socket.binaryType = "arraybuffer";
+  socket.onopen = () => listener.open(socket);
+  socket.onmessage = ({ data }) => listener.message(data);
+  socket.onclose = () => listener.closed();
+  return upgraded.response;
+}
