@@ -28,8 +28,9 @@ export class Connections {
     this.limits = limits;
   }
 
+  /** Whether no more connections and calls are taken. */
   get isClosing(): boolean {
-    return this.#emptied !== undefined;
+    return this.#emptied !== undefined || this.door.isClosed;
   }
 
   /** @throws {ClientFailure} If there is no place for it. */

@@ -42,6 +42,11 @@ export class Door {
     this.#authenticate = parts.authenticate;
   }
 
+  /** Whether the entities are closed, so that clients must go to another node. */
+  get isClosed(): boolean {
+    return this.#internals.isClosed();
+  }
+
   /**
    * The user of a token.
    *
@@ -162,6 +167,11 @@ export class Door {
   /** What the client is told of an error. The operator hears of the rest. */
   failure(error: unknown, request: Call | Subscribe): ClientFailure {
     return failureOf(error, (error) => this.report(actionOf(request), error, request));
+  }
+
+  /** Why a subscription has ended; undefined if it can go on at another node. */
+  endOf(error: unknown, request: Subscribe): ClientFailure | undefined {
+    return error === undefined || this.isClosed ? undefined : this.failure(error, request);
   }
 
   /** Tells the operator what the gateway cannot do. */

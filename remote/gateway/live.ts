@@ -25,7 +25,7 @@ export interface QuestionOptions {
   readonly message: AnyMessage;
   readonly feeds: Feeds;
   readonly clock: Clock;
-  failureOf(error: unknown): ClientFailure;
+  endOf(error: unknown): ClientFailure | undefined;
   /** Nobody watches it any more. */
   closed(): void;
 }
@@ -50,7 +50,7 @@ export class Question {
         this.#isStale = true;
         this.#refresh();
       },
-      ended: (error) => this.#end(error && options.failureOf(error)),
+      ended: (error) => this.#end(options.endOf(error)),
     });
   }
 
@@ -66,7 +66,7 @@ export class Question {
     if (!this.#isStale || this.#isBusy) return;
     [this.#isStale, this.#isBusy] = [false, true];
     // A client subscribes again if the failure is transient.
-    this.#ask().catch((error) => this.#isClosed || this.#end(this.#options.failureOf(error)));
+    this.#ask().catch((error) => this.#isClosed || this.#end(this.#options.endOf(error)));
   }
 
   async #ask(): Promise<void> {

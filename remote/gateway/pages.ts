@@ -64,12 +64,11 @@ export class EventPages {
     const pages: Page[] = [];
     let items: Item[] = [];
     let length = 0;
-    for (const [index, { type, text, cursor, at }] of events.entries()) {
+    for (const { type, text, cursor, at } of events) {
       if (!this.#types.has(type)) continue;
       items.push({ text: `{"kind":"event","event":${text},"cursor":${JSON.stringify(cursor)},"at":${at}}`, cursor });
       length += text.length;
-      // Of the parts of an event that a migration has split, only the last moves the cursor. They stay together.
-      if (length < PAGE_LENGTH || index === 0 || cursor === events[index - 1]!.cursor) continue;
+      if (length < PAGE_LENGTH) continue;
       pages.push(new Page(items, cursor));
       [items, length] = [[], 0];
     }

@@ -174,7 +174,11 @@ export class Session extends Connection implements SocketListener {
   #call(n: number, call: Call): void {
     const { limits, isClosing } = this.connections;
     const fail = ({ failure }: ClientFailure) => this.#send({ n, error: failure });
-    if (isClosing || this.isFull()) return fail(unavailable());
+    if (isClosing || this.isFull()) {
+      fail(unavailable());
+      if (isClosing && this.calls === 0) this.#close("closing");
+      return;
+    }
     if (this.calls >= limits.calls) return fail(refusal(429, `A socket can have ${limits.calls} open calls`, true));
     this.calls++;
     this.#perform(call)
@@ -217,7 +221,7 @@ export class Session extends Connection implements SocketListener {
     sources.check(this.user!, request)
       .finally(() => this.#checks--)
       .then((open) => this.#subscriptions.get(n) === outlet && outlet.attach(open(outlet)))
-      .catch((error) => this.#subscriptions.get(n) === outlet && this.unsubscribe(n, door.failure(error, request)));
+      .catch((error) => this.#subscriptions.get(n) === outlet && outlet.ended(door.endOf(error, request)));
   }
 
   #close(why: keyof typeof GOODBYES): void {

@@ -96,7 +96,7 @@ export class Sources {
         for (const page of pages.of(batch)) outlet.page(page);
       },
       reset: () => outlet.page(RESET),
-      ended: (error) => outlet.ended(error && this.#door.failure(error, request)),
+      ended: (error) => outlet.ended(this.#door.endOf(error, request)),
     });
   }
 
@@ -115,7 +115,7 @@ export class Sources {
         if (item.type === "ended") return outlet.finish();
       }
     };
-    pump().catch((error) => isClosed || outlet.ended(this.#door.failure(error, request)));
+    pump().catch((error) => isClosed || outlet.ended(this.#door.endOf(error, request)));
     return {
       wake: () => wake?.(),
       close() {
@@ -130,7 +130,7 @@ export class Sources {
     const name = JSON.stringify([kind.name, request.key, message]);
     const question = this.#questions.get(name) ?? new Question({
       ...{ kind: kind as Entity<AnyMessage>, key: request.key, message, feeds: this.#feeds, clock: this.#door.clock },
-      failureOf: (error) => this.#door.failure(error, request),
+      endOf: (error) => this.#door.endOf(error, request),
       closed: () => this.#questions.delete(name),
     });
     this.#questions.set(name, question);
@@ -162,7 +162,7 @@ export class Sources {
         isBehind ||= outlet.isFull();
         if (!isBehind) send(change);
       },
-      ended: (error) => outlet.ended(error && this.#door.failure(error, request)),
+      ended: (error) => outlet.ended(this.#door.endOf(error, request)),
     });
     return {
       wake() {

@@ -160,6 +160,7 @@ export class Entities implements AsyncDisposable {
   readonly #projections: Map<string, Projection> = new Map();
   readonly #reporter: Reporter;
   readonly #emit = (event: DurableEvent): void => {
+    if (event.kind === "closed") this.#hasLostStore = true;
     if (event.kind === "committed") this.#view.committed(event.turns);
     // An orderly shutdown needs no attention from an operator.
     if (event.kind === "closed" && this.#closing !== undefined) return;
@@ -179,6 +180,7 @@ export class Entities implements AsyncDisposable {
   #builtIns!: BuiltIns;
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
+  #hasLostStore = false;
 
   private constructor(system: ActorSystem, isClustered: boolean) {
     this.#isClustered = isClustered;
@@ -232,7 +234,12 @@ export class Entities implements AsyncDisposable {
       feeds: entities.#feeds,
     };
     entities.#home = await homeOf(context, options);
-    setInternals(entities, { clock: system.clock, now: () => entities.#home.now(), emit: entities.#emit });
+    setInternals(entities, {
+      clock: system.clock,
+      now: () => entities.#home.now(),
+      isClosed: () => entities.#closing !== undefined || entities.#hasLostStore,
+      emit: entities.#emit,
+    });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);
     return entities;
   }

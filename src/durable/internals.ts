@@ -11,6 +11,8 @@ export interface EntitiesInternals {
   readonly clock: Clock;
   /** The store's time, in ms since 1970. */
   now(): number;
+  /** Whether they were closed, or have lost their store for good. */
+  isClosed(): boolean;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
 }

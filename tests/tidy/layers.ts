@@ -114,6 +114,8 @@ export const LAYERS: readonly Layer[] = [
     packages: ["@std/", "protobufjs", "node:dns"],
   },
   { path: "proto/", files: ["proto/"], packages: ["protobufjs"] },
+  // A project of its own, with a library of schemas.
+  { path: "examples/web/", files: ["examples/"], packages: [OWN_NAME, `${OWN_NAME}/`, "node:module", "zod"] },
   {
     path: "examples/",
     files: ["examples/"],

@@ -1,0 +1,38 @@
+/**
+ * All that pages can reach. The page imports only the type of this.
+ *
+ * @module
+ */
+
+import type { Entities } from "@cinema/cinema/durable";
+import { gateway } from "@cinema/cinema/web";
+import { z } from "zod";
+import { Answers } from "./answers.ts";
+import { Log, Rooms } from "./rooms.ts";
+
+export type Api = ReturnType<typeof openApi>;
+
+// deno-lint-ignore explicit-module-boundary-types -- the inferred type is what types the page
+export function openApi(entities: Entities, origins: readonly string[]) {
+  const text = z.string().trim().min(1).max(2_000);
+  return gateway(entities, {
+    origins,
+    // Here anybody is who they say. A real program looks the token up, or checks its signature.
+    authenticate: (token) => token !== undefined && /^[\w ]{1,20}$/.test(token) ? { id: token } : undefined,
+    kinds: ({ expose, accept }) => ({
+      room: expose(Rooms, {
+        allow: (_, key) => ["lobby", "films", "music"].includes(key),
+        send: { say: accept(z.object({ text }), ({ text }, user) => ({ text, user: user.id })) },
+        live: { count: accept() },
+        follow: { state: Log, events: ["said"] },
+        presence: (user) => ({ name: user.id, isTyping: false }),
+        setPresence: accept(z.boolean(), (isTyping, user) => ({ name: user.id, isTyping })),
+      }),
+      answer: expose(Answers, {
+        allow: (user, key) => key.startsWith(`${user.id}/`),
+        start: accept(text),
+        output: true,
+      }),
+    }),
+  });
+}

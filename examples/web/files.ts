@@ -1,0 +1,22 @@
+/**
+ * Serves the page and the client from their sources, so that the demo needs no build. A real program uses a bundler.
+ *
+ * @module
+ */
+
+import { stripTypeScriptTypes } from "node:module";
+
+const FOLDERS = {
+  page: new URL("page/", import.meta.url),
+  client: new URL(".", import.meta.resolve("@cinema/cinema/client")),
+};
+const TYPES = { html: "text/html; charset=utf-8", css: "text/css", ts: "text/javascript" };
+
+export async function serveFile(request: Request): Promise<Response> {
+  const { pathname } = new URL(request.url);
+  const match = /^\/(page|client)\/(\w+\.(html|css|ts))$/.exec(pathname === "/" ? "/page/index.html" : pathname);
+  const [, folder, name, type] = (match ?? []) as [string?, "page"?, string?, (keyof typeof TYPES)?];
+  const text = folder && await Deno.readTextFile(new URL(name!, FOLDERS[folder])).catch(() => undefined);
+  if (text === undefined) return new Response("Not found", { status: 404 });
+  return new Response(type === "ts" ? stripTypeScriptTypes(text) : text, { headers: { "content-type": TYPES[type!] } });
+}

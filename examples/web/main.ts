@@ -1,0 +1,38 @@
+/**
+ * Chat rooms with history and presence, and a long answer that streams from a workflow, on SQLite. Open the page in
+ * two tabs; then reload one, or kill this program and start it again, in the middle of an answer.
+ *
+ *     deno task demo:web [port] [file]
+ *
+ * @module
+ */
+
+import { ActorSystem } from "@cinema/cinema";
+import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { interrupted } from "../interrupted.ts";
+import { answer, Answers } from "./answers.ts";
+import { openApi } from "./api.ts";
+import { serveFile } from "./files.ts";
+import { Log, Room, Rooms } from "./rooms.ts";
+
+const [port = "8000", file = "data/web.db"] = Deno.args;
+if (!/^[1-9]\d{0,4}$/.test(port)) {
+  console.error("Usage: deno task demo:web [port] [file]");
+  Deno.exit(2);
+}
+
+await using system = new ActorSystem();
+await using store = await SqliteStore.open(file);
+await using entities = await Entities.open(system, { store });
+entities.host(Rooms, () => new Room(new Log()));
+entities.host(Answers, answer);
+
+const api = openApi(entities, ["localhost", "127.0.0.1"].map((host) => new URL(`http://${host}:${port}`).origin));
+const server = Deno.serve(
+  { hostname: "127.0.0.1", port: Number(port), onListen: () => console.log(`Open http://localhost:${port}/`) },
+  (request) => new URL(request.url).pathname.startsWith("/api") ? api.fetch(request) : serveFile(request),
+);
+
+await interrupted();
+await api.close(); // answers the open calls; the pages wait for the next start
+await server.shutdown();

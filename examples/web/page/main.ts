@@ -1,0 +1,78 @@
+/**
+ * The page. It has no code for reconnecting, resuming, retrying or removing duplicates.
+ *
+ * @module
+ */
+
+import { connect } from "@cinema/cinema/client";
+import type { Api } from "../api.ts";
+
+const element = (id: string): HTMLElement => document.getElementById(id)!;
+const show = (id: string, text: string): string => element(id).textContent = text;
+const complain = (error: Error): string => show("problem", error.message);
+
+const query = new URLSearchParams(location.search);
+const me = sessionStorage["name"] = query.get("name") ?? sessionStorage["name"] ??
+  `Guest ${Math.floor(100 + Math.random() * 900)}`;
+const client = connect<Api>("/api", me, { onStatus: (status) => show("status", status) });
+const room = client.at("room", show("room", query.get("room") ?? "lobby"));
+show("me", me);
+
+async function showLines(): Promise<void> {
+  const lines = element("lines");
+  const items = room.follow({
+    last: 50,
+    onPresence: (all) => show("present", `Here: ${all.map((one) => one.name + (one.isTyping ? " (typing)" : "")).join(", ")}`),
+  });
+  for await (const item of items) {
+    if (item.kind === "reset" || item.event.type === "~deleted") lines.replaceChildren();
+    else {
+      const name = Object.assign(document.createElement("b"), { textContent: item.event.user });
+      lines.appendChild(document.createElement("li")).append(name, " ", item.event.text);
+      lines.scrollTop = lines.scrollHeight;
+    }
+  }
+}
+
+async function showCount(): Promise<void> {
+  for await (const count of room.live({ type: "count" })) show("count", count === 1 ? "1 line" : `${count} lines`);
+}
+
+async function showAnswer(key: string): Promise<void> {
+  const answer = element("answer");
+  answer.ariaBusy = "true";
+  for await (const item of client.at("answer", key).output()) {
+    if (key !== sessionStorage["answer"]) return; // another question was asked
+    if (item.type === "wrote") answer.append(item.chunks.join(""));
+    else if (item.type === "ended") answer.ariaBusy = "false";
+    else answer.replaceChildren(); // a new try of the step begins
+  }
+}
+
+async function ask(question: string): Promise<void> {
+  const key = `${me}/${crypto.randomUUID()}`;
+  await client.at("answer", key).start(question);
+  await showAnswer(sessionStorage["answer"] = key);
+}
+
+function onSubmit(id: string, submit: (text: string) => Promise<void>): void {
+  const form = element(id) as HTMLFormElement;
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    submit(String(new FormData(form).get("text"))).catch(complain);
+    form.reset();
+  };
+}
+
+let isTyping = false;
+function setTyping(now: boolean): void {
+  if (now !== isTyping) room.setPresence(isTyping = now).catch(complain);
+}
+
+onSubmit("say", (text) => room.send({ type: "say", text }));
+onSubmit("ask", ask);
+element("say").oninput = ({ target }) => setTyping((target as HTMLInputElement).value !== "");
+element("say").onreset = () => setTyping(false);
+showLines().catch(complain);
+showCount().catch(complain);
+if (sessionStorage["answer"] !== undefined) showAnswer(sessionStorage["answer"]).catch(complain);
