@@ -1,0 +1,336 @@
+// What a page is promised, with the real client and the real gateway.
+
+import { assert, assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
+import type { Client } from "../../../remote/gateway/browser/mod.ts";
+import { gateway } from "../../../remote/gateway/mod.ts";
+import type { Entities } from "../../../src/durable/mod.ts";
+import { Answers, asked, Log, Rooms, schema, SECRET } from "./kinds.ts";
+import { collect, Site, textsOf } from "./site.ts";
+
+const say = (text: string) => ({ type: "say", text } as const);
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
+const tell = (site: Site, texts: readonly string[]) => {
+  const room = site.entities.at(Rooms, "r");
+  return site.run(Promise.all(texts.map((text) => room.send({ ...say(text), user: "server" }))));
+};
+
+Deno.test("a page sees the listed events, with the server's idea of their user, and resumes after a reload", async () => {
+  await using site = await Site.open();
+  const page = site.page("ada");
+  const room = page.at("room", "r");
+  const items = collect(room.follow());
+  assertEquals(await site.run(room.send({ ...say("one"), user: "root" })), 1);
+  await site.run(site.entities.at(Rooms, "r").send({ type: "whisper" }));
+  await tell(site, ["two", "three"]);
+  await site.clock.advance(100);
+  assertEquals(items[0].event, { type: "said", user: "ada", text: "one" });
+  assertEquals(textsOf(items), ["one", "two", "three"]);
+  assert(!JSON.stringify(page.wires[0]!.frames).includes(SECRET));
+
+  const reloaded = site.page("ada").at("room", "r");
+  const [after, last] = [collect(reloaded.follow({ after: items[0].cursor })), collect(reloaded.follow({ last: 1 }))];
+  const restored = collect(reloaded.follow({ after: items[2].cursor.replace(/\.\d+$/, ".7"), last: 1 }));
+  await site.clock.advance(100);
+  await site.run(site.entities.at(Rooms, "r").send({ type: "erase" }));
+  await site.clock.advance(100);
+  assertEquals([textsOf(after), textsOf(last)], [["two", "three", "~deleted"], ["three", "~deleted"]]);
+  assertEquals(textsOf(restored), ["reset", "three", "~deleted"]);
+});
+
+Deno.test("a follower of only new events misses neither its own first message nor those of a gap", async () => {
+  await using site = await Site.open({
+    kinds: ({ expose, accept }) => {
+      let checks = 0;
+      const allow = () => new Promise<boolean>((done) => site.clock.schedule(checks++ ? 0 : 200, () => done(true)));
+      const send = { say: accept(schema<{ text: string }>(() => true), ({ text }) => ({ text, user: "" })) };
+      return { room: expose(Rooms, { allow, send, follow: { state: Log, events: ["said"] } }) };
+    },
+  });
+  await tell(site, ["old"]);
+  const [page, quiet] = [site.page("ada"), site.page("bob")];
+  const items = collect(page.at("room", "r").follow({ last: 0 }));
+  await site.run(page.at("room", "r").send(say("mine")));
+  const later = collect(quiet.at("room", "r").follow({ last: 0 }));
+  await site.clock.advance(100);
+  quiet.wires[0]!.stall();
+  await tell(site, ["in the gap"]);
+  quiet.wires[0]!.cut();
+  await site.clock.advance(1_000);
+  assertEquals([textsOf(items), textsOf(later)], [["mine", "in the gap"], ["in the gap"]]);
+});
+
+Deno.test("what a page sends is handled once and in order through lost answers, a kill and a shutdown", async () => {
+  await using site = await Site.open();
+  await site.start("b");
+  const last = site.api;
+  await site.start("c");
+  const page = site.page("ada");
+  const room = page.at("room", "r");
+  const items = collect(room.follow());
+  const replies = Promise.all(numbers(120).map((text) => room.send(say(text))));
+  await site.clock.advance(100);
+  page.wires[0]!.stall(); // as a frozen node: it closes nothing
+  await site.clock.advance(7_400);
+  assertEquals(page.wires.length, 1);
+  await site.clock.advance(400);
+  assertEquals(page.wires.length, 2);
+  site.nodes.network.kill("c");
+  site.nodes.stop("c");
+  site.api = last;
+  page.wires[1]!.cut();
+  await site.clock.advance(300);
+  await site.start("d");
+  await site.run(last.close());
+  assertEquals(await site.run(replies), numbers(120).map((n) => Number(n) + 1));
+  await site.clock.advance(6_000);
+  assertEquals(textsOf(items), numbers(120));
+  assertEquals(page.wires.map(({ code }) => code), [1000, 1006, 4503, undefined]);
+});
+
+Deno.test("a call to an in-memory actor is not repeated, also where the gateway's node does not host it", async () => {
+  await using site = await Site.open();
+  await site.start("b", {}, () => {});
+  const page = site.page("ada");
+  const tally = page.at("tally", "t");
+  assertEquals(await site.run(tally.send({ type: "count" })), 1);
+  page.wires[0]!.stall();
+  assertEquals((await site.error(tally.send({ type: "count" }))).outcome, "unknown");
+  assertEquals(await site.run(tally.send({ type: "count" })), 3);
+});
+
+Deno.test("a call that may have been handled never ends as refused, and is not repeated for another user", async () => {
+  await using site = await Site.open();
+  for (const [kind, next] of [["room", "wrong"], ["room", "bob"], ["careless", "ada"]] as const) {
+    let token = "ada";
+    const page = site.page(() => token);
+    const before = await site.run(page.at("room", "r").send({ type: "count" })) as number;
+    page.wires[0]!.stall();
+    token = next;
+    assertEquals((await site.error(page.at(kind, "r").send(say("once")))).outcome, "unknown");
+    assertEquals(await site.run(site.entities.at(Rooms, "r").send({ type: "count" })), before + 1);
+  }
+  assertStringIncludes(`${site.reports.map(({ error }) => error)}`, "must give the same fields each time");
+});
+
+Deno.test("each error has its outcome, and only the operator gets the server's text", async () => {
+  await using site = await Site.open();
+  const page = site.page("ada");
+  const room = page.at("room", "r");
+  const errors = [
+    await site.error(room.send(say("reject"))),
+    await site.error(room.send(say("crash"))),
+    await site.error(room.send({ type: "say", text: 7 })),
+    await site.error(room.send(say("x".repeat(65_536)))),
+    await site.error(room.send({ ...say("a"), more: JSON.parse('{"__proto__":1}') })),
+    await site.error(page.at("room", "@bob").follow().getReader().read()),
+    await site.error(room.live(say("a question that writes")).getReader().read()),
+  ];
+  const outcomes = ["rejected", "failed", "refused", "refused", "refused", "refused", "failed"];
+  assertEquals(errors.map(({ outcome }) => outcome), outcomes);
+  assertEquals([errors[0]!.message, errors[0]!.detail, errors[2]!.message], ["Not here", { seat: 1 }, "text: Wrong"]);
+  assertEquals([await site.run(room.send({ type: "count" })), page.wires.length], [0, 1]);
+  assert(!JSON.stringify(page.wires[0]!.frames).includes(SECRET));
+  assertEquals(site.reports.map(({ entity, key }) => `${entity}/${key}`), ["room/r", "room/r"]);
+  assertStringIncludes(`${(site.reports[0]!.error as Error).cause}`, SECRET);
+});
+
+Deno.test("calls time out as not delivered without a gateway, can be aborted, and end with the client", async () => {
+  await using site = await Site.open();
+  await site.run(site.api.close());
+  const page = site.page("ada");
+  const room = page.at("room", "r");
+  assertEquals((await site.error(room.send(say("a"), { timeout: 500 }))).outcome, "not-delivered");
+  await assertRejects(() => room.send(say("a"), { signal: AbortSignal.abort(new Error("Gone")) }), Error, "Gone");
+  const open = [room.send(say("a")), room.send(say("b"))].map((call) => call.catch(({ outcome }) => outcome));
+  const reading = room.follow({ onPresence() {} }).getReader().read();
+  page.close();
+  assertEquals(await Promise.all([...open, reading]), ["not-delivered", "not-delivered", { done: true, value: undefined }]);
+  assertEquals((await site.error(room.send(say("c")))).outcome, "not-delivered");
+});
+
+Deno.test("a token that expires is replaced, and loses nothing; two refused tokens end it, until the next call", async () => {
+  const valid = new Set(["t0", "t1", "t2"]);
+  await using site = await Site.open({
+    authenticate: (token) => valid.has(token!) ? { id: "ada", expiresAt: site.clock.now() + 300 } : undefined,
+  });
+  let serial = 0;
+  const page = site.page(() => `t${serial++}`);
+  const room = page.at("room", "r");
+  const items = collect(room.follow());
+  await site.run(Promise.all(numbers(100).map((text) => room.send(say(text)))));
+  await site.clock.advance(2_000);
+  assertEquals(items.pop().outcome, "refused");
+  assertEquals(textsOf(items), numbers(100));
+  assertEquals(page.wires.map(({ code }) => code), [4440, 4440, 4440, 4401, 4401]);
+  assertEquals(page.statuses.at(-1), "disconnected");
+  valid.add("t5");
+  assertEquals(await site.run(room.send({ type: "count" })), 100);
+});
+
+Deno.test("failures of authenticate and allow are outlasted, and disconnect takes a right away", async () => {
+  let [failures, isAllowed] = [6, true];
+  const flaky = <T>(value: T) => failures-- > 0 && failures !== 2 ? Promise.reject(new Error(SECRET)) : value;
+  await using site = await Site.open({
+    authenticate: (id) => flaky({ id: id! }),
+    kinds: ({ expose }) => ({
+      room: expose(Rooms, { allow: () => flaky(isAllowed), follow: { state: Log, events: ["said"] } }),
+    }),
+  });
+  await tell(site, ["one"]);
+  const items = collect(site.page("ada").at("room", "r").follow());
+  await site.clock.advance(4_000);
+  assertEquals([textsOf(items), site.reports.length], [["one"], 5]);
+  const others = collect(site.page("bob").at("room", "r").follow());
+  await site.clock.advance(100);
+  isAllowed = false;
+  site.api.disconnect("ada");
+  await tell(site, ["two"]);
+  await site.clock.advance(1_000);
+  assertEquals([items.length, items[1].outcome, textsOf(others)], [2, "refused", ["one", "two"]]);
+});
+
+Deno.test("pages move on from a node whose entities have closed", async () => {
+  await using site = await Site.open();
+  const { entities } = site;
+  const [reader, writer] = [site.page("ada"), site.page("bob")];
+  const items = collect(reader.at("room", "r").follow());
+  await site.run(writer.at("room", "r").send(say("one")));
+  await site.start("b");
+  await site.run(entities.close());
+  await site.run(writer.at("room", "r").send(say("two")));
+  await site.clock.advance(6_000);
+  assertEquals(textsOf(items), ["one", "two"]);
+});
+
+Deno.test("a reader that stalls is sent a bounded amount, delays nobody, and later gets everything", async () => {
+  await using site = await Site.open();
+  const [lazy, deaf, keen] = [site.page("ada"), site.page("bob"), site.page("cy")];
+  const unread = lazy.at("room", "r").follow();
+  const [late, prompt] = [collect(deaf.at("room", "r").follow()), collect(keen.at("room", "r").follow())];
+  await site.clock.advance(100);
+  deaf.wires[0]!.stall();
+  const texts = numbers(600).map((n) => Number(n) < 40 ? n.padEnd(50_000) : n);
+  for (let at = 0; at < 40; at += 4) await tell(site, texts.slice(at, at + 4));
+  await tell(site, texts.slice(40));
+  await site.clock.advance(500);
+  assert(textsOf(prompt).join() === texts.join());
+  assertEquals(lazy.wires[0]!.frames.flatMap(({ items = [] }) => items).length, 256);
+  assertLess(deaf.wires[0]!.unsent, 1_300_000);
+  deaf.wires[0]!.flow();
+  const read = collect(unread);
+  await site.clock.advance(500);
+  assert(textsOf(late).join() === texts.join() && textsOf(read).join() === texts.join());
+  assertEquals([lazy.wires.length, deaf.wires.length], [1, 1]);
+});
+
+Deno.test("the client keeps within the gateway's limits, however much a page asks for at once", async () => {
+  await using site = await Site.open({ limits: { framesPerSecond: 20, calls: 2 } });
+  const page = site.page("ada");
+  const replies = await site.run(Promise.all(numbers(60).map((key) => page.at("room", key).send(say("a")))));
+  assertEquals([new Set(replies), page.wires.length], [new Set([1]), 1]);
+});
+
+Deno.test("presence spans nodes, shows the latest value, outlives a socket, and drops who has gone", async () => {
+  await using site = await Site.open();
+  const ada = site.page("ada");
+  const lists = collect(ada.at("room", "r").presence());
+  await site.clock.advance(100);
+  await site.start("b");
+  const bob = site.page("bob");
+  const room = bob.at("room", "r");
+  assertEquals((await site.error(room.setPresence("early"))).outcome, "refused");
+  const reader = room.follow({ onPresence() {} }).getReader();
+  await site.run(Promise.all(numbers(500).map((n) => room.setPresence(n))));
+  assertEquals((await site.error(room.setPresence("x".repeat(1_024)))).outcome, "refused");
+  assertLess(bob.wires[0]!.frames.length, 12);
+  bob.wires[0]!.cut();
+  await site.clock.advance(2_000);
+  assertEquals([lists.at(-1).values.sort(), lists.at(-1).total], [["ada", "bob 499"], 2]);
+  await reader.cancel();
+  await site.clock.advance(2_000);
+  assertEquals(lists.at(-1), { values: ["ada"], total: 1 });
+});
+
+Deno.test("a live question is asked once for all its readers, at most every 50 ms, and a slow one gets the latest", async () => {
+  await using site = await Site.open();
+  const question = (user: string) => site.page(user).at("room", "r").live({ type: "count" });
+  const [first, second, slow] = [collect(question("ada")), collect(question("bob")), question("cy").getReader()];
+  await site.clock.advance(100);
+  asked.count = 0;
+  const start = site.clock.now();
+  for (const text of numbers(20)) await tell(site, [text]).then(() => site.clock.advance(10));
+  await site.clock.advance(100);
+  assertLess(asked.count, (site.clock.now() - start) / 50);
+  assertEquals([first[0], first.at(-1), second, (await slow.read()).value], [0, 20, first, 20]);
+});
+
+Deno.test("a page starts a workflow once, follows its output through a retry and a lost socket, and asks it", async () => {
+  await using site = await Site.open();
+  const page = site.page("ada");
+  const answer = page.at("answer", "@ada");
+  const items = collect(answer.output());
+  await site.clock.advance(100);
+  page.wires[0]!.stall();
+  assertEquals([await site.run(answer.start("flaky")), await site.run(answer.start("other"))], [true, false]);
+  await site.clock.advance(100);
+  page.wires[1]!.cut();
+  assertEquals(await site.run(answer.ask(say("four"))), 4);
+  await site.clock.advance(1_000);
+  const text = items.reduce((text, item) => item.type === "begun" ? "" : text + (item.chunks?.join("") ?? ""), "");
+  assertEquals([text, items.at(-1).result, await site.run(answer.cancel())], ["flaky 2", "ada", false]);
+  assertEquals((await site.error(answer.send(say("late")))).outcome, "rejected");
+
+  await site.run(page.at("answer", "a").start("fail"));
+  const failed = await site.run(Array.fromAsync(page.at("answer", "a").output()));
+  assert("rejection" in (failed.at(-1) as object));
+  assert(!JSON.stringify(page.wires.map(({ frames }) => frames)).includes(SECRET));
+});
+
+/** Is only compiled. */
+async function _types(entities: Entities): Promise<void> {
+  const line = schema<{ text: string }>(() => true);
+  const api = gateway(entities, {
+    origins: [],
+    authenticate: (token) => token === undefined ? undefined : { id: token, age: 7 },
+    kinds: ({ expose, accept }) => {
+      const allow = () => true;
+      // @ts-expect-error `user` is missing
+      expose(Rooms, { allow, send: { say: accept(line) } });
+      // @ts-expect-error there is no such message
+      expose(Rooms, { allow, send: { count: accept(), cuont: accept() } });
+      // @ts-expect-error there is no such event
+      expose(Rooms, { allow, follow: { state: Log, events: ["sayd"] } });
+      // @ts-expect-error `allow` is required
+      expose(Rooms, {});
+      // @ts-expect-error the input is a string
+      expose(Answers, { allow, start: accept(line) });
+      return {
+        room: expose(Rooms, {
+          allow: (user) => user.age > 6,
+          send: { say: accept(line, ({ text }, user) => ({ text, user: user.id })) },
+          live: { count: accept(schema<Record<string, never>>(() => true)) },
+          follow: { state: Log, events: ["said"] },
+          presence: (user) => user.age,
+        }),
+        answer: expose(Answers, { allow, start: accept(line, ({ text }) => text), output: true }),
+      };
+    },
+  });
+  const client = {} as Client<NonNullable<typeof api["~kinds"]>>;
+  const [room, answer] = [client.at("room", "r"), client.at("answer", "a")];
+  (await room.send(say("a"))) satisfies number;
+  room.live({ type: "count" }) satisfies ReadableStream<number>;
+  for await (const item of room.follow({ onPresence: (ages) => ages satisfies number[] })) {
+    if (item.kind === "event") item.event.type satisfies "said" | "~deleted";
+  }
+  await answer.start({ text: "a" });
+  for await (const item of answer.output()) if (item.type === "ended" && "result" in item) item.result satisfies string;
+  // @ts-expect-error it is not listed
+  room.send({ type: "erase" });
+  // @ts-expect-error the page does not say who it is
+  room.send({ type: "say", text: "a", user: "root" });
+  // @ts-expect-error it is not listed
+  answer.cancel();
+  // @ts-expect-error it is not listed
+  client.at("tally", "t");
+}

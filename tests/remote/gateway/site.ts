@@ -1,0 +1,129 @@
+// Gateways and their clients, in virtual time.
+
+import { assertRejects } from "@std/assert";
+import { connectOn } from "../../../remote/gateway/browser/connect.ts";
+import { CallError, type ClientRef, type ClientStatus, type Listing } from "../../../remote/gateway/browser/mod.ts";
+import { type Exposed, type Gateway, gateway, type GatewayOptions, type GatewayUser } from "../../../remote/gateway/mod.ts";
+import { type DurableEvent, type Entities, MemoryStore, type Store } from "../../../src/durable/mod.ts";
+import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { Nodes } from "../../src/durable/sharding/nodes.ts";
+import { host, listKinds } from "./kinds.ts";
+import { Wire } from "./wire.ts";
+
+export const ORIGIN = "https://chat.example";
+
+type Options = Partial<GatewayOptions<GatewayUser, Record<string, Exposed<GatewayUser, unknown>>>>;
+type Messages = Record<string, [Record<string, unknown>, unknown]>;
+
+/** A client that may ask for anything. */
+export interface Page {
+  at(kind: string, key: string): ClientRef<Listing & { send: Messages; ask: Messages; live: Messages }>;
+  close(): void;
+  /** Its sockets so far. */
+  readonly wires: Wire[];
+  readonly statuses: ClientStatus[];
+}
+
+/** Nodes with a gateway each. A token is the name of its user, unless it is `"wrong"`. */
+export class Site implements AsyncDisposable {
+  readonly nodes: Nodes;
+  readonly clock: ManualClock;
+  /** Those of the node that was started last, which new sockets reach. */
+  api!: Gateway<unknown>;
+  entities!: Entities;
+  readonly #random = new SeededRandom(3);
+  readonly #ends: (() => unknown)[] = [];
+
+  constructor(store: Store = new MemoryStore()) {
+    this.nodes = new Nodes(store);
+    this.clock = this.nodes.clock;
+  }
+
+  /** A site of one node, `a`. */
+  static async open(options?: Options): Promise<Site> {
+    const site = new Site();
+    await site.start("a", options);
+    return site;
+  }
+
+  async start(id: string, options: Options = {}, hosts: (entities: Entities) => void = host): Promise<Gateway<unknown>> {
+    this.entities = await this.nodes.start(id, hosts);
+    const authenticate = (token: string | undefined) => token && token !== "wrong" ? { id: token } : undefined;
+    const api = this.api = gateway(this.entities, { origins: [ORIGIN], authenticate, kinds: listKinds, ...options });
+    this.#ends.push(() => api.close({ timeout: 0 }));
+    return api;
+  }
+
+  /** What the operator of node `a` has heard from its gateway. */
+  get reports(): Extract<DurableEvent, { kind: "gateway-failed" }>[] {
+    return this.nodes.events.get("a")!.filter((event) => event.kind === "gateway-failed");
+  }
+
+  /** A real client. */
+  page(token: string | (() => string)): Page {
+    const [wires, statuses]: [Wire[], ClientStatus[]] = [[], []];
+    const client = connectOn({
+      now: () => this.clock.now(),
+      schedule: (delayMs, callback) => {
+        const timer = this.clock.schedule(delayMs, callback);
+        return () => timer.cancel();
+      },
+      random: () => this.#random.next(),
+      unique: () => `${this.#random.next()}`,
+      open: () => wires[wires.push(new Wire(this.api, { origin: ORIGIN })) - 1]!,
+    }, { url: "/api", token, onStatus: (status) => statuses.push(status) });
+    this.#ends.unshift(() => client.close());
+    return { ...client, wires, statuses } as unknown as Page;
+  }
+
+  /** A socket on which a user has signed in, and which sends whatever it is told to. */
+  async socket(token: string): Promise<Wire> {
+    const wire = new Wire(this.api);
+    await wire.status;
+    wire.write({ op: "hello", token });
+    await this.clock.settle();
+    wire.frames.length = 0;
+    return wire;
+  }
+
+  /** A request of the user `ada`. */
+  http(method: string, path: string, body?: BodyInit, headers: Record<string, string> = {}): Promise<Response> {
+    const all = { "authorization": "Bearer ada", "content-type": "application/json", ...headers };
+    return this.run(this.api.fetch(new Request(`${ORIGIN}/api/${path}`, { method, body: body ?? null, headers: all })));
+  }
+
+  /** Moves the time until a promise has settled. */
+  async run<T>(promise: Promise<T>): Promise<T> {
+    let isOver = false;
+    promise.then(() => isOver = true, () => isOver = true);
+    await this.clock.settle();
+    for (let stepMs = 1; !isOver; stepMs = Math.min(2 * stepMs, 2_000)) {
+      if (this.clock.now() > 3_600_000) throw new Error("It never ends");
+      await this.clock.advance(stepMs);
+    }
+    return await promise;
+  }
+
+  /** The error that a call or a read ends with. */
+  error(promise: Promise<unknown>): Promise<CallError> {
+    return assertRejects(() => this.run(promise), CallError);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.run(Promise.all(this.#ends.map((end) => end())));
+    await this.nodes[Symbol.asyncDispose]();
+  }
+}
+
+/** Reads a stream into the array that it returns. An error becomes its last element. */
+// deno-lint-ignore no-explicit-any
+export function collect(stream: ReadableStream): any[] {
+  const items: unknown[] = [];
+  stream.pipeTo(new WritableStream({ write: (item) => void items.push(item) })).catch((error) => items.push(error));
+  return items;
+}
+
+/** What was said in the items of a room, and the kinds of the others. */
+export function textsOf(items: readonly { kind: string; event?: { type: string; text?: string } }[]): string[] {
+  return items.map(({ kind, event }) => event?.text ?? event?.type ?? kind);
+}

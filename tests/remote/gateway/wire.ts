@@ -1,0 +1,84 @@
+// A WebSocket between a gateway and a client, in memory.
+
+import type { ClientSocket } from "../../../remote/gateway/browser/platform.ts";
+import type { ServerFrame } from "../../../remote/gateway/browser/wire.ts";
+import type { Gateway, SocketListener } from "../../../remote/gateway/mod.ts";
+
+/** The client's end, and the switches of the network. */
+export class Wire implements ClientSocket {
+  onopen: ((event: never) => unknown) | null = null;
+  onmessage: ((event: never) => unknown) | null = null;
+  onclose: ((event: never) => unknown) | null = null;
+  /** The status of the handshake. */
+  readonly status: Promise<number>;
+  /** What has reached the client. */
+  readonly frames: ServerFrame[] = [];
+  /** Why it was closed. */
+  code: number | undefined;
+  /** While the client reads nothing: what the server has sent. */
+  #unread: string[] | undefined;
+  #listener: SocketListener | undefined;
+
+  constructor(api: Gateway<unknown>, headers: Record<string, string> = {}) {
+    const all = { "upgrade": "websocket", "sec-websocket-protocol": "cinema.1", ...headers };
+    const upgrade = (_: Request, listener: SocketListener) => (this.#listener = listener, new Response());
+    this.status = api.fetch(new Request("https://chat.example/api", { headers: all }), upgrade).then((response) => {
+      if (!response.ok) return this.cut(), response.status;
+      const unsent = () => this.unsent;
+      this.#listener!.open({
+        get bufferedAmount() {
+          return unsent();
+        },
+        send: (text) => this.#unread ? this.#unread.push(text) : this.#deliver(text),
+        close: (code) => queueMicrotask(() => this.cut(code)),
+      });
+      this.onopen?.(undefined as never);
+      return 101;
+    });
+  }
+
+  /** The characters that wait on the server. */
+  get unsent(): number {
+    return this.#unread?.reduce((sum, text) => sum + text.length, 0) ?? 0;
+  }
+
+  send(data: unknown): void {
+    queueMicrotask(() => this.code === undefined && this.#listener!.message(data));
+  }
+
+  /** Sends frames as JSON. */
+  write(...frames: unknown[]): void {
+    for (const frame of frames) this.send(JSON.stringify(frame));
+  }
+
+  close(): void {
+    this.cut(1000);
+  }
+
+  /** Ends it on both sides. */
+  cut(code = 1006): void {
+    if (this.code !== undefined) return;
+    this.code = code;
+    this.#listener?.closed();
+    this.onclose?.({ code } as never);
+  }
+
+  /** Nothing reaches the client any more. */
+  stall(): void {
+    this.#unread ??= [];
+  }
+
+  /** It does again, and so does what was held up. */
+  flow(): void {
+    for (const text of this.#unread ?? []) this.#deliver(text);
+    this.#unread = undefined;
+  }
+
+  #deliver(data: string): void {
+    queueMicrotask(() => {
+      if (this.code !== undefined) return;
+      this.frames.push(JSON.parse(data));
+      this.onmessage?.({ data } as never);
+    });
+  }
+}
