@@ -199,6 +199,46 @@ import { threadModule, Threads } from "@cinema/cinema/threads";
 const Module = threadModule<string>(import.meta.url, ({ data }) => console.log(data.length));
 await Threads.start(Module, { count: 65, data: "" }).catch((error: Error) => console.log(error.message));`,
   ],
+  "./web": [
+    "1 refused",
+    `
+import { ActorSystem, type Message } from "@cinema/cinema";
+import { CallError, connect } from "@cinema/cinema/client";
+import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+import { gateway } from "@cinema/cinema/web";
+
+interface Like extends Message<number> {
+  type: "like";
+}
+const Posts = entity<Like>("post");
+class Post extends DurableActor<Like, { likes: number }> {
+  like(): number {
+    return ++this.state.likes;
+  }
+}
+await using system = new ActorSystem();
+await using entities = await Entities.open(system, { store: new MemoryStore() });
+entities.host(Posts, () => new Post({ likes: 0 }));
+const api = gateway(entities, {
+  origins: [],
+  authenticate: () => ({ id: "ada" }),
+  kinds: ({ expose, accept }) => ({ post: expose(Posts, { allow: (_, key) => key === "a", send: { like: accept() } }) }),
+});
+await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (request) => api.fetch(request));
+const client = connect<typeof api>("http://127.0.0.1:" + server.addr.port);
+const likes: number = await client.at("post", "a").send({ type: "like" });
+console.log(likes, await client.at("post", "b").send({ type: "like" }).catch((error: CallError) => error.outcome));
+client.close();
+await api.close();`,
+  ],
+  "./client": [
+    "CallError",
+    `
+import { CallError, connect } from "@cinema/cinema/client";
+
+connect("https://chat.example/api").close();
+console.log(new CallError("failed", "It has failed").name);`,
+  ],
   "./telemetry": [
     "Hello! twice: false",
     `
@@ -410,9 +450,9 @@ async function usedAsItShould(t: Deno.TestContext, consumer: Consumer): Promise<
   });
 
   await t.step(
-    "local actors and the test kit pass the type-check of a project that has only what browsers have",
+    "local actors, the test kit and the client pass the type-check of a project that has only what browsers have",
     async () => {
-      const outcome = await consumer.run("web", "check", "--quiet", "local.ts", "testing.ts");
+      const outcome = await consumer.run("web", "check", "--quiet", "local.ts", "testing.ts", "client.ts");
       assertEquals(outcome, { code: 0, stdout: "", stderr: "" });
     },
   );
@@ -445,7 +485,7 @@ Deno.test("the package works in projects that import it by name, and leaves noth
       "modules/deno.json": project(STRICT, { nodeModulesDir: "auto" }),
       ...sources("modules", ["./remote"]),
       "web/deno.json": project(WEB),
-      ...sources("web", [".", "./testing"]),
+      ...sources("web", [".", "./testing", "./client"]),
     });
     folder = consumer.folder;
     await packedAsItShould(t, consumer);

@@ -12,11 +12,13 @@ const FOLDERS = {
 };
 const TYPES = { html: "text/html; charset=utf-8", css: "text/css", ts: "text/javascript" };
 
+const asMissing = (): undefined => undefined;
+
 export async function serveFile(request: Request): Promise<Response> {
   const { pathname } = new URL(request.url);
   const match = /^\/(page|client)\/(\w+\.(html|css|ts))$/.exec(pathname === "/" ? "/page/index.html" : pathname);
   const [, folder, name, type] = (match ?? []) as [string?, "page"?, string?, (keyof typeof TYPES)?];
-  const text = folder && await Deno.readTextFile(new URL(name!, FOLDERS[folder])).catch(() => undefined);
+  const text = folder && await Deno.readTextFile(new URL(name!, FOLDERS[folder])).catch(asMissing);
   if (text === undefined) return new Response("Not found", { status: 404 });
   return new Response(type === "ts" ? stripTypeScriptTypes(text) : text, { headers: { "content-type": TYPES[type!] } });
 }

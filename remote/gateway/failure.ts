@@ -26,7 +26,7 @@ export function refusal(status: number, message: string, isTransient?: true): Cl
 }
 
 /** Nothing has happened, and another try may succeed. */
-export function unavailable(message: string = "The server cannot take this now"): ClientFailure {
+export function unavailable(message = "The server cannot take this now"): ClientFailure {
   return new ClientFailure(503, { outcome: "not-delivered", message, isTransient: true });
 }
 

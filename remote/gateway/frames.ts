@@ -50,7 +50,7 @@ export function parseJson(text: string): { readonly value: unknown } | undefined
 }
 
 /** Why a value from JSON must not be given to a schema or a handler, if it must not. */
-export function hazardIn(value: unknown, depth: number = 1): string | undefined {
+export function hazardIn(value: unknown, depth = 1): string | undefined {
   if (typeof value === "number" && !Number.isFinite(value)) return "it has a number that is too large";
   if (typeof value !== "object" || value === null) return undefined;
   if (depth > DEPTH_MAX) return `it is nested more than ${DEPTH_MAX} levels deep`;

@@ -79,8 +79,8 @@ export function nodeHandlers(api: Gateway<unknown>, sockets: NodeSocketServer): 
       const answer = async () => {
         const response = await api.fetch(requestOf(incoming));
         // After a refusal the rest of the body is not read, so the connection cannot carry another request.
-        const closing = response.ok ? {} : { connection: "close" };
-        outgoing.writeHead(response.status, { ...Object.fromEntries(response.headers), ...closing });
+        if (!response.ok) response.headers.set("connection", "close");
+        outgoing.writeHead(response.status, Object.fromEntries(response.headers));
         await copy(response.body, outgoing);
         outgoing.end(ignore("The server decides what becomes of the connection"));
       };

@@ -124,77 +124,61 @@ export interface GatewayTools<U> {
     make: (checked: O, user: U) => F | Promise<F>,
   ): Accepted<U, I, F>;
 
-  /** Lets clients reach a kind of actor, as far as is listed. */
+  /** Lets clients reach a kind of actor or workflow, as far as is listed. */
+  // One signature for both, because the compiler would report a mistake in an actor's list as one in a workflow's.
   expose<
-    M extends AnyMessage,
+    M extends AnyMessage = never,
+    I = never,
+    R = never,
+    W extends true = never,
     D extends AcceptedMessages<U, M> = Record<never, never>,
     L extends AcceptedMessages<U, M> = Record<never, never>,
+    Q extends AcceptedMessages<U, M> = Record<never, never>,
     S = never,
     E extends EventOf<S>["type"] = never,
     P = never,
-    V = never,
-  >(this: void, kind: Entity<M>, options: {
-    /** Whether a user may reach a key. It is asked for each call, and when a subscription begins or resumes. */
-    readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
-    /** The messages that clients may send. */
-    readonly send?: OnlyMessages<D, M>;
-    /** The questions whose replies clients may watch. Their handlers must not change anything. */
-    readonly live?: OnlyMessages<L, M>;
-    /** The class of the state, and those of its events that every follower of a key sees. */
-    readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
-    /** What the other readers see of a user who is present. With `undefined` the user only watches. */
-    readonly presence?: (user: U) => P | undefined;
-    /** What a client may put in the place of that. */
-    readonly setPresence?: Accepted<U, V, NoInfer<P>>;
-  }): Exposed<U, {
-    readonly methods:
-      | ([keyof D] extends [never] ? never : "send")
-      | ([keyof L] extends [never] ? never : "live")
-      | ([E] extends [never] ? never : "follow")
-      | ([P] extends [never] ? never : "presence")
-      | ([V] extends [never] ? never : "setPresence");
-    readonly send: ListedMessages<D, M>;
-    readonly live: ListedMessages<L, M>;
-    readonly ask: Record<never, never>;
-    readonly item: Followed<Extract<EventOf<S>, { readonly type: E }>>;
-    readonly input: V;
-    readonly presence: P;
-  }>;
-  /** Lets clients reach a kind of workflow, as far as is listed. */
-  expose<
-    I,
-    R,
-    M extends AnyMessage,
-    D extends AcceptedMessages<U, M> = Record<never, never>,
-    Q extends AcceptedMessages<U, M> = Record<never, never>,
+    N = never,
     V = never,
     C extends boolean = false,
     O extends boolean = false,
-  >(this: void, kind: Workflow<I, R, M>, options: {
+  >(this: void, kind: (Entity<M> | Workflow<I, R, M>) & { readonly "~workflow"?: W }, options: {
     /** Whether a user may reach a key. It is asked for each call, and when a subscription begins or resumes. */
     readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
-    /** The input with which clients may start it. */
-    readonly start?: Accepted<U, V, NoInfer<I>>;
     /** The messages that clients may send. */
     readonly send?: OnlyMessages<D, M>;
-    /** The messages whose replies clients may wait for. */
+    /** Of an actor: the questions whose replies clients may watch. Their handlers must not change anything. */
+    readonly live?: OnlyMessages<L, M>;
+    /** Of an actor: the class of its state, and those of its events that every follower of a key sees. */
+    readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
+    /** Of an actor: what other readers see of a user who is present. With `undefined` the user only watches. */
+    readonly presence?: (user: U) => P | undefined;
+    /** Of an actor: what a client may put in the place of that. */
+    readonly setPresence?: Accepted<U, V, N>;
+    /** Of a workflow: the input with which clients may start it. */
+    readonly start?: Accepted<U, V, NoInfer<I>>;
+    /** Of a workflow: the messages whose replies clients may wait for. */
     readonly ask?: OnlyMessages<Q, M>;
-    /** Whether clients may cancel it. */
+    /** Of a workflow: whether clients may cancel it. */
     readonly cancel?: C;
-    /** Whether clients may read its output, which ends with its result or rejection. */
+    /** Of a workflow: whether clients may read its output, which ends with its result or rejection. */
     readonly output?: O;
-  }): Exposed<U, {
-    readonly methods:
-      | ([V] extends [never] ? never : "start")
-      | ([keyof D] extends [never] ? never : "send")
-      | ([keyof Q] extends [never] ? never : "ask")
-      | (C extends true ? "cancel" : never)
-      | (O extends true ? "output" : never);
-    readonly send: ListedMessages<D, never>;
-    readonly live: Record<never, never>;
-    readonly ask: ListedMessages<Q, M>;
-    readonly item: OutputItem<R>;
-    readonly input: V;
-    readonly presence: never;
-  }>;
+  }): NoInfer<
+    Exposed<U, {
+      readonly methods:
+        | ([keyof D] extends [never] ? never : "send")
+        | ([keyof L] extends [never] ? never : "live")
+        | ([keyof Q] extends [never] ? never : "ask")
+        | ([E] extends [never] ? never : "follow")
+        | ([P] extends [never] ? never : "presence")
+        | ([V] extends [never] ? never : [W] extends [never] ? "setPresence" : "start")
+        | (C extends true ? "cancel" : never)
+        | (O extends true ? "output" : never);
+      readonly send: ListedMessages<D, [W] extends [never] ? M : never>;
+      readonly live: ListedMessages<L, M>;
+      readonly ask: ListedMessages<Q, M>;
+      readonly item: [W] extends [never] ? Followed<Extract<EventOf<S>, { readonly type: E }>> : OutputItem<R>;
+      readonly input: V;
+      readonly presence: P | N;
+    }>
+  >;
 }

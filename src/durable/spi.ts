@@ -5,6 +5,11 @@
  */
 export { isKeyConflict, textHash } from "./actor/answers.ts";
 export { KeyedRef } from "./entity_ref.ts";
+export type { EventBatch } from "./feed/cache.ts";
+export { isCursor } from "./feed/cursor.ts";
+export { type Feeds, feedsOf, type Subscription } from "./feed/feeds.ts";
+export type { PresenceChange } from "./feed/presence.ts";
 export { isRefusedRepeat } from "./host/living_actors.ts";
 export { type EntitiesInternals, internalsOf } from "./internals.ts";
 export { checkKey } from "./kind.ts";
+export { PRESENCE_LENGTH_MAX } from "./limits.ts";

@@ -48,6 +48,8 @@ const SCENES: readonly Scene[] = [
 const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
+/** The files that `deno task test:browser` runs. */
+const IN_A_BROWSER = ["web/main.ts", "web/page/main.ts"];
 
 async function ask(program: Program, line: string, answer: string): Promise<void> {
   await program.type(line);
@@ -111,7 +113,7 @@ Deno.test("every file in examples/ is run by a test, or is a part of one that is
       cover(new URL(specifier ?? "", new URL(path, EXAMPLES)).pathname.slice(EXAMPLES.pathname.length));
     }
   };
-  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE]) cover(path);
+  for (const path of [...commands.keys(), ...NOT_ON_A_PAGE, ...IN_A_BROWSER]) cover(path);
   assertEquals([...texts.keys()].filter((path) => path.endsWith(".ts") && !covered.has(path)), []);
   assertEquals([...covered].filter((path) => !texts.has(path)), []);
 });

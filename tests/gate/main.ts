@@ -85,6 +85,8 @@ const steps: readonly Step[] = [
     name: "browser tests, types",
     args: ["check", "--quiet", "--config", "tests/browser/deno.json", "tests/browser/"],
   },
+  { name: "web demo, types", args: ["check", "--quiet", "--config", "examples/web/deno.json", "examples/web/"] },
+  { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
   { name: "doc comments", args: ["doc", "--lint", ...entries] },
   { name: "doc examples", args: ["doc", "--json", ...entries], inspect: exampleProblems },
   // The step "types" has checked these files, with `isolatedDeclarations`.

@@ -2,6 +2,7 @@ import { CLUSTER_MESSAGES } from "./cluster_messages.ts";
 import { CONVERGENCE } from "./convergence.ts";
 import { DIRECTORY } from "./directory.ts";
 import { FRAMES } from "./frames.ts";
+import { GATEWAY } from "./gateway.ts";
 import { MAILBOX } from "./mailbox.ts";
 import { MEMBERSHIP } from "./membership.ts";
 import { PLACEMENT } from "./placement.ts";
@@ -15,6 +16,7 @@ export const ALL_PROPERTIES: Readonly<Record<string, readonly Property[]>> = {
   mailbox: MAILBOX,
   supervision: SUPERVISION,
   frames: FRAMES,
+  gateway: GATEWAY,
   sessions: SESSIONS,
   "cluster messages": CLUSTER_MESSAGES,
   membership: MEMBERSHIP,

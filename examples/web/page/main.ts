@@ -22,7 +22,8 @@ async function showLines(): Promise<void> {
   const lines = element("lines");
   const items = room.follow({
     last: 50,
-    onPresence: (all) => show("present", `Here: ${all.map((one) => one.name + (one.isTyping ? " (typing)" : "")).join(", ")}`),
+    onPresence: (all) =>
+      show("present", `Here: ${all.map((one) => one.name + (one.isTyping ? " (typing)" : "")).join(", ")}`),
   });
   for await (const item of items) {
     if (item.kind === "reset" || item.event.type === "~deleted") lines.replaceChildren();

@@ -6,7 +6,15 @@
 import { BURST_SHARE, PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS, RATE_SHARE } from "./limits.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
 import type { ClientStatus } from "./types.ts";
-import { type Call, type ClientFrame, type Failure, type Ready, type ServerFrame, type Subscribe, TOKEN_REFUSED } from "./wire.ts";
+import {
+  type Call,
+  type ClientFrame,
+  type Failure,
+  type Ready,
+  type ServerFrame,
+  type Subscribe,
+  TOKEN_REFUSED,
+} from "./wire.ts";
 
 /** A call or a subscription. It outlives sockets. */
 export interface Exchange {
@@ -171,7 +179,10 @@ export class Link {
       const [bytes, { frameBytes }] = [new TextEncoder().encode(text).length, this.#ready!];
       if (bytes <= frameBytes) return this.#socket!.send(text);
       // The gateway would close the socket, and with it everything else.
-      const failure = { outcome: "refused", message: `Cannot send ${bytes} bytes: the limit is ${frameBytes}` } as const;
+      const failure = {
+        outcome: "refused",
+        message: `Cannot send ${bytes} bytes: the limit is ${frameBytes}`,
+      } as const;
       exchange.interrupt(failure);
       this.#end(n, failure);
     });

@@ -96,6 +96,7 @@ Deno.test("a call to an in-memory actor is not repeated, also where the gateway'
   page.wires[0]!.stall();
   assertEquals((await site.error(tally.send({ type: "count" }))).outcome, "unknown");
   assertEquals(await site.run(tally.send({ type: "count" })), 3);
+  assertEquals((await site.error(tally.send({ type: "count" }))).detail, { most: 3 });
 });
 
 Deno.test("a call that may have been handled never ends as refused, and is not repeated for another user", async () => {
@@ -144,7 +145,10 @@ Deno.test("calls time out as not delivered without a gateway, can be aborted, an
   const open = [room.send(say("a")), room.send(say("b"))].map((call) => call.catch(({ outcome }) => outcome));
   const reading = room.follow({ onPresence() {} }).getReader().read();
   page.close();
-  assertEquals(await Promise.all([...open, reading]), ["not-delivered", "not-delivered", { done: true, value: undefined }]);
+  assertEquals(await Promise.all([...open, reading]), ["not-delivered", "not-delivered", {
+    done: true,
+    value: undefined,
+  }]);
   assertEquals((await site.error(room.send(say("c")))).outcome, "not-delivered");
 });
 

@@ -35,7 +35,7 @@ Deno.test("nothing is reached that is not listed and allowed, and a refusal leav
   }
   for (const text of refused) wire.send(text);
   await site.clock.advance(1_000);
-  assertEquals(wire.frames.map(({ error }) => error?.outcome), refused.map(() => "refused"));
+  assertEquals(wire.frames.map(({ error }) => error?.outcome), refused.map(() => "refused" as const));
   wire.write(send(0, { ...say("a"), more: JSON.parse(nested(63)) }));
   await site.clock.advance(100);
   assertEquals([wire.frames.at(-1), site.reports], [{ n: 0, reply: 1 }, []]);
@@ -212,7 +212,7 @@ Deno.test("close answers the open calls, and disconnect also reaches a user who 
 Deno.test("mistakes in the options are refused at once, and those of authenticate are reported", async () => {
   const users = [{ id: 7 }, { id: "ada", expiresAt: "soon" }];
   await using site = new Site();
-  await site.start("a", { authenticate: () => users.shift() as GatewayUser });
+  await site.start("a", { authenticate: () => users.shift() as unknown as GatewayUser });
   const valid = { origins: [], authenticate: () => undefined, kinds: listKinds };
   const allow = () => true;
   const listing = (kind: unknown, options: unknown) => ({

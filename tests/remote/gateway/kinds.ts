@@ -47,7 +47,7 @@ export const asked = { count: 0 };
 
 class Room extends DurableActor<RoomMessage, Log> {
   say({ user, text }: Say): number {
-    if (text === "reject") throw new Rejection("Not here", { seat: 1, cause: Object.assign(new Error(), { SECRET }) });
+    if (text === "reject") throw new Rejection("Not here", { seat: 1 });
     if (text === "crash") throw new Error(SECRET);
     this.persist({ type: "said", user, text });
     return this.state.lines;
@@ -67,6 +67,7 @@ class Room extends DurableActor<RoomMessage, Log> {
 class Tally extends Actor<Count> {
   #count = 0;
   count(): number {
+    if (this.#count === 3) throw new Rejection("Enough", { most: 3, cause: Object.assign(new Error(), { SECRET }) });
     return ++this.#count;
   }
 }
@@ -94,7 +95,9 @@ export function schema<T>(isValid: (value: T) => boolean): StandardSchema<T> {
 }
 
 /** A key that begins with `@` belongs to the user of that name. */
-export function listKinds({ expose, accept }: GatewayTools<GatewayUser>): Record<string, Exposed<GatewayUser, unknown>> {
+export function listKinds(
+  { expose, accept }: GatewayTools<GatewayUser>,
+): Record<string, Exposed<GatewayUser, unknown>> {
   const allow = (user: GatewayUser, key: string) => !key.startsWith("@") || key === `@${user.id}`;
   const line = schema<{ text: string }>((value) => typeof value?.text === "string");
   const say = accept(line, ({ text }, user) => ({ text, user: user.id }));

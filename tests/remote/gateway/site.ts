@@ -3,7 +3,13 @@
 import { assertRejects } from "@std/assert";
 import { connectOn } from "../../../remote/gateway/browser/connect.ts";
 import { CallError, type ClientRef, type ClientStatus, type Listing } from "../../../remote/gateway/browser/mod.ts";
-import { type Exposed, type Gateway, gateway, type GatewayOptions, type GatewayUser } from "../../../remote/gateway/mod.ts";
+import {
+  type Exposed,
+  type Gateway,
+  gateway,
+  type GatewayOptions,
+  type GatewayUser,
+} from "../../../remote/gateway/mod.ts";
 import { type DurableEvent, type Entities, MemoryStore, type Store } from "../../../src/durable/mod.ts";
 import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { Nodes } from "../../src/durable/sharding/nodes.ts";
@@ -46,7 +52,11 @@ export class Site implements AsyncDisposable {
     return site;
   }
 
-  async start(id: string, options: Options = {}, hosts: (entities: Entities) => void = host): Promise<Gateway<unknown>> {
+  async start(
+    id: string,
+    options: Options = {},
+    hosts: (entities: Entities) => void = host,
+  ): Promise<Gateway<unknown>> {
     this.entities = await this.nodes.start(id, hosts);
     const authenticate = (token: string | undefined) => token && token !== "wrong" ? { id: token } : undefined;
     const api = this.api = gateway(this.entities, { origins: [ORIGIN], authenticate, kinds: listKinds, ...options });

@@ -1,0 +1,64 @@
+/**
+ * The web demo, and with it the gateway and its client.
+ * @module
+ */
+
+import { assertEquals, assertMatch } from "@std/assert";
+import { whyNoServer } from "../postgres/binaries.ts";
+import { freePort } from "../postgres/server.ts";
+import { Program } from "../support/program.ts";
+import type { Check } from "./check.ts";
+import { typeThroughFaults } from "./gateway/typists.ts";
+
+export const GATEWAY_CHECKS: readonly Check[] = [
+  {
+    name: "gateway: the demo chats, shows who is there, and streams an answer through a reload and a kill",
+    async run({ page }) {
+      await using stack = new AsyncDisposableStack();
+      const folder = stack.adopt(await Deno.makeTempDir(), (folder) => Deno.remove(folder, { recursive: true }));
+      const port = `${freePort()}`;
+      const start = async () => {
+        const flags = ["--quiet", "--config=examples/web/deno.json", "--allow-net", "--allow-read"];
+        const demo = new Program(...flags, `--allow-write=${folder}`, "examples/web/main.ts", port, `${folder}/web.db`);
+        await stack.use(demo).until("Open http://");
+        return demo;
+      };
+      const demo = await start();
+      const [ada, bob] = [await page.context().newPage(), await page.context().newPage()];
+      await ada.goto(`http://127.0.0.1:${port}/?name=Ada`);
+      await bob.goto(`http://127.0.0.1:${port}/?name=Bob`);
+      await bob.locator("#say input").fill("<i>Hello</i>");
+      await ada.locator("#present", { hasText: "Bob (typing)" }).waitFor();
+      await bob.locator("#say button").click();
+      await ada.locator("#lines", { hasText: "Bob <i>Hello</i>" }).waitFor();
+      await bob.close();
+      await ada.locator("#present", { hasText: /^Here: Ada$/ }).waitFor();
+
+      await ada.locator("#ask input").fill("Why?");
+      await ada.locator("#ask button").click();
+      await ada.locator("#answer", { hasText: "These words" }).waitFor();
+      await ada.reload();
+      await ada.locator("#answer", { hasText: /^You asked.*you see it/ }).waitFor();
+      demo.signal("SIGKILL");
+      await demo.ended();
+      await ada.locator("#say input").fill("Anybody?");
+      await ada.locator("#say button").click();
+      const next = await start();
+      await ada.locator('#answer[aria-busy="false"]').waitFor({ timeout: 30_000 });
+      const text = (await ada.locator("#answer").textContent())!;
+      assertMatch(text, /^You asked: "Why\?" .* That is all\. $/);
+      assertEquals(text.match(/You asked|These words/g)!.length, 2);
+      assertEquals(await ada.locator("#lines li").allTextContents(), ["Bob <i>Hello</i>", "Ada Anybody?"]);
+      assertEquals(await ada.locator("#problem").textContent(), "");
+      next.signal("SIGINT");
+      assertEquals((await next.ended()).code, 0);
+    },
+  },
+  {
+    name: "gateway: eight tabs type through a kill and a shutdown on PostgreSQL, and show what was stored",
+    async run({ page }) {
+      const why = whyNoServer();
+      console.log(why === undefined ? await typeThroughFaults(page.context(), true) : `skipped: ${why}`);
+    },
+  },
+];

@@ -1,0 +1,22 @@
+/**
+ * The long form of `typists.ts`: `deno task soak:web`. It needs Chromium and PostgreSQL.
+ * @module
+ */
+
+import { chromium } from "playwright-core";
+import { whyNoServer } from "../../postgres/binaries.ts";
+import { chromiumArgs, findChromium } from "../chromium.ts";
+import { typeThroughFaults } from "./typists.ts";
+
+const executablePath = await findChromium();
+const why = executablePath === undefined ? "there is no Chromium here" : whyNoServer();
+if (why !== undefined) throw new Error(`Cannot run the tabs: ${why}`);
+
+const browser = await chromium.launch({ executablePath: executablePath!, args: chromiumArgs(), headless: true });
+try {
+  const context = await browser.newContext();
+  context.setDefaultTimeout(60_000);
+  console.log(await typeThroughFaults(context, false));
+} finally {
+  await browser.close();
+}

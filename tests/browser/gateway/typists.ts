@@ -1,0 +1,91 @@
+/**
+ * Eight tabs type into the web demo, while its three nodes on PostgreSQL are killed, shut down and frozen.
+ * @module
+ */
+
+import { assert, assertEquals } from "@std/assert";
+import type { BrowserContext, Page } from "playwright-core";
+import { PostgresServer } from "../../postgres/server.ts";
+import { shardOf } from "../../../src/durable/store/shard_of.ts";
+import { Fleet } from "./fleet.ts";
+
+const TABS = 8;
+
+/** What a tab keeps of its typing. */
+interface Typing {
+  typed: number;
+  timer: ReturnType<typeof setInterval>;
+}
+
+const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** The short form has one kill and one shutdown. Returns a line about what was seen. */
+export async function typeThroughFaults(context: BrowserContext, isShort: boolean): Promise<string> {
+  await using database = await PostgresServer.start();
+  await using fleet = new Fleet(database.url);
+  for (const id of ["a", "b", "c"]) await fleet.start(id);
+  const tabs: Page[] = [];
+  let sockets = 0;
+  for (let index = 0; index < TABS; index++) {
+    const tab = await context.newPage();
+    tab.on("websocket", () => sockets++);
+    await tab.goto(`${fleet.origin}/?name=tab${index}`);
+    await tab.locator("#count", { hasText: "0 lines" }).waitFor();
+    tabs.push(tab);
+  }
+  for (const tab of tabs) await tab.evaluate(startTyping);
+
+  // Each fault hits the node that has the room.
+  const shard = `room/${shardOf("lobby", await database.value("select shards from cinema.store") as number)}`;
+  const owner = async () => await database.value(`select owner from cinema.shard where shard = '${shard}'`) as string;
+  const count = async () => Number(await database.value("select count(*) from cinema.event where stream = 'room/lobby'"));
+  for (const fault of isShort ? ["kill", "shutDown"] as const : ["kill", "shutDown", "freeze", "kill"] as const) {
+    await pause(isShort ? 1_000 : 8_000);
+    for (const before = await count(); await count() === before;) await pause(100);
+    const id = await owner();
+    if (fault === "freeze") await fleet.freeze(id, 16_000);
+    else await fleet[fault](id).then(() => isShort ? undefined : fleet.start(`${id}2`));
+  }
+  await pause(isShort ? 1_000 : 8_000);
+
+  const typed = await Promise.all(tabs.map((tab) => tab.evaluate(stopTyping)));
+  const total = typed.reduce((sum, count) => sum + count);
+  for (const tab of tabs) {
+    await tab.locator("#count", { hasText: `${total} lines` }).or(tab.locator("#problem:not(:empty)")).first().waitFor();
+    assertEquals(await tab.locator("#problem").textContent(), "");
+  }
+  const rows = "select json_agg(text::json order by seq) from cinema.event where stream = 'room/lobby'";
+  const stored = (await database.value(rows) as { user: string; text: string }[]).map((it) => `${it.user} ${it.text}`);
+  for (const [index, tab] of tabs.entries()) {
+    const own = stored.filter((line) => line.startsWith(`tab${index} `));
+    assertEquals(own, Array.from({ length: typed[index]! }, (_, n) => `tab${index} ${n + 1}`));
+    await tab.locator("#lines li").nth(total - 1).waitFor();
+    assertEquals(await tab.locator("#lines li").allTextContents(), stored);
+    // The entries of a dead node go with its lease.
+    const isComplete = (tabs: number) => document.getElementById("present")!.textContent.split(",").length === tabs;
+    await tab.waitForFunction(isComplete, TABS, { timeout: 30_000 });
+  }
+  assert(sockets > TABS, "No tab has lost its socket");
+  for (const tab of tabs) await tab.close();
+  return `${total} lines were stored once and in order, and ${TABS} tabs show exactly those, over ${sockets} sockets`;
+}
+
+/** Runs in a tab. It does not wait for the lines before. */
+function startTyping(): void {
+  const form = document.querySelector<HTMLFormElement>("#say")!;
+  const typing: Typing = {
+    typed: 0,
+    timer: setInterval(() => {
+      form.querySelector("input")!.value = `${++typing.typed}`;
+      form.requestSubmit();
+    }, 200),
+  };
+  Object.assign(globalThis, { typing });
+}
+
+/** Runs in a tab, and returns how many lines it has typed. */
+function stopTyping(): number {
+  const { typing } = globalThis as unknown as { typing: Typing };
+  clearInterval(typing.timer);
+  return typing.typed;
+}
