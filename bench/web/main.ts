@@ -48,7 +48,10 @@ class Audience {
     await new Promise<void>((resolve) => {
       this.#done = resolve;
       for (let sent = 0; sent < count; sent++) {
-        const [n, value] = [++this.#serial, { type: "say", text: "Has anybody seen the new film? I am going tonight." }];
+        const [n, value] = [++this.#serial, {
+          type: "say",
+          text: "Has anybody seen the new film? I am going tonight.",
+        }];
         this.#writers[n % 2]!.write({ op: "send", n, id: `${n}`, kind: "room", key: "lobby", value });
       }
     });
@@ -57,7 +60,9 @@ class Audience {
 }
 
 function printRow(what: string, unit: string, [bare, ours]: readonly number[]): void {
-  console.log(`| ${what} | ${bare!.toFixed(1)} ${unit} | ${ours!.toFixed(1)} ${unit} | ${(ours! / bare!).toFixed(2)} |`);
+  console.log(
+    `| ${what} | ${bare!.toFixed(1)} ${unit} | ${ours!.toFixed(1)} ${unit} | ${(ours! / bare!).toFixed(2)} |`,
+  );
 }
 
 /** The median time of each audience, and the mean of its server's CPU time. */
@@ -104,7 +109,9 @@ async function idleKeys(): Promise<void> {
     const { promise: following, resolve } = Promise.withResolvers<void>();
     let left = IDLE.keysEach;
     const peer = await side.open(({ items }) => items && --left === 0 && resolve());
-    for (let n = 0; n < IDLE.keysEach; n++) peer.write({ op: "follow", n, kind: "room", key: `${socket}.${n}`, credit: 9 });
+    for (let n = 0; n < IDLE.keysEach; n++) {
+      peer.write({ op: "follow", n, kind: "room", key: `${socket}.${n}`, credit: 9 });
+    }
     await following;
   }
   await side.usage("?gc");

@@ -5,7 +5,14 @@
 
 import type { AnyMessage } from "../../mod.ts";
 import type { Entity, OutputItem, Workflow } from "../../src/durable/mod.ts";
-import { type Feeds, isCursor, PRESENCE_LENGTH_MAX, type PresenceChange } from "../../src/durable/spi.ts";
+import {
+  checkOutputKey,
+  type Feeds,
+  isCursor,
+  PRESENCE_LENGTH_MAX,
+  type PresenceChange,
+  streamOf,
+} from "../../src/durable/spi.ts";
 import { ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import type { Door } from "./door.ts";
@@ -75,7 +82,14 @@ export class Sources {
       throw refusal(400, "last must be a whole number >= 0");
     }
     if (op === "follow") return (outlet) => this.#follow(listed, request, outlet);
-    if (op === "output") return (outlet) => this.#output(listed, request, outlet);
+    if (op === "output") {
+      try {
+        checkOutputKey(streamOf(listed.kind.name, request.key));
+      } catch {
+        throw refusal(400, "The key is too long for a workflow with an output");
+      }
+      return (outlet) => this.#output(listed, request, outlet);
+    }
     if (op === "live") {
       const message = await listed.message("live", value, user);
       return (outlet) => this.#live(this.#question(listed, request, message), outlet);

@@ -13,3 +13,5 @@ export { isRefusedRepeat } from "./host/living_actors.ts";
 export { type EntitiesInternals, internalsOf } from "./internals.ts";
 export { checkKey } from "./kind.ts";
 export { PRESENCE_LENGTH_MAX } from "./limits.ts";
+export { checkOutputKey } from "./output/actor.ts";
+export { streamOf } from "./store/turn.ts";

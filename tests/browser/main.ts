@@ -1,5 +1,5 @@
 /**
- * Looks at the observer's page in a real browser.
+ * Looks at the observer's page and the web demo in a real browser.
  *
  * `deno task test:browser` runs every check, or those with a word of the command line in their name. It needs Chromium:
  * that of the system, or the one that the variable CHROMIUM names. Where there is none it is installed if that is
@@ -12,6 +12,7 @@ import { chromium } from "playwright-core";
 import type { Browser } from "playwright-core";
 import type { Check } from "./check.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
+import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
@@ -28,9 +29,10 @@ if (executablePath === undefined) {
 
 const browser = await chromium.launch({ executablePath, args: chromiumArgs(), headless: true });
 const words = Deno.args;
-const checks = [TREE_CHECKS, PAGE_CHECKS, SIGHT_CHECKS, DURABLE_CHECKS, OPERATOR_CHECKS, LOAD_CHECKS].flat().filter((
-  { name },
-) => words.every((word) => name.includes(word)));
+const checks = [TREE_CHECKS, PAGE_CHECKS, SIGHT_CHECKS, DURABLE_CHECKS, OPERATOR_CHECKS, LOAD_CHECKS, GATEWAY_CHECKS]
+  .flat().filter((
+    { name },
+  ) => words.every((word) => name.includes(word)));
 let failed = 0;
 for (const check of checks) failed += await perform(browser, check) ? 0 : 1;
 await browser.close();

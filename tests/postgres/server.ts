@@ -208,7 +208,7 @@ export class PostgresServer implements AsyncDisposable {
     await Deno.remove(this.folder, { recursive: true });
   }
 
-  async #read(log: ReadableStream<Uint8Array>, { resolve, reject }: PromiseWithResolvers<void>): Promise<void> {
+  async #read(log: ReadableStream<BufferSource>, { resolve, reject }: PromiseWithResolvers<void>): Promise<void> {
     for await (const text of log.pipeThrough(new TextDecoderStream())) {
       this.#log = `${this.#log}${text}`.slice(-10_000);
       if (/ready to accept (read-only )?connections/.test(this.#log)) resolve();

@@ -38,7 +38,8 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
   // Each fault hits the node that has the room.
   const shard = `room/${shardOf("lobby", await database.value("select shards from cinema.store") as number)}`;
   const owner = async () => await database.value(`select owner from cinema.shard where shard = '${shard}'`) as string;
-  const count = async () => Number(await database.value("select count(*) from cinema.event where stream = 'room/lobby'"));
+  const count = async () =>
+    Number(await database.value("select count(*) from cinema.event where stream = 'room/lobby'"));
   for (const fault of isShort ? ["kill", "shutDown"] as const : ["kill", "shutDown", "freeze", "kill"] as const) {
     await pause(isShort ? 1_000 : 8_000);
     for (const before = await count(); await count() === before;) await pause(100);
@@ -51,7 +52,8 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
   const typed = await Promise.all(tabs.map((tab) => tab.evaluate(stopTyping)));
   const total = typed.reduce((sum, count) => sum + count);
   for (const tab of tabs) {
-    await tab.locator("#count", { hasText: `${total} lines` }).or(tab.locator("#problem:not(:empty)")).first().waitFor();
+    await tab.locator("#count", { hasText: `${total} lines` }).or(tab.locator("#problem:not(:empty)")).first()
+      .waitFor();
     assertEquals(await tab.locator("#problem").textContent(), "");
   }
   const rows = "select json_agg(text::json order by seq) from cinema.event where stream = 'room/lobby'";

@@ -96,7 +96,6 @@ Deno.test("a call to an in-memory actor is not repeated, also where the gateway'
   page.wires[0]!.stall();
   assertEquals((await site.error(tally.send({ type: "count" }))).outcome, "unknown");
   assertEquals(await site.run(tally.send({ type: "count" })), 3);
-  assertEquals((await site.error(tally.send({ type: "count" }))).detail, { most: 3 });
 });
 
 Deno.test("a call that may have been handled never ends as refused, and is not repeated for another user", async () => {
@@ -284,9 +283,12 @@ Deno.test("a page starts a workflow once, follows its output through a retry and
   assertEquals([text, items.at(-1).result, await site.run(answer.cancel())], ["flaky 2", "ada", false]);
   assertEquals((await site.error(answer.send(say("late")))).outcome, "rejected");
 
-  await site.run(page.at("answer", "a").start("fail"));
-  const failed = await site.run(Array.fromAsync(page.at("answer", "a").output()));
-  assert("rejection" in (failed.at(-1) as object));
+  for (const [key, detail] of [["fail", undefined], ["reject", { most: 3 }]] as const) {
+    await site.run(page.at("answer", key).start(key));
+    const end = (await site.run(Array.fromAsync(page.at("answer", key).output()))).at(-1);
+    assertEquals((end as { rejection: { detail: unknown } }).rejection.detail, detail);
+  }
+  assertEquals((await site.error(page.at("answer", "k".repeat(1_000)).output().getReader().read())).outcome, "refused");
   assert(!JSON.stringify(page.wires.map(({ frames }) => frames)).includes(SECRET));
 });
 
@@ -328,7 +330,9 @@ async function _types(entities: Entities): Promise<void> {
     if (item.kind === "event") item.event.type satisfies "said" | "~deleted";
   }
   await answer.start({ text: "a" });
-  for await (const item of answer.output()) if (item.type === "ended" && "result" in item) item.result satisfies string;
+  for await (const item of answer.output()) {
+    if (item.type === "ended" && item.rejection === undefined) item.result satisfies string;
+  }
   // @ts-expect-error it is not listed
   room.send({ type: "erase" });
   // @ts-expect-error the page does not say who it is

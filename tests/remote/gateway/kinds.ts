@@ -67,7 +67,6 @@ class Room extends DurableActor<RoomMessage, Log> {
 class Tally extends Actor<Count> {
   #count = 0;
   count(): number {
-    if (this.#count === 3) throw new Rejection("Enough", { most: 3, cause: Object.assign(new Error(), { SECRET }) });
     return ++this.#count;
   }
 }
@@ -77,6 +76,9 @@ export function host(entities: Entities): void {
   entities.hostInMemory(Tallies, () => new Tally());
   let tries = 0;
   entities.host(Answers, async (question, { step, receive, reply }) => {
+    if (question === "reject") {
+      throw new Rejection("No", { most: 3, cause: Object.assign(new Error(SECRET), { SECRET }) });
+    }
     await step("ask", async ({ output }) => {
       const writer = output.getWriter();
       await writer.write(`${question} ${++tries}`);

@@ -9,7 +9,13 @@ import { connect } from "../../../remote/gateway/browser/mod.ts";
 import type { ServerFrame } from "../../../remote/gateway/browser/wire.ts";
 import type { Page } from "./site.ts";
 
-const say = (n: number, text: string, key = "r") => ({ op: "send", n, kind: "room", key, value: { type: "say", text } });
+const say = (n: number, text: string, key = "r") => ({
+  op: "send",
+  n,
+  kind: "room",
+  key,
+  value: { type: "say", text },
+});
 const codeOf = (socket: WebSocket) => new Promise((resolve) => socket.onclose = ({ code }) => resolve(code));
 
 /** Runs `trouble` while a bystander chats, which must neither lose its socket nor wait long. */
