@@ -3,7 +3,7 @@
  * @module
  */
 
-/** Whether a client has a socket. It is `"disconnected"` before its first use, and when it has given up or is closed. */
+/** Whether a client has a socket. It is `"disconnected"` before its first use, after giving up, and once closed. */
 export type ClientStatus = "connecting" | "connected" | "disconnected";
 
 /** Options of {@linkcode connect}. */
