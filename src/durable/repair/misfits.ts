@@ -9,7 +9,6 @@ import { HostedKind } from "../actor/hosted_kind.ts";
 import { HeldBy } from "../actor/recovery.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import { decodeKey, END, NEXT } from "../store/row_keys.ts";
-import type { RowStore } from "../store/rows.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { describe, HeldError } from "../workflow/errors.ts";
@@ -50,7 +49,7 @@ export function actorMisfit(kind: HostedKind): Judge {
         return `It has no handler for its timer "${message.type}"`;
       }
     }
-    for (const { name } of await (store as Partial<RowStore>).collections?.(stream) ?? []) {
+    for (const { name } of await store.collections(stream)) {
       const error = await unreadableRow(kind, stream, name, store);
       if (error !== undefined) return error;
     }
@@ -68,12 +67,7 @@ async function unreadableRow(
     return `It has rows in the collection "${name}", which the code does not declare`;
   }
   for (let low = "";;) {
-    const rows = await (store as never as RowStore).rowsIn(stream, name, {
-      low,
-      high: END,
-      isReverse: false,
-      limit: PAGE_ROWS,
-    }, PAGE_LENGTH);
+    const rows = await store.rowsIn(stream, name, { low, high: END, isReverse: false, limit: PAGE_ROWS }, PAGE_LENGTH);
     if (rows.length === 0) return undefined;
     for (const row of rows) {
       try {
