@@ -33,7 +33,8 @@ export class SortedSet {
     const keys: string[] = [];
     const step = isReverse ? -1 : 1;
     const start = isReverse ? high : low;
-    for (let at = this.#chunkOf(start), chunk; (chunk = this.#chunks[at]) !== undefined; at += step) {
+    for (let at = this.#chunkOf(start); at >= 0 && at < this.#chunks.length; at += step) {
+      const chunk = this.#chunks[at]!;
       for (let n = lowerBound(chunk, start) - Number(isReverse); n >= 0 && n < chunk.length; n += step) {
         const key = chunk[n]!;
         if (keys.length === limit || key < low || key >= high) return keys;

@@ -52,7 +52,8 @@ export function lossError(what: string, loss: string): TypeError {
 /** Throws if a text is too long for a row of the store. */
 export function checkLength({ length }: { readonly length: number }, what: string): void {
   if (length <= VALUE_LENGTH_MAX) return;
-  throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}`);
+  const remedy = what === "the state" ? ". Move the part that grows into a Collection" : "";
+  throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}${remedy}`);
 }
 
 /** A deep copy of a storable value. Strings are shared, so it is cheaper than a round trip through JSON. */

@@ -114,8 +114,8 @@ class Shelves {
   }
 }
 
-export const PlainShelves = entity<Apply>("plain-shelves");
-export const KeptShelves = entity<Apply>("kept-shelves");
+const PlainShelves = entity<Apply>("plain-shelves");
+const KeptShelves = entity<Apply>("kept-shelves");
 
 class Shelf extends DurableActor<Apply, Shelves> {
   readonly a = new Collection<CollectionKey, Value>(this, "a");

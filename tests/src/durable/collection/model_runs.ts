@@ -20,7 +20,8 @@ class Answers {
       this.wrong.push(...differences);
     }, (error) => {
       const isAskedFor = `${error} ${error.cause}`.includes("As asked");
-      const isFault = error instanceof MessageError && error.name !== "HandlerError" && error.name !== "ActorHeldError";
+      const isFault = error instanceof MessageError && error.name !== "ActorFailedError" &&
+        error.name !== "ActorHeldError";
       if (!isAskedFor && (error instanceof Rejection || !isFault)) this.wrong.push(error);
     }));
   }
