@@ -7,6 +7,7 @@ import { ManualClock, SeededRandom } from "../../src/testing/mod.ts";
 import { FaultyLink } from "../src/durable/sharding/faulty_shared_store.ts";
 import { Network } from "../src/durable/sharding/network.ts";
 import { check } from "../support/consistency/checker.ts";
+import { hostRowRegisters } from "../support/consistency/row_register.ts";
 import {
   ASK_MS,
   type Contents,
@@ -48,7 +49,7 @@ export async function play(seed: number, isFenced = true): Promise<string[]> {
     systems.push(system);
     const link = new FaultyLink(shared, clock, random, isFenced);
     const entities = await Entities.open(system, { store: link, node: network.node(id) });
-    hostWorkload(entities);
+    hostWorkload(entities, seed % 2 === 0 ? hostRowRegisters : undefined);
     nodes.set(id, { entities, link });
   };
 

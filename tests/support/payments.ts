@@ -2,7 +2,7 @@
 // by one that goes on, and in the end everybody can tell what each account must have.
 
 import type { Message } from "@cinema/cinema";
-import { DurableActor, type DurableContext, type Entity, entity } from "@cinema/cinema/durable";
+import { Collection, DurableActor, type DurableContext, type Entity, entity } from "@cinema/cinema/durable";
 
 const ACCOUNTS = 40;
 
@@ -73,22 +73,48 @@ function enter(book: Book, id: number, isPayer: boolean): void {
 
 const empty = (): Book => ({ cents: 0, paid: 0, received: 0, sum: 0 });
 
+/** The payments of an account as rows, by side and number: all of them, and those since every 64th. */
+class Entries {
+  readonly #all: Collection<[string, number], number>;
+  readonly #recent: Collection<number, null>;
+
+  constructor(account: PlainAccount | KeptAccount) {
+    this.#all = new Collection<[string, number], number>(account, "all");
+    this.#recent = new Collection<number, null>(account, "recent");
+  }
+  add(side: "paid" | "received", id: number, { paid, received }: Book): void {
+    this.#all.set([side, id], (this.#all.get([side, id]) ?? 0) + 1);
+    if ((paid + received) % 64 === 0) this.#recent.clear();
+    else this.#recent.set(paid + received, null);
+  }
+  /** Returns the book, unless the rows disagree with it. */
+  check({ cents, paid, received, sum }: Book): Book {
+    const count = paid + received;
+    const recent = this.#recent.range({ limit: 100 }).length;
+    if (this.#all.size === count && recent === count % 64) return { cents, paid, received, sum };
+    throw new Error(`${count} payments have left ${this.#all.size} and ${recent} rows`);
+  }
+}
+
 /** Accounts whose state is plain. */
 export const Plain: Entity<AccountMessage> = entity<AccountMessage>("plain");
 export class PlainAccount extends DurableActor<AccountMessage, Book> {
+  readonly #entries: Entries = new Entries(this);
   constructor() {
     super(empty());
   }
   pay({ id }: Pay, ctx: DurableContext<AccountMessage>): number {
     ctx.tell(Plain, paymentOf(id).to, { type: "receive", id });
     enter(this.state, id, true);
+    this.#entries.add("paid", id, this.state);
     return id;
   }
   receive({ id }: Receive): void {
     enter(this.state, id, false);
+    this.#entries.add("received", id, this.state);
   }
   read(): Book {
-    return this.state;
+    return this.#entries.check(this.state);
   }
 }
 
@@ -107,20 +133,22 @@ export class History {
 }
 export const Kept: Entity<AccountMessage> = entity<AccountMessage>("kept");
 export class KeptAccount extends DurableActor<AccountMessage, History> {
+  readonly #entries: Entries = new Entries(this);
   constructor() {
     super(new History());
   }
   pay({ id }: Pay, ctx: DurableContext<AccountMessage>): number {
     ctx.tell(Kept, paymentOf(id).to, { type: "receive", id });
     this.persist({ type: "sent", id });
+    this.#entries.add("paid", id, this.state);
     return id;
   }
   receive({ id }: Receive): void {
     this.persist({ type: "got", id });
+    this.#entries.add("received", id, this.state);
   }
   read(): Book {
-    const { cents, paid, received, sum } = this.state;
-    return { cents, paid, received, sum };
+    return this.#entries.check(this.state);
   }
 }
 

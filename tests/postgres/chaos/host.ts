@@ -19,7 +19,8 @@ const HANG_MS = ASK_MS + 10_000;
 const SHUTDOWN_MS = 60_000;
 
 /** What a {@linkcode Host} needs. */
-export interface HostOptions extends Pick<Setup, "id" | "hosts" | "client" | "skewMs" | "database" | "isPooled"> {
+export interface HostOptions
+  extends Pick<Setup, "id" | "hosts" | "client" | "skewMs" | "database" | "isPooled" | "hasRows"> {
   readonly onProjected?: (batch: readonly Projected[]) => void;
   readonly onEvent: (kind: string) => void;
   readonly onProblem: (text: string) => void;
@@ -62,10 +63,21 @@ export class Host implements AsyncDisposable {
   /** Starts the process unless it runs, and resolves when it serves or has failed. */
   async start(seeds: readonly string[]): Promise<void> {
     if (this.#process !== undefined) return;
-    const { id, hosts, client, skewMs, isPooled = false } = this.#options;
+    const { id, hosts, client, skewMs, isPooled = false, hasRows = false } = this.#options;
     const database = Object.assign(new URL(this.#options.database), { host: this.toStore.addr }).href;
     const addr = `127.0.0.1:${this.#port}`;
-    const setup: Setup = { id, hosts, addr, advertise: this.fromPeers.addr, seeds, database, isPooled, client, skewMs };
+    const setup: Setup = {
+      id,
+      hosts,
+      addr,
+      advertise: this.fromPeers.addr,
+      seeds,
+      database,
+      isPooled,
+      hasRows,
+      client,
+      skewMs,
+    };
     this.fromPeers.listen();
     const args = [...RUN, "tests/postgres/chaos/node.ts", JSON.stringify(setup)];
     this.#process = new Deno.Command(Deno.execPath(), { args, cwd: this.checkout, stdin: "piped", stdout: "piped" })

@@ -29,6 +29,8 @@ export interface Setup {
   readonly database: string;
   /** Whether `database` leads to PgBouncer. */
   readonly isPooled?: boolean;
+  /** Whether the registers of the workload use collections. */
+  readonly hasRows?: boolean;
   /** The package of the PostgreSQL client. */
   readonly client: string;
   /** By how much the wall clock of this process is wrong. */
@@ -40,7 +42,9 @@ export type Output = { readonly number: number; readonly result: Result<unknown>
   readonly projected: readonly Projected[];
 } | { readonly event: string };
 
-const { id, hosts, addr, advertise, seeds, database, isPooled, client, skewMs }: Setup = JSON.parse(Deno.args[0]!);
+const { id, hosts, addr, advertise, seeds, database, isPooled, hasRows, client, skewMs }: Setup = JSON.parse(
+  Deno.args[0]!,
+);
 const print = (output: Output) => console.log(JSON.stringify(output));
 
 const trueNow = Date.now;
@@ -60,7 +64,10 @@ async function printEvents(entities: Entities): Promise<void> {
   await node.join(seeds, { firstAfter: 2_000 });
   await using entities = await Entities.open(system, { store, node });
   if (hosts === "workload") {
-    hostWorkload(entities);
+    hostWorkload(
+      entities,
+      hasRows ? (await import("../../support/consistency/row_register.ts")).hostRowRegisters : undefined,
+    );
     projectCounters(entities, (projected) => print({ projected }));
   } else hostShop(entities, () => Promise.resolve());
   print({ event: "ready" });

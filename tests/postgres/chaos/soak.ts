@@ -110,6 +110,7 @@ async function main(): Promise<number> {
       id: `node-${at + 1}`,
       client: Object.keys(CLIENTS)[at % 2]!,
       skewMs: hours * 3_600_000,
+      hasRows: true,
       database: isPooled ? database.pooledUrl : database.url,
       isPooled,
     });

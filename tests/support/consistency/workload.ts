@@ -6,7 +6,7 @@
  */
 
 import { type Message, MessageError, type Random } from "../../../mod.ts";
-import { DurableActor, type DurableContext, type Entities, entity } from "../../../src/durable/mod.ts";
+import { DurableActor, type DurableContext, type Entities, type Entity, entity } from "../../../src/durable/mod.ts";
 
 /** What an actor is after an operation. `version` counts its changes. */
 export interface Reply {
@@ -21,14 +21,14 @@ export interface Contents {
   log: number[];
 }
 
-interface Read extends Message<Reply> {
+export interface Read extends Message<Reply> {
   readonly type: "read";
 }
-interface Dump extends Message<Contents> {
+export interface Dump extends Message<Contents> {
   readonly type: "dump";
 }
 /** With `expected` it is a compare-and-set. */
-interface Write extends Message<Reply> {
+export interface Write extends Message<Reply> {
   readonly type: "write";
   readonly id: number;
   readonly value: number;
@@ -98,6 +98,8 @@ const KINDS = {
   counter: entity<Command>("counter"),
   account: entity<Command>("account"),
 };
+/** The kind of the registers, with the messages that they get. */
+export const Registers: Entity<Read | Dump | Write> = entity<Read | Dump | Write>("register");
 const KEYS = ["a", "b", "c", "d"];
 
 /** All actors. They are few, so that operations on one overlap. */
@@ -164,9 +166,10 @@ class Counter extends DurableActor<Read | Dump | Add, Sum> {
 }
 
 /** Lets a node host all three kinds. Counters and accounts are soon idle, and then read from the store again. */
-export function hostWorkload(entities: Entities): void {
+export function hostWorkload(entities: Entities, hostRegisters?: (entities: Entities) => void): void {
   const plain = () => new Plain({ value: INITIAL, log: [], waiting: [] });
-  entities.host(KINDS.register, plain);
+  if (hostRegisters === undefined) entities.host(KINDS.register, plain);
+  else hostRegisters(entities);
   entities.host(KINDS.account, plain, { idleTimeout: 2_000 });
   entities.host(entity<Read | Dump | Add>("counter"), () => new Counter(new Sum()), { idleTimeout: 500 });
 }

@@ -1,5 +1,5 @@
-// Actors that do everything both to their collections and to a Map, which they keep in their state, and compare the two.
-// A turn stores both or neither, so they must agree through any fault.
+// Actors that do everything both to their collections and to a Map, which they keep in their state, and compare the
+// two. A turn stores both or neither, so they must agree through any fault.
 
 import { assertEquals } from "@std/assert";
 import { type Message, type Random, Rejection } from "../../../../mod.ts";

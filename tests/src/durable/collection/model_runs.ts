@@ -1,4 +1,5 @@
-// The model check of collections in virtual time, with every fault of a store: in one process, and in a cluster.
+// The model check of collections in virtual time, with every fault of a store: in one process, and in a cluster. And in
+// real time, on a database.
 
 import { assert, assertEquals } from "@std/assert";
 import { ActorSystem, MessageError, Rejection } from "../../../../mod.ts";
@@ -41,11 +42,11 @@ async function until<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
 }
 
 /** Three lives of a process on a store whose commits and reads fail. */
-export async function checkInOneProcess(seed: number, messages: number, under?: Store): Promise<void> {
+export async function checkInOneProcess(seed: number, messages: number): Promise<void> {
   const random = new SeededRandom(seed);
   const draw = new Draw(random);
   const clock = new ManualClock(1_000);
-  const store = new FaultyStore(under ?? new MemoryStore({ forgets: seed % 4 === 0 }), clock, random);
+  const store = new FaultyStore(new MemoryStore({ forgets: seed % 4 === 0 }), clock, random);
   const answers = new Answers();
   for (let life = 0; life < 3; life++) {
     const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
@@ -103,5 +104,27 @@ export async function checkInCluster(seed: number, messages: number): Promise<vo
   await clock.advance(40_000);
   await until(clock, Promise.all(closing));
   await until(clock, checkShelves(draw.of([...running.values()])));
+  answers.check(seed);
+}
+
+/** Three lives of a process, with ten messages at a time. */
+export async function checkOnDatabase(database: Store, seed: number, messages: number): Promise<void> {
+  const draw = new Draw(new SeededRandom(seed));
+  const store = new FaultyStore(database);
+  const answers = new Answers();
+  for (const cacheSize of [1e8, 0, 5_000]) {
+    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+    await using entities = await Entities.open(system, { store, cacheSize });
+    entities.events.pipeTo(new WritableStream());
+    hostShelves(entities);
+    store.fault = () => draw.below(12) === 0 ? draw.of(["full", "lost before", "lost after"] as const) : undefined;
+    for (let n = 1; n <= messages / 3; n++) {
+      answers.add(draw.send(entities));
+      if (n % 10 === 0) await Promise.all(answers.pending);
+    }
+    await Promise.all(answers.pending);
+    store.fault = () => undefined;
+    await checkShelves(entities);
+  }
   answers.check(seed);
 }

@@ -1,4 +1,9 @@
-import { checkInCluster, checkInOneProcess } from "./model_runs.ts";
+import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { needs } from "../../../support/permissions.ts";
+import { inFolder } from "../engines.ts";
+import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs.ts";
+
+needs("read", "write");
 
 Deno.test("Collections equal a Map through every fault of the store, in one process", async () => {
   for (let seed = 1; seed <= 8; seed++) await checkInOneProcess(seed, 180);
@@ -7,3 +12,9 @@ Deno.test("Collections equal a Map through every fault of the store, in one proc
 Deno.test("Collections equal a Map while nodes come, leave, are killed and lose the store", async () => {
   for (let seed = 1; seed <= 4; seed++) await checkInCluster(seed, 160);
 });
+
+Deno.test("Collections equal a Map through failed and lost commits, in a file", () =>
+  inFolder(async (folder) => {
+    await using store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
+    await checkOnDatabase(store, 1, 300);
+  }));

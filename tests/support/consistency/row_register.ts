@@ -1,0 +1,36 @@
+/**
+ * A register of the workload that keeps its value and its log in collections. Nodes of format 1 cannot import it.
+ *
+ * @module
+ */
+
+import { Collection, DurableActor, type Entities } from "../../../src/durable/mod.ts";
+import { type Contents, type Dump, INITIAL, type Read, Registers, type Reply, type Write } from "./workload.ts";
+
+class RowRegister extends DurableActor<Read | Dump | Write, { last: number }> {
+  readonly #cells = new Collection<string, number>(this, "cells");
+  readonly #log = new Collection<number, number>(this, "log");
+
+  read(): Reply {
+    return { value: this.#cells.get("value") ?? INITIAL, version: this.#log.size, hasChanged: false };
+  }
+  dump(): Contents {
+    const log: number[] = [];
+    for (let page; (page = this.#log.range({ after: log.length, limit: 10_000 })).length > 0;) {
+      for (const [, id] of page) log.push(id);
+    }
+    return { value: this.read().value, log };
+  }
+  write({ id, value, expected }: Write): Reply {
+    if (expected !== undefined && expected !== this.read().value) return this.read();
+    this.#cells.clear();
+    this.#cells.set("value", value);
+    this.#log.set(++this.state.last, id);
+    return { ...this.read(), hasChanged: true };
+  }
+}
+
+/** Hosts the registers. They are soon idle, and then load their rows again. */
+export function hostRowRegisters(entities: Entities): void {
+  entities.host(Registers, () => new RowRegister({ last: 0 }), { idleTimeout: 500 });
+}
