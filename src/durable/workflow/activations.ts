@@ -11,7 +11,7 @@ import type { Clock } from "../../clock.ts";
 import { onNewRejection } from "../../errors.ts";
 import { interceptRejections } from "../../internal/rejections.ts";
 import { causesOf } from "./errors.ts";
-import { watchRaces } from "./races.ts";
+import { type Entrant, watchRaces } from "./races.ts";
 
 /** Bun reports unhandled rejections only after a whole batch of macrotasks. */
 const REPORTS_LATE = "Bun" in globalThis;
@@ -46,12 +46,16 @@ export class Activations {
   readonly #clock: Clock;
   /** Rejected promises without a handler, with their reasons. Undefined until the code has seen an error. */
   #unhandled: Map<Promise<unknown>, unknown> | undefined;
+  #losers: Entrant[] | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     if (isPlatformPrepared) return;
     isPlatformPrepared = true;
-    watchRaces(() => current !== undefined);
+    watchRaces({
+      isInWorkflow: () => current !== undefined,
+      lost: (entrant) => void (current !== undefined && (current.#losers ??= []).push(entrant)),
+    });
     Activations.#deferCrypto();
   }
 
@@ -70,6 +74,13 @@ export class Activations {
   /** Whether {@linkcode Activations.unhandled} can find anything. */
   get hasErrors(): boolean {
     return this.#unhandled !== undefined;
+  }
+
+  /** The promises that were fulfilled after they had lost a race, since the last call. */
+  takeLosers(): Entrant[] | undefined {
+    const losers = this.#losers;
+    this.#losers = undefined;
+    return losers;
   }
 
   /** Calls `act`, which lets the code continue and must not throw. Calls `after` when the code has blocked again. */

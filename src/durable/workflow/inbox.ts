@@ -55,7 +55,8 @@ export function beforeNextMessage(names: string[], inbox: Inbox): string[] {
   return last < 0 ? names : names.slice(0, last + 1);
 }
 
-function selects({ type, match = {} }: Selector, message: AnyMessage): boolean {
+/** Whether a `receive` takes this message. */
+export function selects({ type, match = {} }: Selector, message: AnyMessage): boolean {
   if (typeof type === "string" ? type !== message.type : !type!.includes(message.type)) return false;
   return Object.entries(match).every(([key, value]) => isEqual(value, message[key as keyof AnyMessage]));
 }

@@ -143,8 +143,8 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    */
   readonly tell: Tell;
   /**
-   * Cancels a workflow. If that has not begun, the cancel is kept for a day. Resolves once the cancel is stored, without
-   * waiting until anything is undone.
+   * Cancels a workflow. If that has not begun, the cancel is kept for a day. Resolves once the cancel is stored,
+   * without waiting until anything is undone.
    */
   readonly cancel: <J, R, N extends AnyMessage>(kind: Workflow<J, R, N>, key: string, reason?: string) => Promise<void>;
   /**
@@ -160,7 +160,9 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
  * @typeParam R The result of the child.
  */
 export interface CallOptions<in R> {
-  /** Compensates for a child that is done, as the `undo` of a step does. A child that is still running undoes itself. */
+  /**
+   * Compensates for a child that is done, as the `undo` of a step does. A child that is still running undoes itself.
+   */
   readonly undo?: ((result: R, ctx: StepContext) => unknown) | undefined;
   /**
    * Ms after which the child is cancelled, counted from the call. The call throws a `Rejection` once the child is

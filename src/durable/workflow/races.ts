@@ -2,10 +2,12 @@
  * Tells whether a command has lost a `Promise.race`, so that no message goes to a `receive` that nothing waits for.
  *
  * `race` and `any` give the same resolving function to the `then` of each of their promises, and `all` the same
- * rejecting one. Once one promise has called it, the others call it in vain. A race within a race needs more: the
+ * rejecting one. Once one promise has called it, the others call it in vain. A combinator within a race needs more: the
  * promise that those functions settle; see `watchRaces`.
  * @module
  */
+
+import { ignore } from "../../internal/ignore.ts";
 
 type Handler = ((value: never) => unknown) | null | undefined;
 
@@ -19,6 +21,12 @@ const called: WeakMap<object, boolean> = new WeakMap();
 
 /** The promise of the race that a handler decides. */
 const races: WeakMap<object, CommandPromise<unknown>> = new WeakMap();
+
+/** The races that are over. */
+const decided: WeakSet<object> = new WeakSet();
+
+/** The promise of the combinator that is being called. */
+let combining: CommandPromise<unknown> | undefined;
 
 /** Whether `then` is looking up the class of the promise that it returns. */
 let isDeriving = false;
@@ -72,36 +80,100 @@ export class CommandPromise<T> extends Promise<T> {
     isDeriving = false;
     if (this.#reactions === undefined) return derived;
     const handlers = [fulfilled, rejected];
-    for (const handler of handlers.filter(isBuiltIn)) called.set(handler!, called.get(handler!) ?? false);
+    for (const handler of handlers.filter(isBuiltIn)) {
+      called.set(handler!, called.get(handler!) ?? false);
+      if (combining !== undefined) races.set(handler!, combining);
+    }
     this.#reactions.push({ handlers, derived });
     derived.#reactions = [];
     return derived;
   }
 }
 
-/**
- * Lets `Promise.race` and `any` return a promise that can lose in turn, while `isInWorkflow`. Nothing else leads from
- * the promises of a race to its result. The platform still does the work, in the same microtasks.
- */
-export function watchRaces(isInWorkflow: () => boolean): void {
-  for (const name of ["race", "any"] as const) {
-    const combine: (values: Iterable<unknown>) => unknown = Promise[name];
-    Reflect.set(Promise, name, function (this: unknown, values: Iterable<unknown>): unknown {
-      return combine.call(this === Promise && isInWorkflow() ? Race : this, values);
-    });
+/** A plain promise in a race, such as that of an async function. It gets a prototype that notices its later uses. */
+export class Entrant {
+  static readonly #byPromise: WeakMap<object, Entrant> = new WeakMap();
+  static readonly #prototype: object = Object.create(Promise.prototype, {
+    constructor: {
+      get(this: object): unknown {
+        const entrant = Entrant.#byPromise.get(this);
+        if (entrant !== undefined && combining === undefined) entrant.#isUsed = true;
+        return Promise;
+      },
+    },
+  });
+
+  /** The latest race that it is in. */
+  #race: CommandPromise<unknown>;
+  /** Whether it is used outside of a race, or has counted in one. */
+  #isUsed = false;
+  #isFulfilled = false;
+
+  private constructor(race: CommandPromise<unknown>) {
+    this.#race = race;
+  }
+
+  /** Whether it has been fulfilled in vain, so far. */
+  get hasLost(): boolean {
+    return !this.#isUsed;
+  }
+
+  /**
+   * Notes that a promise enters a race. `fulfilledInVain` is called if that is over before the promise is fulfilled.
+   */
+  static enter(promise: Promise<unknown>, race: CommandPromise<unknown>, fulfilledInVain: RaceWatcher["lost"]): void {
+    const known = Entrant.#byPromise.get(promise);
+    if (known !== undefined) {
+      known.#race = race;
+      known.#isUsed ||= known.#isFulfilled;
+    } else if (Object.getPrototypeOf(promise) === Promise.prototype) {
+      const entrant = new Entrant(race);
+      promise.then(() => {
+        entrant.#isFulfilled = true;
+        if (decided.has(entrant.#race) || entrant.#race.hasLost) fulfilledInVain(entrant);
+      }, ignore("The race handles it"));
+      if (Reflect.setPrototypeOf(promise, Entrant.#prototype)) Entrant.#byPromise.set(promise, entrant);
+    }
   }
 }
 
-/** As much of a promise class as `race` and `any` use. */
-class Race {
-  constructor(start: (resolve: Handler, reject: Handler) => void) {
-    const { promise, resolve, reject } = CommandPromise.pending(true);
-    start(deciding(promise, resolve), deciding(promise, reject));
-    return promise;
+/** What the wrappers of the combinators need to know, and what they report. */
+export interface RaceWatcher {
+  isInWorkflow(): boolean;
+  lost(entrant: Entrant): void;
+}
+
+/**
+ * Lets the combinators of `Promise` return a promise that can lose in turn, within a workflow. Nothing else leads from
+ * their promises to their result. The platform still does the work, in the same microtasks.
+ */
+export function watchRaces({ isInWorkflow, lost }: RaceWatcher): void {
+  /** As much of a promise class as the combinators use. */
+  class Race {
+    constructor(start: (resolve: Handler, reject: Handler) => void) {
+      const { promise, resolve, reject } = CommandPromise.pending(true);
+      start(deciding(promise, resolve), deciding(promise, reject));
+      return combining = promise;
+    }
+
+    static resolve(value: unknown): Promise<unknown> {
+      const promise = Promise.resolve(value);
+      if (promise === value) Entrant.enter(promise, combining!, lost);
+      return promise;
+    }
   }
 
-  static resolve(value: unknown): Promise<unknown> {
-    return Promise.resolve(value);
+  for (const name of ["race", "any", "all", "allSettled"] as const) {
+    const combine: (values: Iterable<unknown>) => unknown = Promise[name];
+    Reflect.set(Promise, name, function (this: unknown, values: Iterable<unknown>): unknown {
+      if (this !== Promise || !isInWorkflow()) return combine.call(this, values);
+      const outer = combining;
+      try {
+        return combine.call(Race, values);
+      } finally {
+        combining = outer;
+      }
+    });
   }
 }
 
@@ -109,6 +181,7 @@ class Race {
 function deciding(race: CommandPromise<unknown>, settle: (value: unknown) => void): Handler {
   const handler = (value: unknown): void => {
     called.set(handler, true);
+    decided.add(race);
     settle(value);
   };
   races.set(handler, race);

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import type { AnyMessage } from "../../message.ts";
 import { WAITS_MAX } from "../limits.ts";
 import { Activations } from "./activations.ts";
 import type { Withdrawn } from "./calls.ts";
@@ -22,6 +23,7 @@ import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts"
 import { labelInFork } from "./fork.ts";
 import { isEqual } from "./inbox.ts";
 import { combined, type LabelChanges } from "./labels.ts";
+import { LostMessages } from "./lost_messages.ts";
 import { CommandPromise } from "./races.ts";
 import { asRejection, refusalOf, rejectionFrom } from "./refusal.ts";
 import type { Verdict } from "./requests.ts";
@@ -52,6 +54,8 @@ type Wait = Exclude<Command, { id: string }>;
 /** A command whose promise the code has. */
 type Pending = ReturnType<typeof CommandPromise.pending> & {
   readonly kind: Command["kind"];
+  /** For a `receive`: what it takes. */
+  selector?: Selector;
   /** For a wait with a deadline: how long the code wants it, and how long the history has it. */
   timed?: { readonly wanted: Wait; readonly stored: Deadline };
 };
@@ -90,6 +94,9 @@ export class Replay implements CommandSink {
   #fresh: Entry[] = [];
   #replies: TicketReply[] = [];
   #withdrawn: Withdrawn | undefined;
+  /** The message of this activation, until the code replies, or asks for anything but another message. */
+  #unusedMessage: AnyMessage | undefined;
+  #lostMessages: LostMessages | undefined;
   #labels: LabelChanges | undefined;
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
@@ -130,6 +137,7 @@ export class Replay implements CommandSink {
     // These were stored with the entries.
     replay.#replies = [];
     replay.#withdrawn = undefined;
+    replay.takeLost();
     const missing = replay.#known[replay.#at];
     if (missing === undefined) return replay;
     replay.#fail(`its code does not ask for "${missing.name}" any more`);
@@ -202,6 +210,11 @@ export class Replay implements CommandSink {
     return withdrawn;
   }
 
+  /** The types of the messages that have turned out to be lost since the last call; see `LostMessages`. */
+  takeLost(): readonly string[] {
+    return this.#lostMessages?.take() ?? [];
+  }
+
   /** Delivers a new stimulus, and lets the code run until it waits again. */
   deliver(stimulus: Stimulus): Promise<void> | undefined {
     this.#log.push(stimulus);
@@ -234,6 +247,7 @@ export class Replay implements CommandSink {
     if (this.#failure !== undefined) return never();
     const name = this.#unique(labelInFork(label, this.#options.key, this.#known[this.#at]));
     const { delaysEnd } = COMMANDS[kind];
+    if (kind !== "receive") this.#unusedMessage = undefined;
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
     const pending: Pending = { promise, resolve, reject, kind };
     if (!delaysEnd && this.#verdict !== undefined) (this.#dropped ??= new Map()).set(name, pending);
@@ -246,6 +260,7 @@ export class Replay implements CommandSink {
       } else if (!isEndless(command)) {
         pending.timed = { wanted: make(name) as Wait, stored: command };
       }
+      if (command.kind === "receive") pending.selector = command;
       (delaysEnd ? this.#steps : this.#waits).set(name, pending);
     }
     return pending.promise as unknown as Promise<never>;
@@ -257,6 +272,7 @@ export class Replay implements CommandSink {
     if (!this.#tickets?.has(message)) {
       throw new TypeError("Cannot reply: pass the very message that receive() returned");
     }
+    this.#unusedMessage = undefined;
     const ticket = this.#tickets.get(message);
     if (ticket !== undefined) this.#replies.push({ ticket, ...result });
   }
@@ -376,6 +392,7 @@ export class Replay implements CommandSink {
     const result = decodeValue(value);
     if (pending.kind === "receive" && result !== undefined) {
       (this.#tickets ??= new WeakMap()).set(result as object, ticket);
+      this.#unusedMessage = result as AnyMessage;
     }
     return this.#activate(() => pending.resolve(result));
   }
@@ -413,10 +430,20 @@ export class Replay implements CommandSink {
   }
 
   readonly #afterActivation = (): Promise<void> | undefined => {
+    this.#findLostMessages();
     if (this.#verdict === undefined || this.#failure !== undefined) return undefined;
     if (this.#verdict.refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind();
     return void this.#drop(this.#waits);
   };
+
+  #findLostMessages(): void {
+    const [losers, message] = [this.#activations.takeLosers(), this.#unusedMessage];
+    this.#unusedMessage = undefined;
+    if (losers && message) (this.#lostMessages ??= new LostMessages()).suspect(message, losers);
+    this.#lostMessages?.judge(
+      [...this.#waits.values()].flatMap(({ selector, promise }) => selector && !promise.hasLost ? [selector] : []),
+    );
+  }
 
   /** Rejects all pending commands, so that each branch of the code can clean up. */
   #unwind(): Promise<void> | undefined {

@@ -5,6 +5,7 @@
 
 import { queueInRootContext } from "../../internal/root_context.ts";
 import { NotStoredError, StoreLostError } from "../errors.ts";
+import { deliveryFailed } from "../host/retries.ts";
 import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, lengthOfEntry, NOT_BEGUN, type Settlement, type Stimulus } from "./commands.ts";
@@ -13,6 +14,7 @@ import { type History, type Hold, isQueued, type Summary } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
 import { never, type Replay } from "./replay.ts";
 import { replayHistory } from "./replay_history.ts";
+import { LOST_TO_RACE } from "./lost_messages.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
@@ -423,6 +425,16 @@ export class Run implements StepRunnerOwner {
       labels,
       verdict,
     });
+    for (const messageType of progress.isTaken ? replay.takeLost() : []) {
+      const lost = {
+        source: "receive",
+        messageType,
+        tries: 1,
+        isRetried: false,
+        error: new Error(LOST_TO_RACE),
+      } as const;
+      this.#host.emit(deliveryFailed(this.#stream, lost));
+    }
     this.#advanced(progress, entries, ended, verdict);
     return true;
   }

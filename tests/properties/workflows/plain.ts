@@ -56,6 +56,8 @@ export class PlainRun implements Runtime {
   readonly #unawaited: Set<{ rejectedAt: number; isBug: boolean; isSettled: boolean }> = new Set();
   /** The first promise of each chain of `then`. */
   readonly #origins: Map<Promise<unknown>, Promise<unknown>> = new Map();
+  /** The first promises of all that a combinator combines, at any depth. */
+  readonly #parts: Map<Promise<unknown>, readonly Promise<unknown>[]> = new Map();
   #sent = 0;
   #isOver = false;
   /** When steps last began while more was due at that instant. */
@@ -101,8 +103,12 @@ export class PlainRun implements Runtime {
     this.#origins.set(promise, this.#originOf(source));
   }
 
+  combined(promise: Promise<unknown>, parts: readonly Promise<unknown>[]): void {
+    this.#parts.set(promise, this.#originsOf(parts));
+  }
+
   competing(promises: readonly Promise<unknown>[], how: "race" | "any"): void {
-    const origins = promises.map((promise) => this.#originOf(promise));
+    const origins = this.#originsOf(promises);
     const commands = [...this.#open].filter(({ promise }) => origins.includes(promise));
     let isDecided = false;
     for (const promise of promises) {
@@ -110,10 +116,14 @@ export class PlainRun implements Runtime {
         if (isDecided || (how === "any" && !isFulfilled)) return;
         isDecided = true;
         const isDirect = how === "race" && commands.some((command) => command.promise === this.#originOf(promise));
-        for (const command of commands) command.takes = isDirect ? false : undefined;
+        for (const command of commands) command.takes = isDirect || command.takes === false ? false : undefined;
       };
       promise.then(() => settled(true), () => settled(false));
     }
+  }
+
+  #originsOf(promises: readonly Promise<unknown>[]): Promise<unknown>[] {
+    return promises.map((one) => this.#originOf(one)).flatMap((origin) => this.#parts.get(origin) ?? [origin]);
   }
 
   #originOf(promise: Promise<unknown>): Promise<unknown> {

@@ -77,6 +77,8 @@ export interface Runtime {
   unawaited?(promise: Promise<unknown>): () => void;
   /** Tells the plain runtime of a promise that `then` has made. */
   derived?(promise: Promise<unknown>, source: Promise<unknown>): void;
+  /** Tells the plain runtime of a promise that a combinator has made. */
+  combined?(promise: Promise<unknown>, parts: readonly Promise<unknown>[]): void;
   /** Tells the plain runtime of the promises of a `race` or an `any`. */
   competing?(promises: readonly Promise<unknown>[], how: "race" | "any"): void;
 }
@@ -107,15 +109,14 @@ export function run(program: Program, on: Runtime, scope: Scope = { name: "", id
     case "throw":
       return Promise.reject(program.error === "bug" ? new TypeError("A bug") : refusalOf(program.error, scope.id));
     case "all":
-      return Promise.all(program.parts.map((inner, n) => part(inner, n)));
     case "allSettled":
-      return Promise.allSettled(program.parts.map((inner, n) => part(inner, n)))
-        .then((results) => results.map((one) => one.status === "fulfilled" ? one.value : textOf(one.reason)));
     case "race":
     case "any": {
       const promises = program.parts.map((inner, n) => part(inner, n));
-      on.competing?.(promises, program.is);
-      return program.is === "race" ? Promise.race(promises) : Promise.any(promises);
+      if (program.is === "race" || program.is === "any") on.competing?.(promises, program.is);
+      const combined = COMBINATORS[program.is](promises);
+      on.combined?.(combined, promises);
+      return combined;
     }
     case "then": {
       const source = part(program.body, 0);
@@ -127,6 +128,15 @@ export function run(program: Program, on: Runtime, scope: Scope = { name: "", id
       return runStatement(program, on, part);
   }
 }
+
+const COMBINATORS: Record<"all" | "allSettled" | "race" | "any", (parts: Promise<unknown>[]) => Promise<unknown>> = {
+  all: (parts) => Promise.all(parts),
+  allSettled: (parts) =>
+    Promise.allSettled(parts)
+      .then((results) => results.map((one) => one.status === "fulfilled" ? one.value : textOf(one.reason))),
+  race: (parts) => Promise.race(parts),
+  any: (parts) => Promise.any(parts),
+};
 
 async function runStatement(
   program: Program,

@@ -12,6 +12,54 @@ const note = (text: string) => ({ type: "note", text }) as const;
 const add = (n: number) => ({ type: "add", n }) as const;
 const labelOf = (message: { text: string } | { n: number }) => "text" in message ? message.text : message.n;
 
+test("a receive within a Promise.all or allSettled that has lost a race takes no message", async () => {
+  for (const combinator of ["all", "allSettled"] as const) {
+    await live(async (_, { receive, sleep }) => {
+      const both = (Promise[combinator] as typeof Promise.all)([receive("note"), receive("add")]);
+      await Promise.race([both, sleep(1_000)]);
+      const { text } = await receive("note");
+      await both;
+      return text;
+    }, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(2_000);
+      for (const message of [note("first"), note("second"), add(1)]) await job.send(message);
+      assertEquals(await job.result(), "first");
+    });
+  }
+});
+
+test("a message is reported if a helper that has lost a race keeps it from another receive", async () => {
+  type Rest = (loser: Promise<unknown>, ctx: Parameters<Code>[1]) => Promise<unknown>;
+  const cases: [rest: Rest, reports: number][] = [
+    [(_, { receive }) => receive("note"), 1],
+    [(_, { receive, sleep }) => sleep(5_000).then(() => receive("note")), 1],
+    [(_, { receive }) => receive("add"), 0],
+    [(loser, { receive }) => loser.then(() => receive("note")), 0],
+    [async (loser, { receive, sleep }) => [await sleep(5_000), await loser, await receive("note")], 0],
+    [async (loser, { receive, sleep }) => [await Promise.race([loser, sleep(5_000)]), await receive("note")], 0],
+    [async (loser, { receive, sleep }) => [await sleep(5_000), await Promise.race([loser]), await receive("note")], 0],
+  ];
+  for (const [rest, reports] of cases) {
+    const failures: { error: unknown }[] = [];
+    await live(async (_, ctx) => {
+      const loser = (async () => (await ctx.receive("note")).text)();
+      await Promise.race([loser, ctx.sleep(1_000)]);
+      await Promise.all([rest(loser, ctx), ctx.sleep(10_000)]);
+    }, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(2_000);
+      await job.send(note("a"));
+      await clock.advance(60_000);
+    }, { failures: failures as never });
+    assertEquals(
+      failures.map(({ error }) => `${error}`.includes("had lost a race")),
+      Array(reports).fill(true),
+      `${rest}`,
+    );
+  }
+});
+
 test("the first of several types is taken in the order of arrival, from a list or a race", async () => {
   const ways = [
     ({ receive }: Parameters<Code>[1]) => receive(["note", "add"]),
