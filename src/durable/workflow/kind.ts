@@ -425,7 +425,10 @@ export interface WorkflowStatus {
   readonly retryAt?: number;
   /** The version of its code, unless that is `"0"`, as for code without a name. */
   readonly version?: string;
-  /** What it waits for besides steps, such as `"queue"`, `"sleep"` or `"receive paid"`; of several waits, the latest. */
+  /**
+   * What it waits for besides steps, such as `"queue"`, `"sleep"`, `"receive paid"` or `"call parcel/17"`; of several
+   * waits, the latest.
+   */
   readonly waits?: string;
   /** When that wait began, and its deadline, in ms since 1970. An earlier release may not have recorded the first. */
   readonly since?: number;

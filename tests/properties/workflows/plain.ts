@@ -107,13 +107,13 @@ export class PlainRun implements Runtime {
     this.#parts.set(promise, this.#originsOf(parts));
   }
 
-  competing(promises: readonly Promise<unknown>[], how: "race" | "any"): void {
+  competing(promises: readonly Promise<unknown>[], how: "race" | "any" | "all"): void {
     const origins = this.#originsOf(promises);
     const commands = [...this.#open].filter(({ promise }) => origins.includes(promise));
     let isDecided = false;
     for (const promise of promises) {
       const settled = (isFulfilled: boolean): void => {
-        if (isDecided || (how === "any" && !isFulfilled)) return;
+        if (isDecided || how === (isFulfilled ? "all" : "any")) return;
         isDecided = true;
         const isDirect = how === "race" && commands.some((command) => command.promise === this.#originOf(promise));
         for (const command of commands) command.takes = isDirect || command.takes === false ? false : undefined;

@@ -79,8 +79,8 @@ export interface Runtime {
   derived?(promise: Promise<unknown>, source: Promise<unknown>): void;
   /** Tells the plain runtime of a promise that a combinator has made. */
   combined?(promise: Promise<unknown>, parts: readonly Promise<unknown>[]): void;
-  /** Tells the plain runtime of the promises of a `race` or an `any`. */
-  competing?(promises: readonly Promise<unknown>[], how: "race" | "any"): void;
+  /** Tells the plain runtime of the promises of which one may decide the outcome. */
+  competing?(promises: readonly Promise<unknown>[], how: "race" | "any" | "all"): void;
 }
 
 /** Where the interpreter is. */
@@ -113,7 +113,7 @@ export function run(program: Program, on: Runtime, scope: Scope = { name: "", id
     case "race":
     case "any": {
       const promises = program.parts.map((inner, n) => part(inner, n));
-      if (program.is === "race" || program.is === "any") on.competing?.(promises, program.is);
+      if (program.is !== "allSettled") on.competing?.(promises, program.is);
       const combined = COMBINATORS[program.is](promises);
       on.combined?.(combined, promises);
       return combined;

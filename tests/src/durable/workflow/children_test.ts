@@ -281,6 +281,29 @@ test("code that calls another key after a deployment is held, and the child's re
   assertEquals(await live(code("b"), (job) => job.result(), world), "done");
 });
 
+test("a cancel undoes the children of a parent that is held or paused, also those that have ended meanwhile", async () => {
+  for (const how of ["held", "paused"]) {
+    effects = new Map();
+    let isBroken = false;
+    await live(async (n, ctx) => {
+      if (n !== 1) return [await act(ctx, `at ${n}`), await ctx.sleep(n as number * HOUR)][0];
+      const undo = () => effects.set("recall", "recall");
+      const children = Promise.all([ctx.call(Jobs, "b", 2, { undo }), ctx.call(Jobs, "c", 9)]);
+      await Promise.all([children, ctx.sleep(HOUR).then(() => isBroken && Promise.reject(new Error("A bug")))]);
+    }, async (job, clock) => {
+      await job.start(1);
+      await clock.advance(1);
+      if (how === "paused") await job.pause();
+      else isBroken = true;
+      await clock.advance(3 * HOUR);
+      await job.cancel("No");
+      await job.resume();
+      await assertRejects(() => job.result(), Rejection, "No");
+      assertEquals([...effects.values()], ["at 2", "at 9", "undo at 9", "recall"]);
+    });
+  }
+});
+
 test("a child that has ended before a deadline wins the race, however late its parent learns of it", async () => {
   for (const [ms, winner] of [[HOUR, "child"], [3 * HOUR, "deadline"]] as const) {
     const world = newWorld();
