@@ -57,7 +57,13 @@ Deno.test("an operator finds and repairs troubles from a node that hosts nothing
     nodes.push(entities);
   }
   await sim.run(repairStory(store, nodes, pause));
-  await sim.run(assertRejects(() => nodes[2]!.inspect(entity("typo"), "a").state(), Error, 'No node hosts "typo"'));
+  await sim.run(
+    assertRejects(
+      () => nodes[2]!.inspect(entity<{ type: "fill" }>("typo"), "a").state(),
+      Error,
+      'No node hosts "typo"',
+    ),
+  );
 });
 
 Deno.test("a held actor shows its stored state and events, reading writes nothing, and its timer can be dropped", async () => {
