@@ -22,7 +22,7 @@ import type { RowRun } from "./row_run.ts";
  * @typeParam K The key.
  */
 export type KeyPrefix<K> = K extends string ? string
-  : K extends readonly [...infer Head, unknown] ? Readonly<K> | KeyPrefix<Head>
+  : K extends readonly [...infer H, unknown] ? Readonly<K> | KeyPrefix<H>
   : K extends readonly unknown[] ? Readonly<K>
   : never;
 
