@@ -1,5 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { batch, event, state, turn } from "../src/durable/engines.ts";
+import { PAGE_LENGTH } from "../../src/durable/limits.ts";
+import { batch, event } from "../src/durable/engines.ts";
+import { rowsTurn } from "../src/durable/row_rules.ts";
 import { CLIENTS, inStore, postgresJs, serverUrl } from "./clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "./pgbouncer.ts";
 
@@ -24,10 +26,11 @@ for (const [name, client] of Object.entries(clients)) {
             let { claim } = await shard.take("tests");
             for (let n = 1; n <= TURNS; n++) {
               const stream = `k/${index}`;
-              const written = turn(stream, { state: state(`${n}`), events: [event(n)] });
+              const written = Object.assign(rowsTurn(stream, "x", [[`${n}`, "1"]]), { events: [event(n)] });
               assertEquals(await shard.commit(claim!, batch(claim!, written)), { kind: "stored" });
               claim = { ...claim!, position: n };
               assertEquals((await shard.eventsAfter(stream, 0)).length, n);
+              assertEquals((await shard.rowsAt(stream, "x", [`${n}`], PAGE_LENGTH)).length, 1);
             }
           }));
           assertEquals((await engine.keys("k", { prefix: "", after: undefined, limit: 100 })).length, SHARDS);

@@ -2,8 +2,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { PostgresStore, StoreError } from "@cinema/cinema/durable";
-import { inSchema } from "../../src/durable/store/postgres/tables.ts";
+import { FORMATS, inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf, state, turn, Writer } from "../src/durable/engines.ts";
+import { rowsTurn } from "../src/durable/row_rules.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
 
@@ -32,6 +33,9 @@ Deno.test("An administrator upgrades by the script that open() names, and the do
     assertEquals([engine.shards, (await engine.renewLease("a")).nodes], [64, ["a"]]);
     const writer = await Writer.of(engineIn(engine));
     assertEquals(await writer.write(turn("k/a", { isDeleted: true, state: state("1") })), "stored");
+    const run = { status: "done", version: "0", startedAt: 1, endedAt: 1, text: "", added: 0, tags: '["t"]' } as const;
+    assertEquals(await writer.write(rowsTurn("k/a", "x", [["a", "1"]]), turn("k/b", { run })), "stored");
+    assertEquals(await writer.write(turn("k/a", { isDeleted: true }), turn("k/b", { isDeleted: true })), "stored");
     await store.compact();
     await owner.run(`revoke execute on all functions in schema "${schema}" from "${role}"`);
     await assertRejects(() => writer.engine.load("k/a"), StoreError, "execute on its functions");
@@ -48,3 +52,25 @@ Deno.test("A store of format 1 that is refused for its shards is not upgraded", 
   await assertRejects(() => PostgresStore.open(client.client, { schema, shards: 3 }), StoreError, "it has 64 shards");
   assertEquals((await client.run(`select from "${schema}".store`) as unknown[]).length, 1);
 });
+
+for (const format of [1, 2]) {
+  Deno.test(`An upgrade from format ${format} whose connection ends halfway changes nothing, and is made again`, async () => {
+    const schema = newSchema();
+    await using client = postgresJs(serverUrl());
+    const released = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
+    await client.run(`${inSchema(released, schema).replaceAll('"cinema"', `"${schema}"`)}
+      create function "${schema}".die() returns trigger language plpgsql
+        as 'begin perform pg_terminate_backend(pg_backend_pid()), pg_sleep(10); return new; end';
+      create trigger die before insert on "${schema}".store for each row when (new.format = ${FORMATS.length})
+        execute function "${schema}".die()`);
+    const tables = () =>
+      client.run(`select table_name, column_name from information_schema.columns where table_schema = '${schema}'
+        order by 1, 2`);
+    const before = await tables();
+    await assertRejects(() => PostgresStore.open(client.client, { schema }), StoreError, "Cannot upgrade");
+    assertEquals(await tables(), before);
+    await client.run(`drop trigger die on "${schema}".store`);
+    await using store = await PostgresStore.open(client.client, { schema });
+    assertEquals(await sharedStoreOf(store).keys("account", { prefix: "", after: undefined, limit: 9 }), ["ada"]);
+  });
+}

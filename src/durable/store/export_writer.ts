@@ -2,7 +2,7 @@
  * Writes a store as lines of JSON. `exported_lines.ts` reads them. Each line is one object:
  *
  * ```text
- * {"format":"cinema-durable","version":2,"unicode":"é€😀"}
+ * {"format":"cinema-durable","version":3,"unicode":"é€😀"}
  * {"kind":"counter","release":"1x2y","version":0,"data":{"defaults":{"total":0},"drawn":[]},"order":1}
  * {"kind":"counter","key":"visits","state":{"total":3},"seq":0,"version":0}
  * {"kind":"account","key":"ada","snapshot":{"cents":70},"seq":120,"version":0}
@@ -11,7 +11,8 @@
  * {"kind":"account","key":"ada","event":"withdrawn","seq":1,"at":0,"version":0,"data":{"cents":30},"order":2}
  * {"projection":"totals","order":3}
  * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":4}
- * {"end":true,"lines":10}
+ * {"kind":"room","key":"hall","collection":"lines","row":17,"value":{"text":"Hi"},"version":0}
+ * {"end":true,"lines":11}
  * ```
  *
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
@@ -19,14 +20,17 @@
  *
  * Three fields show what tools did to the file: `unicode` that its encoding was converted wrongly, `order` that lines
  * whose order matters were sorted, and `lines` that some were dropped. Version 1 has none of them.
+ * Version 3 adds the rows of collections.
  * @module
  */
 
+import { decodeKey } from "./row_keys.ts";
+import type { CollectionRow } from "./rows.ts";
 import type { ReleaseRow } from "./store.ts";
 import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
-/** The version of the exports that this release writes. It reads all earlier ones. */
-export const EXPORT_VERSION = 2;
+/** The latest version of exports. This release reads all earlier ones. */
+export const EXPORT_VERSION = 3;
 
 /** Characters of two, three and four bytes, which no other encoding reads as the same text. */
 export const UNICODE_SAMPLE = "é€😀";
@@ -39,9 +43,11 @@ export class ExportWriter {
   #lines = 0;
   #order = 0;
 
-  /** The first line. */
-  start(): string {
-    return this.#line(`"format":"cinema-durable","version":${EXPORT_VERSION},"unicode":"${UNICODE_SAMPLE}"`);
+  /** The first line. Its version keeps releases that do not know collections from an export that has any. */
+  start(hasRows: boolean): string {
+    return this.#line(
+      `"format":"cinema-durable","version":${hasRows ? EXPORT_VERSION : 2},"unicode":"${UNICODE_SAMPLE}"`,
+    );
   }
 
   /** A release of a kind's code. Those of a kind must come oldest first. */
@@ -82,6 +88,12 @@ export class ExportWriter {
   /** A message between actors. Messages are delivered in the order of their lines. */
   tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>): string {
     return this.#orderedLine(`${about(target)},"tell":${text}${optional({ version, tries, at })}`);
+  }
+
+  /** A row of a collection. */
+  row(stream: string, collection: string, { key, version, text }: CollectionRow): string {
+    const place = `"collection":${JSON.stringify(collection)},"row":${JSON.stringify(decodeKey(key))}`;
+    return this.#line(`${about(stream)},${place},"value":${text},"version":${version}`);
   }
 
   /** The last line. */

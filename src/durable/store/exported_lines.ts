@@ -4,8 +4,9 @@
  * @module
  */
 
-import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } from "../limits.ts";
+import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } from "../limits.ts";
 import { EXPORT_VERSION, UNICODE_SAMPLE } from "./export_writer.ts";
+import { encodeKey, isCollectionName } from "./row_keys.ts";
 
 /** Enough for the largest state, whatever its characters take in UTF-8. */
 const LINE_BYTES_MAX = 67_108_864;
@@ -21,7 +22,8 @@ export const LINE_FEED = 10;
 
 /**
  * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`,
- * `projection` or `release`. `n` numbers the events, or the tells. The `stream` of a release is its kind.
+ * `row`, `projection` or `release`. `n` numbers the events, or the tells. The `stream` of a release is its kind. The
+ * `name` of a row is that of its collection, a slash, and its encoded key.
  */
 export type IncomingRow = readonly [
   line: number,
@@ -91,11 +93,23 @@ class Fields {
   }
 
   json(name: string, lengthMax: number = VALUE_LENGTH_MAX): string {
-    const value = this.values[name];
-    if (!isObject(value)) throw this.error(name, "an object");
-    const text = JSON.stringify(value);
+    if (!isObject(this.values[name])) throw this.error(name, "an object");
+    return this.anyJson(name, lengthMax);
+  }
+
+  anyJson(name: string, lengthMax: number): string {
+    if (!this.has(name)) throw this.error(name, "a JSON value");
+    const text = JSON.stringify(this.values[name]);
     if (text.length <= lengthMax) return text;
     throw lineError(this.#line, `"${name}" has ${text.length} characters: the limit is ${lengthMax}`);
+  }
+
+  rowKey(name: string): string {
+    try {
+      return encodeKey(this.values[name]);
+    } catch (error) {
+      throw lineError(this.#line, `"${name}" is invalid. ${(error as Error).message}`);
+    }
   }
 
   message(name: string): string {
@@ -185,6 +199,25 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
       const [seq, version] = [fields.integer("seq", 0), fields.integer("version", 0, INT_MAX)];
       return [line, part, stream, "", seq, version, null, null, text, missing, null, null];
     }
+    if (fields.has("collection")) {
+      const { collection } = fields.values;
+      if (!isCollectionName(collection)) throw fields.error("collection", 'a short name of letters, digits and "_.-"');
+      const [name, version] = [`${collection}/${fields.rowKey("row")}`, fields.integer("version", 0, INT_MAX)];
+      return [
+        line,
+        "row",
+        stream,
+        name,
+        0,
+        version,
+        null,
+        null,
+        fields.anyJson("value", ROW_LENGTH_MAX),
+        null,
+        null,
+        null,
+      ];
+    }
     if (fields.has("event")) {
       const name = fields.string("event", NAME_LENGTH_MAX);
       const [seq, at, version] = [
@@ -214,7 +247,8 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
       const at = fields.optionalInteger("at");
       return [line, "tell", stream, "", tells, version, at, null, fields.message("tell"), null, tells++, tries];
     }
-    throw lineError(line, 'it has none of the fields "state", "snapshot", "event", "answered", "timer" and "tell"');
+    const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
+    throw lineError(line, `it has none of the fields ${known}`);
   }
 
   /** Undefined for an empty line, which editors may add. */

@@ -1,8 +1,10 @@
 // Plans that were made for nearly empty tables, and are still in use when the tables are large.
 
 import { assertEquals, assertLess } from "@std/assert";
+import { STATUSES } from "../../../src/durable/store/runs.ts";
 import type { Turn } from "../../../src/durable/store/turn.ts";
 import { event, state, turn, Writer } from "../../src/durable/engines.ts";
+import { rowsTurn } from "../../src/durable/row_rules.ts";
 import { inStore, postgresJs, type Trial } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
 import { PostgresServer } from "../server.ts";
@@ -10,6 +12,7 @@ import { PostgresServer } from "../server.ts";
 /** Each statement below needs fewer pages, and a walk through any table or index many more. */
 const PAGES_MAX = 120;
 const ROWS = 100_000;
+const RUN = { version: "0", startedAt: 0, endedAt: undefined, text: "", added: 0, tags: '["t"]' };
 
 /** Rows from `from` to `to` in every table, all for one shard and actor where the table allows it. */
 function rows(from: number, to: number): string {
@@ -24,7 +27,9 @@ function rows(from: number, to: number): string {
     "tell select 'k/0', -n, 0, '', '1'",
     "cursor select 'k/0', 'a' || n, 0",
     "obsolete select 'a/0', 'a/' || n, 0",
-    "run select 'a/' || n, 'a/0', 'k', 'running', '0', 0, null, ''",
+    `run select 'a/' || n, 'a/0', 'k', 'running', '0', 0, null, '', '["t"]'`,
+    "collection select -n, 'a/' || n, 'x', 1",
+    "item select -1, 'a' || n, 0, '1'",
   ].map((part) => `insert into cinema.${part} from generate_series(${from}, ${to}) as n;`).join("\n");
 }
 
@@ -39,6 +44,10 @@ async function mostPages({ engine, run }: Trial): Promise<number> {
     { tells: [{ target: "k/a", text: "1" }], timers: new Map([["t", timer]]), events: [event(position + 1)] },
     { state: state("1"), snapshot: state("1"), answered: { id: "x", content: "", answer: "1", at: 0, until: 1 } },
     { run: { status: "done", version: "0", startedAt: undefined, endedAt: undefined, text: "", added: 0 } },
+    { run: { ...RUN, status: "running" } },
+    { run: { ...RUN, status: "held" } },
+    rowsTurn("k/a", "x", [["a", "1"], ["b", null]], true),
+    rowsTurn("k/a", "x", [["a", "2"], ["b", "2"]]),
     {
       handled: { position: position + 1, n: 0 },
       timers: new Map([["t", undefined]]),
@@ -56,6 +65,17 @@ async function mostPages({ engine, run }: Trial): Promise<number> {
   await shard.nextTimerAt(2);
   await shard.tells(undefined);
   await shard.history("k", 0);
+  await shard.collections("k/a");
+  await shard.rowsAt("a/1", "x", ["a1", "a9"], 100);
+  for (const isReverse of [false, true]) {
+    await shard.rowsIn("a/1", "x", { low: "", high: "z", isReverse, limit: 5 }, 100);
+  }
+  await engine.isIndexed("k");
+  for (const tag of [undefined, "t"]) {
+    const range = { kind: "k", tag, since: 0, before: { startedAt: 0, stream: "a/5" }, limit: 5 };
+    await engine.findRuns(range, STATUSES);
+    await engine.tallyRuns(range, "running");
+  }
   await shard.countRuns("k");
   await shard.runs("k", "running", undefined);
   await shard.moveCursor("p", 1, writer.claim);

@@ -5,7 +5,9 @@
 
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { StoreError } from "../../../src/durable/mod.ts";
-import type { ReleaseStore } from "../../../src/durable/store/store.ts";
+import type { ExclusiveStore, ReleaseStore } from "../../../src/durable/store/store.ts";
+import { turn, Writer } from "./engines.ts";
+import { rowsTurn } from "./row_rules.ts";
 
 interface Importer {
   import(lines: ReadableStream<Uint8Array>): Promise<void>;
@@ -18,6 +20,9 @@ const STATE = `{${ADA},"state":{"name":"Zoë 😀"},"seq":0,"version":0}`;
 const SNAPSHOT = `{${ADA},"snapshot":{},"seq":2,"version":0}`;
 const event = (seq: number, more = ""): string =>
   `{${ADA},"event":"e","seq":${seq},"at":0,"version":0,"data":{}${more}}`;
+
+const row = (key: string, value = "1", name = "x"): string =>
+  `{${ADA},"collection":"${name}","row":${key},"value":${value},"version":4}`;
 
 /** An export with one actor. */
 export const SAMPLE: readonly string[] = [
@@ -74,6 +79,30 @@ export async function assertMergesReleases(store: Importer, engine: ReleaseStore
   assertEquals(found, ["oldest 1", "both 1", "hosted 0", "z 2", "y 2", "a 3"]);
 }
 
+/** Checks that rows pass through an import and an export, and that those of a cleared collection do not. */
+export async function assertKeepsRows(
+  store: Importer & { export(): ReadableStream<Uint8Array> },
+  engine: ExclusiveStore,
+): Promise<void> {
+  const rows = [
+    row("-1.5", "null"),
+    row('"a/\\u0000\\ud800😀"', JSON.stringify("é".repeat(20_000))),
+    row('[1,"b"]', '{"n":[1]}'),
+    row('""', '""', "y"),
+  ];
+  const exported = async () => (await new Response(store.export()).text()).split("\n").slice(0, -2);
+  const importing = () => store.import(new Blob([[START_1, ...rows.toReversed(), STATE, END_1].join("\n")]).stream());
+  await importing();
+  assertEquals((await assertRejects(importing, StoreError)).reason, "exists");
+  assertEquals(await exported(), [SAMPLE[0]!.replace("2", "3"), STATE, ...rows]);
+  assertEquals(await engine.collections("k/ada"), [{ name: "x", size: 3 }, { name: "y", size: 1 }]);
+  const writer = await Writer.of(engine);
+  await writer.write(rowsTurn("k/ada", "x", [], true));
+  assertEquals((await exported()).slice(2), rows.slice(3));
+  await writer.write(turn("k/ada", { isDeleted: true }));
+  assertEquals(await exported(), [SAMPLE[0]]);
+}
+
 /** Checks that a store refuses each kind of damage with its cause and line. */
 export async function assertRefusesDamage(store: Importer): Promise<void> {
   const old = (...lines: string[]) => [START_1, ...lines, END_1];
@@ -102,6 +131,12 @@ export async function assertRefusesDamage(store: Importer): Promise<void> {
     "Line 3: a second export begins": [...SAMPLE.slice(0, 2), ...SAMPLE],
     "Line 4: it is not valid JSON": old("", "", "{oops}"),
     "Line 2: it has none of the fields": old(`{${ADA}}`),
+    "Line 2: k/ada has rows, but no state": old(row("1")),
+    "k/ada has rows, but no state": old(row("1"), STATE.replace('{"name":"Zoë 😀"}', "null")),
+    "Line 4: an earlier line has the same row": old(STATE, row("0"), row("-0")),
+    'Line 3: "row" is invalid. Cannot use null in a key': old(STATE, row("null")),
+    'Line 3: "collection" must be a short name': old(STATE, row("1", "1", "a/b")),
+    'Line 3: "value" must be a JSON value, but is missing': old(STATE, row("1").replace('"value":1,', "")),
     'Line 2: "key" must be a string, but is 1': old(STATE.replace('"ada"', "1")),
     'Line 2: "key" must be free of': old(STATE.replace("ada", "\\ud800")),
     'Line 2: "kind" must be a name without "/"': old(STATE.replace('"k"', '"k/k"')),

@@ -99,23 +99,25 @@ for (const { name } of fixtures) {
     }));
 }
 
-Deno.test("A migration that is killed after any statement leaves a whole file, in the old format or the new", () =>
-  inFolder(async (folder) => {
-    await build("format_1.sql", `${folder}/store.db`);
-    const before = schemaOf(`${folder}/store.db`);
-    const database = new DatabaseSync(`${folder}/store.db`);
-    // Writes to the log before the commit, as a large migration does.
-    database.exec("pragma cache_size = 1");
-    const statements = migrationFrom(1);
-    for (const [n, sql] of statements.entries()) {
-      database.exec(sql);
-      const killed = `${folder}/${n}.db`;
-      for (const end of ["", "-wal"]) await Deno.copyFile(`${folder}/store.db${end}`, `${killed}${end}`);
-      const left = new DatabaseSync(killed);
-      const isLast = n === statements.length - 1;
-      assertEquals(left.prepare("pragma user_version").get()!["user_version"], isLast ? FORMAT_VERSION : 1);
-      left.close();
-      assertEquals(schemaOf(killed), isLast ? schemaOf(`${folder}/store.db`) : before);
-    }
-    database.close();
-  }));
+for (const from of [1, 2]) {
+  Deno.test(`A migration from format ${from} that is killed after any statement leaves a whole file, old or new`, () =>
+    inFolder(async (folder) => {
+      await build(`format_${from}.sql`, `${folder}/store.db`);
+      const before = schemaOf(`${folder}/store.db`);
+      const database = new DatabaseSync(`${folder}/store.db`);
+      // Writes to the log before the commit, as a large migration does.
+      database.exec("pragma cache_size = 1");
+      const statements = migrationFrom(from);
+      for (const [n, sql] of statements.entries()) {
+        database.exec(sql);
+        const killed = `${folder}/${n}.db`;
+        for (const end of ["", "-wal"]) await Deno.copyFile(`${folder}/store.db${end}`, `${killed}${end}`);
+        const left = new DatabaseSync(killed);
+        const isLast = n === statements.length - 1;
+        assertEquals(left.prepare("pragma user_version").get()!["user_version"], isLast ? FORMAT_VERSION : from);
+        left.close();
+        assertEquals(schemaOf(killed), isLast ? schemaOf(`${folder}/store.db`) : before);
+      }
+      database.close();
+    }));
+}

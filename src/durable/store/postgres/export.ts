@@ -36,7 +36,8 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
   const writer = new ExportWriter();
   await session.run("begin isolation level repeatable read read only");
   const shards = (await session.run("select shard from cinema.shard order by shard")).map(([shard]) => `${shard}`);
-  yield writer.start();
+  const filled = await session.run("select id from cinema.collection where stream is not null and size > 0 limit 1");
+  yield writer.start(filled.length > 0);
   yield* linesOf<[string, string, number]>(
     session,
     whole("release", "kind, id, version", "kind, version, n, id"),
@@ -65,7 +66,21 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
     whole("tell", "target, version, tries, at", "shard, position, n"),
     ([target, version, tries, at], text) => writer.tell({ target, version, tries, at, text }),
   );
+  yield* rowsOf(session, writer);
   yield writer.end();
+}
+
+/** The rows of collections. They come last, because their settings last until the end of the transaction. */
+async function* rowsOf(session: Session, writer: ExportWriter): AsyncGenerator<string> {
+  // To sort a large collection would take longer than a statement may.
+  await session.run("select set_config('enable_sort', 'off', true), set_config('jit', 'off', true)");
+  const from = `(select * from cinema.collection where stream is not null order by stream, name offset 0) as c,
+    lateral (select ctid, * from cinema.item where collection = c.id order by key offset 0) as t`;
+  yield* linesOf<[string, string, string, number]>(
+    session,
+    { table: "item", fields: "stream, name, key, version", text: "text", from },
+    ([stream, name, key, version], text) => writer.row(stream, name, { key, version, text }),
+  );
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import { commitFunction } from "./commit_function.ts";
 import { LOCK } from "./format_2.ts";
+import { IMPORT_ROWS_FUNCTION } from "./import_function.ts";
 import { readFunction } from "./read_function.ts";
 import { CLAIM_MARK, tagHash } from "./sql.ts";
 
@@ -71,10 +72,11 @@ begin
     from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
   loop
     execute 'grant select, insert, update, delete on cinema.collection, cinema.item, cinema.tag to ' || writer;
-    execute 'grant execute on function cinema.commit_3, cinema.read_3 to ' || writer;
+    execute 'grant execute on function cinema.commit_3, cinema.read_3, cinema.take_in_3 to ' || writer;
   end loop;
 end $grants$;`;
 
 /** Nodes of formats 1 and 2 keep running while and after it is applied, so it only adds, and rewrites no table. */
-export const FORMAT_3: string = [LOCK, COLLECTIONS, OLD_NODES, TAGS, commitFunction(3), readFunction(3), GRANTS]
-  .join("\n\n") + "\n";
+export const FORMAT_3: string =
+  [LOCK, COLLECTIONS, OLD_NODES, TAGS, commitFunction(3), readFunction(3), IMPORT_ROWS_FUNCTION, GRANTS]
+    .join("\n\n") + "\n";

@@ -1,5 +1,5 @@
 /**
- * The SQL function that completes an import. It is part of format 2.
+ * The SQL functions that complete an import.
  * @module
  */
 
@@ -14,7 +14,7 @@ export const EXISTS = "ZI002";
 export const LOCKED = "ZI003";
 
 /**
- * The function that moves staged import lines into the tables, all or none. No node may be using the store, because it
+ * The function of format 2 that moves staged import lines into the tables, all or none. No node may be using the store, because it
  * would not see the new data. A node that starts meanwhile loses its shards and takes them again.
  */
 export const IMPORT_FUNCTION = `-- Puts the lines of an import into their places.
@@ -106,4 +106,26 @@ begin
       i.text, i.version, i.tries, i.at from cinema.incoming as i join cinema.shard as s on s.shard = i.shard
     where import = this_import and part = 'tell';
   delete from cinema.incoming where import = this_import;
+end $take_in$;` as string;
+
+/** The function of format 3. It adds the rows of collections; `take_in` then refuses repeated lines and known actors. */
+export const IMPORT_ROWS_FUNCTION = `-- Puts the lines of an import into their places, including those of collections.
+create function cinema.take_in_3(this_import text) returns void language plpgsql as $take_in$
+#variable_conflict use_column
+declare
+  wrong record;
+begin
+  -- Who gives the import up waits here, and finds no line where this has succeeded.
+  perform from cinema.incoming where import = this_import order by line limit 1 for update;
+  select min(line) as line, stream into wrong from cinema.incoming where import = this_import and part in ('row', 'state')
+    group by stream having bool_or(part = 'row') and not bool_or(part = 'state' and text <> '') order by 1 limit 1;
+  if found then
+    raise exception 'Line %: % has rows, but no state', wrong.line, wrong.stream using errcode = '${INVALID}';
+  end if;
+  insert into cinema.collection(stream, name, size) select stream, split_part(name, '/', 1), count(*)
+    from cinema.incoming where import = this_import and part = 'row' group by 1, 2 on conflict do nothing;
+  insert into cinema.item select (select id from cinema.collection where stream = i.stream and name = split_part(i.name, '/', 1)),
+      substr(name, strpos(name, '/') + 1), version, text
+    from cinema.incoming as i where import = this_import and part = 'row' on conflict do nothing;
+  perform cinema.take_in(this_import);
 end $take_in$;` as string;

@@ -128,7 +128,7 @@ export const MARK: string = statement(
   `select line from cinema.incoming, cinema.store where import = $1 and ${DURABLY} is not null for share of store`,
 );
 /** Moves the lines of import $1 into the tables. Does nothing and returns no row if mark $2 is gone. */
-export const TAKE_IN = "select cinema.take_in($1) from cinema.incoming where import = $2";
+export const TAKE_IN = "select cinema.take_in_3($1) from cinema.incoming where import = $2";
 /** Forgets the lines of an import, and counts them. */
 export const DROP_LINES: string = statement(
   "with gone as (delete from cinema.incoming where import = $1 returning 1) select count(*) from gone",

@@ -595,14 +595,83 @@ errcode: SQLITE_CORRUPT
 }
 return { Eraser };
 })();
+modules["src/durable/store/row_keys.ts"] = (() => {
+const { COLLECTION_NAME_LENGTH_MAX, ROW_KEY_LENGTH_MAX } = {"COLLECTION_NAME_LENGTH_MAX":50,"ROW_KEY_LENGTH_MAX":512};
+const END = "\\ue000";
+const NEXT = "\\x01";
+const TO_ESCAPE = /[\\0-\\x02\\ud7ff-\\uffff]/g;
+const ESCAPED = /\\x02.|\\ud7ff..../g;
+const NAME = new RegExp(\`^[\\\\w.-]{1,\${COLLECTION_NAME_LENGTH_MAX}}$\`);
+const NUMBER_LENGTH = 17;
+const SIGN = 0x80000000;
+const bits = new DataView(new ArrayBuffer(8));
+function isCollectionName(name) {
+return typeof name === "string" && NAME.test(name);
+}
+function encodeKey(key) {
+const text = Array.isArray(key) ? \`t\${Array.from(key, encodePart).join("")}\` : encodePart(key);
+if (text.length <= ROW_KEY_LENGTH_MAX) return text;
+throw new RangeError(\`Cannot use the key \${JSON.stringify(key).slice(0, 50)}...: it takes \${text.length} characters in the store, and \` + \`the limit is \${ROW_KEY_LENGTH_MAX}. Use a hash of it, and keep the rest in the value\`);
+}
+function encodePrefix(prefix) {
+return typeof prefix === "string" ? encodeKey(prefix).slice(0, -NEXT.length) : encodeKey(prefix);
+}
+function decodeKey(text) {
+const isArray = text[0] === "t";
+const parts = [];
+for(let at = isArray ? 1 : 0; at < text.length;){
+const isNumber = text[at] === "n";
+const end = isNumber ? at + NUMBER_LENGTH : text.indexOf(NEXT, at) + 1;
+parts.push(isNumber ? decodeNumber(text, at + 1) : text.slice(at + 1, end - 1).replace(ESCAPED, unescapeUnit));
+at = end || text.length;
+}
+return isArray ? parts : parts[0];
+}
+function encodePart(part) {
+if (typeof part === "string") return \`s\${part.replace(TO_ESCAPE, escapeUnit)}\${NEXT}\`;
+if (typeof part !== "number" || !Number.isFinite(part)) {
+const shown = part instanceof Date ? "a Date" : typeof part === "object" && part !== null ? "an object" : part;
+const rule = "a key is a string, a finite number, or a flat array of those";
+throw new TypeError(\`Cannot use \${typeof part === "bigint" ? "a bigint" : String(shown)} in a key: \${rule}\`);
+}
+bits.setFloat64(0, part + 0);
+const [high, low] = [
+bits.getUint32(0),
+bits.getUint32(4)
+];
+return part < 0 ? \`n\${hex(~high)}\${hex(~low)}\` : \`n\${hex(high | SIGN)}\${hex(low)}\`;
+}
+function decodeNumber(text, at) {
+const [high, low] = [
+parseInt(text.slice(at, at + 8), 16),
+parseInt(text.slice(at + 8, at + 16), 16)
+];
+const isNegative = high < SIGN;
+bits.setUint32(0, isNegative ? ~high : high - SIGN);
+bits.setUint32(4, isNegative ? ~low : low);
+return bits.getFloat64(0);
+}
+function hex(word) {
+return (word >>> 0).toString(16).padStart(8, "0");
+}
+function escapeUnit(unit) {
+const code = unit.charCodeAt(0);
+return code < 3 ? \`\\x02\${code}\` : \`\\ud7ff\${code.toString(16)}\`;
+}
+function unescapeUnit(escaped) {
+return String.fromCharCode(parseInt(escaped.slice(1), 16));
+}
+return { END, NEXT, isCollectionName, encodeKey, encodePrefix, decodeKey };
+})();
 modules["src/durable/store/export_writer.ts"] = (() => {
-const EXPORT_VERSION = 2;
+const { decodeKey } = modules["src/durable/store/row_keys.ts"];
+const EXPORT_VERSION = 3;
 const UNICODE_SAMPLE = "é€😀";
 class ExportWriter {
 #lines = 0;
 #order = 0;
-start() {
-return this.#line(\`"format":"cinema-durable","version":\${EXPORT_VERSION},"unicode":"\${UNICODE_SAMPLE}"\`);
+start(hasRows) {
+return this.#line(\`"format":"cinema-durable","version":\${hasRows ? EXPORT_VERSION : 2},"unicode":"\${UNICODE_SAMPLE}"\`);
 }
 release(kind, { id, version, text }) {
 const release = \`"release":\${JSON.stringify(id)},"version":\${version},"data":\${text}\`;
@@ -636,6 +705,10 @@ version,
 tries,
 at
 })}\`);
+}
+row(stream, collection, { key, version, text }) {
+const place = \`"collection":\${JSON.stringify(collection)},"row":\${JSON.stringify(decodeKey(key))}\`;
+return this.#line(\`\${about(stream)},\${place},"value":\${text},"version":\${version}\`);
 }
 end() {
 return this.#line(\`"end":true,"lines":\${this.#lines + 1}\`);
@@ -711,19 +784,25 @@ text = "";
 if (text !== "") yield encoder.encode(text);
 }
 function* linesOf(database) {
-function* rows(columns, table, ...first) {
-const key = columns.split(", ").slice(0, first.length).join(", ");
-const sql = \`select \${columns} from \${table} where (\${key}) > (\${first.map(()=>"?")}) order by \${key} limit ? + 0\`;
-const query = new PagedQuery(database, sql);
+function* all(query, parameters, first) {
 for(let cursor = first;;){
-const batch = query.next(cursor, Infinity);
+const batch = query.next([
+...parameters,
+...cursor
+], Infinity);
 yield* batch.rows;
 if (batch.isLast) return;
 cursor = batch.rows.at(-1).slice(0, first.length);
 }
 }
+function rows(columns, table, ...first) {
+const key = columns.split(", ").slice(0, first.length).join(", ");
+const sql = \`select \${columns} from \${table} where (\${key}) > (\${first.map(()=>"?")}) order by \${key} limit ? + 0\`;
+return all(new PagedQuery(database, sql), [], first);
+}
 const writer = new ExportWriter();
-yield writer.start();
+const filled = database.prepare("select id from collection where stream is not null and size > 0 limit 1").get();
+yield writer.start(filled !== undefined);
 const releases = rows("kind, version, n, id, /* large */ text", "release", "", 0, 0, "");
 for (const [kind, version, , id, text] of releases)yield writer.release(kind, {
 id,
@@ -787,13 +866,28 @@ version,
 tries,
 at
 });
+const items = new PagedQuery(database, "select key, version, /* large */ text from item where collection = ? and key > ? order by key limit ? + 0");
+for (const [stream, name, id] of rows("stream, name, id", "collection", "", "")){
+for (const [key, version, text] of all(items, [
+id
+], [
+""
+])){
+yield writer.row(stream, name, {
+key,
+version,
+text
+});
+}
+}
 yield writer.end();
 }
 return { exportChunks };
 })();
 modules["src/durable/store/exported_lines.ts"] = (() => {
-const { KEY_LENGTH_MAX, KIND_LENGTH_MAX, VALUE_LENGTH_MAX } = {"KEY_LENGTH_MAX":1000,"KIND_LENGTH_MAX":100,"VALUE_LENGTH_MAX":16777216};
+const { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } = {"KEY_LENGTH_MAX":1000,"KIND_LENGTH_MAX":100,"ROW_LENGTH_MAX":1048576,"VALUE_LENGTH_MAX":16777216};
 const { EXPORT_VERSION, UNICODE_SAMPLE } = modules["src/durable/store/export_writer.ts"];
+const { encodeKey, isCollectionName } = modules["src/durable/store/row_keys.ts"];
 const LINE_BYTES_MAX = 67_108_864;
 const NAME_LENGTH_MAX = 10_000;
 const INT_MAX = 2_147_483_647;
@@ -831,11 +925,21 @@ optionalInteger(name, min, max) {
 return this.has(name) ? this.integer(name, min, max) : 0;
 }
 json(name, lengthMax = VALUE_LENGTH_MAX) {
-const value = this.values[name];
-if (!isObject(value)) throw this.error(name, "an object");
-const text = JSON.stringify(value);
+if (!isObject(this.values[name])) throw this.error(name, "an object");
+return this.anyJson(name, lengthMax);
+}
+anyJson(name, lengthMax) {
+if (!this.has(name)) throw this.error(name, "a JSON value");
+const text = JSON.stringify(this.values[name]);
 if (text.length <= lengthMax) return text;
 throw lineError(this.#line, \`"\${name}" has \${text.length} characters: the limit is \${lengthMax}\`);
+}
+rowKey(name) {
+try {
+return encodeKey(this.values[name]);
+} catch (error) {
+throw lineError(this.#line, \`"\${name}" is invalid. \${error.message}\`);
+}
 }
 message(name) {
 const text = this.json(name);
@@ -973,6 +1077,28 @@ null,
 null
 ];
 }
+if (fields.has("collection")) {
+const { collection } = fields.values;
+if (!isCollectionName(collection)) throw fields.error("collection", 'a short name of letters, digits and "_.-"');
+const [name, version] = [
+\`\${collection}/\${fields.rowKey("row")}\`,
+fields.integer("version", 0, INT_MAX)
+];
+return [
+line,
+"row",
+stream,
+name,
+0,
+version,
+null,
+null,
+fields.anyJson("value", ROW_LENGTH_MAX),
+null,
+null,
+null
+];
+}
 if (fields.has("event")) {
 const name = fields.string("event", NAME_LENGTH_MAX);
 const [seq, at, version] = [
@@ -1058,7 +1184,8 @@ tells++,
 tries
 ];
 }
-throw lineError(line, 'it has none of the fields "state", "snapshot", "event", "answered", "timer" and "tell"');
+const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
+throw lineError(line, \`it has none of the fields \${known}\`);
 }
 function parse(bytes, isUnfinished) {
 let text;
@@ -1178,6 +1305,8 @@ function check() {
 const stateSeq = "(select seq from incoming where stream = this.stream and part = 'state')";
 refuse(\`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
 from incoming as this where part in ('event', 'snapshot') group by stream having \${stateSeq} is null
+union all select min(line), stream || ' has rows, but no state' from incoming as this where part = 'row'
+group by stream having not exists(select 1 from incoming where stream = this.stream and part = 'state' and text <> '')
 union all select this.line, iif(earlier.line is null,
 'event ' || (this.seq - 1) || ' of ' || this.stream || ' is missing',
 'lines were sorted: event ' || this.seq || ' of ' || this.stream || ' comes before event ' || earlier.seq)
@@ -1219,7 +1348,10 @@ on conflict do update set n = excluded.n, text = excluded.text\`, \`insert into 
 (select count(*) from release) + row_number() over (order by line) - 1, version, text
 from incoming as this where part = 'release'
 and not exists(select 1 from release where kind = this.stream and id = this.name)\`, \`insert into cursor select name, \${from} + n - 1 from incoming where part = 'projection'
-and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'", \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
+and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'", \`insert into collection(stream, name) select stream, substr(name, 1, instr(name, '/') - 1) from incoming
+where part = 'row' on conflict do nothing\`, \`insert into item select id, substr(this.name, instr(this.name, '/') + 1), version, text from incoming as this
+cross join collection on collection.stream = this.stream
+and collection.name = substr(this.name, 1, instr(this.name, '/') - 1) where part = 'row'\`, \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
 where part = 'event' order by line\`, \`insert into tell select \${next}, n, stream, text, version, tries, at from incoming where part = 'tell'\`, \`insert or replace into obsolete select stream, seq from incoming as this where part = 'state' and seq > 0
 and exists(select 1 from event where event.stream = this.stream and event.seq <= this.seq)\`, \`insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming
 where part = 'state'\`, "insert into epoch select epoch, position from shard", "drop table incoming");

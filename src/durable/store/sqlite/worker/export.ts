@@ -26,23 +26,27 @@ export function* exportChunks(database: DatabaseSync): Generator<Uint8Array<Arra
 }
 
 function* linesOf(database: DatabaseSync): Generator<string> {
-  /** A table, ordered by its leading columns. `first` is a key that sorts before all rows. */
-  function* rows<T extends Row>(columns: string, table: string, ...first: Row): Iterable<T> {
-    const key = columns.split(", ").slice(0, first.length).join(", ");
-    const sql = `select ${columns} from ${table} where (${key}) > (${
-      first.map(() => "?")
-    }) order by ${key} limit ? + 0`;
-    const query = new PagedQuery(database, sql);
+  function* all<T extends Row>(query: PagedQuery, parameters: Row, first: Row): Iterable<T> {
     for (let cursor = first;;) {
-      const batch = query.next(cursor, Infinity);
+      const batch = query.next([...parameters, ...cursor], Infinity);
       yield* batch.rows as readonly T[];
       if (batch.isLast) return;
       cursor = batch.rows.at(-1)!.slice(0, first.length);
     }
   }
 
+  /** A table, ordered by its leading columns. `first` is a key that sorts before all rows. */
+  function rows<T extends Row>(columns: string, table: string, ...first: Row): Iterable<T> {
+    const key = columns.split(", ").slice(0, first.length).join(", ");
+    const sql = `select ${columns} from ${table} where (${key}) > (${
+      first.map(() => "?")
+    }) order by ${key} limit ? + 0`;
+    return all(new PagedQuery(database, sql), [], first);
+  }
+
   const writer = new ExportWriter();
-  yield writer.start();
+  const filled = database.prepare("select id from collection where stream is not null and size > 0 limit 1").get();
+  yield writer.start(filled !== undefined);
 
   type Release = [string, number, number, string, string];
   const releases = rows<Release>("kind, version, n, id, /* large */ text", "release", "", 0, 0, "");
@@ -81,6 +85,17 @@ function* linesOf(database: DatabaseSync): Generator<string> {
   type Tell = [number, number, string, number, number, number, string];
   const tells = rows<Tell>("position, n, target, version, tries, at, /* large */ text", "tell", 0, 0);
   for (const [, , target, version, tries, at, text] of tells) yield writer.tell({ target, text, version, tries, at });
+
+  const items = new PagedQuery(
+    database,
+    "select key, version, /* large */ text from item where collection = ? and key > ? order by key limit ? + 0",
+  );
+  // A detached collection has no stream, so it is not among these.
+  for (const [stream, name, id] of rows<[string, string, number]>("stream, name, id", "collection", "", "")) {
+    for (const [key, version, text] of all<[string, number, string]>(items, [id], [""])) {
+      yield writer.row(stream, name, { key, version, text });
+    }
+  }
 
   yield writer.end();
 }

@@ -77,6 +77,8 @@ export function newImport(database: DatabaseSync): Import {
     const stateSeq = "(select seq from incoming where stream = this.stream and part = 'state')";
     refuse(`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
         from incoming as this where part in ('event', 'snapshot') group by stream having ${stateSeq} is null
+      union all select min(line), stream || ' has rows, but no state' from incoming as this where part = 'row'
+        group by stream having not exists(select 1 from incoming where stream = this.stream and part = 'state' and text <> '')
       union all select this.line, iif(earlier.line is null,
           'event ' || (this.seq - 1) || ' of ' || this.stream || ' is missing',
           'lines were sorted: event ' || this.seq || ' of ' || this.stream || ' comes before event ' || earlier.seq)
@@ -126,6 +128,11 @@ export function newImport(database: DatabaseSync): Import {
           "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'",
           "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'",
           "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'",
+          `insert into collection(stream, name) select stream, substr(name, 1, instr(name, '/') - 1) from incoming
+            where part = 'row' on conflict do nothing`,
+          `insert into item select id, substr(this.name, instr(this.name, '/') + 1), version, text from incoming as this
+            cross join collection on collection.stream = this.stream
+              and collection.name = substr(this.name, 1, instr(this.name, '/') - 1) where part = 'row'`,
           `insert into event select ${from} + n, stream, seq, version, more, text, at from incoming
             where part = 'event' order by line`,
           `insert into tell select ${next}, n, stream, text, version, tries, at from incoming where part = 'tell'`,
