@@ -15,7 +15,9 @@ export {
 } from "./durable/inspection.ts";
 export type { Entities } from "./durable/entities.ts";
 export { entity } from "./durable/kind.ts";
-export { workflow } from "./durable/workflow/kind.ts";
+export { excerptOf } from "./durable/repair/excerpt.ts";
+export type { ListedWorkflow, ListOptions } from "./durable/workflow/list.ts";
+export { workflow, type WorkflowRef, type WorkflowStatus } from "./durable/workflow/kind.ts";
 export { StoreError } from "./durable/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/events.ts";

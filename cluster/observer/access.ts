@@ -6,8 +6,9 @@
 import { toHex } from "../../src/spi.ts";
 import { isLoopbackAddress, isLoopbackName } from "./loopback.ts";
 import { TOKEN_CHARS_MAX, TOKEN_CHARS_MIN } from "./limits.ts";
-import { redirect, refreshed, text } from "./responses.ts";
+import { json, redirect, text } from "./responses.ts";
 import type { Route } from "./routes.ts";
+import { refreshed, signInPage } from "./sign_in.ts";
 
 /** The part of `Deno.serve`'s connection info that the observer uses. */
 export interface ObserverRequestInfo {
@@ -36,32 +37,35 @@ export class Access {
 
   /** Returns an error response or a login redirect, or `undefined` if the request may proceed. */
   async refusal(request: Request, route: Route, info: ObserverRequestInfo | undefined): Promise<Response | undefined> {
-    if (isCrossSite(request)) return text(403, "Refused: cross-site requests are not allowed");
+    if (isCrossSite(request, route)) return text(403, "Refused: cross-site requests are not allowed");
     if (this.#token === undefined) return nonLocalRefusal(request, route, info);
     const bearer = /^bearer +(.+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
-    if (bearer !== undefined) return await isSame(bearer, this.#token) ? undefined : unauthorized();
+    const isAllowed = await (bearer === undefined ? this.#hasCookie(request) : isSame(bearer, this.#token));
     // Query parsing turns "+" into a space. Tokens contain no spaces, so undo that.
     const shown = route.url.searchParams.get("token")?.replaceAll(" ", "+");
-    if (shown !== undefined) {
-      return await isSame(shown, this.#token) ? await this.#login(request, route) : unauthorized();
+    if (bearer === undefined && shown !== undefined && !isChange(request)) {
+      return await (await isSame(shown, this.#token) ? this.#login(request, route) : unauthorized(request, route));
     }
-    return await this.#hasCookie(request) ? undefined : unauthorized();
+    if (!isAllowed) return await unauthorized(request, route);
+    return route.segment === "session.json" ? json("{}", 200, await this.#cookieHeaders(request, route)) : undefined;
   }
 
   /** Exchanges the token in the URL for a cookie, because URLs leak easily. */
   async #login(request: Request, route: Route): Promise<Response> {
-    const { url, directory, segment } = route;
+    const { segment } = route;
+    const headers = await this.#cookieHeaders(request, route);
+    // After a link from another site, a browser would not send the cookie with an HTTP redirect, so let a page do it.
+    // Over plain HTTP browsers omit `Sec-Fetch-Site`, so treat any request for HTML as cross-site.
+    const unsaid = wantsPage(request) ? "cross-site" : "none";
+    const site = request.headers.get("sec-fetch-site") ?? unsaid;
+    return site === "cross-site" || site === "same-site" ? refreshed(segment, headers) : redirect(segment, headers);
+  }
+
+  async #cookieHeaders(request: Request, { url, directory }: Route): Promise<Record<string, string>> {
     const cookie = await (this.#cookie ??= cookieOf(this.#token!));
     const isSecure = url.protocol === "https:" || /^https\b/i.test(request.headers.get("x-forwarded-proto") ?? "");
     const path = /^[\w./~%-]*$/.test(directory) ? directory : "/";
-    const headers = {
-      "set-cookie": `${cookie}; Path=${path}; HttpOnly; SameSite=Strict${isSecure ? "; Secure" : ""}`,
-    };
-    // After a link from another site, a browser would not send the cookie with an HTTP redirect, so use a meta refresh.
-    // Over plain HTTP browsers omit `Sec-Fetch-Site`, so treat any request for HTML as cross-site.
-    const unsaid = request.headers.get("accept")?.includes("text/html") ? "cross-site" : "none";
-    const site = request.headers.get("sec-fetch-site") ?? unsaid;
-    return site === "cross-site" || site === "same-site" ? refreshed(segment, headers) : redirect(segment, headers);
+    return { "set-cookie": `${cookie}; Path=${path}; HttpOnly; SameSite=Strict${isSecure ? "; Secure" : ""}` };
   }
 
   async #hasCookie(request: Request): Promise<boolean> {
@@ -89,12 +93,27 @@ function checkToken(token: string): void {
 
 /**
  * Whether another site's page made the request through the user's browser. Following a link is allowed, because the
- * other site cannot read the response.
+ * other site cannot read the response, and a link changes nothing.
  */
-function isCrossSite({ headers }: Request): boolean {
-  const site = headers.get("sec-fetch-site") ?? "none";
-  if (site === "none" || site === "same-origin") return false;
+function isCrossSite(request: Request, { url }: Route): boolean {
+  const { headers } = request;
+  const site = headers.get("sec-fetch-site");
+  if (isChange(request)) {
+    if (site !== null) return site !== "same-origin";
+    // Over plain HTTP a browser names only the origin. It sends the cookie for any port of this host.
+    const origin = headers.get("origin");
+    return origin !== null && URL.parse(origin)?.host !== (headers.get("host") ?? url.host);
+  }
+  if (site === null || site === "none" || site === "same-origin") return false;
   return headers.get("sec-fetch-mode") !== "navigate" || headers.get("sec-fetch-dest") !== "document";
+}
+
+function isChange({ method }: Request): boolean {
+  return method !== "GET" && method !== "HEAD";
+}
+
+function wantsPage({ headers }: Request): boolean {
+  return headers.get("accept")?.includes("text/html") ?? false;
 }
 
 function nonLocalRefusal(
@@ -122,10 +141,14 @@ function nameOf(host: string): string {
   return host.replace(/:\d*$/, "");
 }
 
-function unauthorized(): Response {
-  return text(401, "Refused: open the page with ?token=... once, or send the header Authorization: Bearer ...", {
-    "www-authenticate": 'Bearer realm="observer"',
-  });
+function unauthorized(request: Request, { segment }: Route): Response | Promise<Response> {
+  const headers = { "www-authenticate": 'Bearer realm="observer"' };
+  if (segment === "" && wantsPage(request)) return signInPage(headers);
+  return text(
+    401,
+    "Refused: open the page with ?token=... once, or send the header Authorization: Bearer ...",
+    headers,
+  );
 }
 
 /** Derives a cookie that does not reveal the token. Cookies are shared across ports, so the name is per token too. */

@@ -110,3 +110,42 @@ export const MOVES_MAX = 50;
 
 /** Moves between the same nodes within this period are shown as one, because shards move a few per second. */
 export const MOVE_GAP_MS = 5_000;
+
+/** Rows of a list, or entries of a history, in one response, unless it asks for another number. */
+export const ROWS_DEFAULT = 50;
+
+/** Rows in one response: a script needs few requests, and the service is not held up. */
+export const ROWS_MAX = 1_000;
+
+/** Workflows that one repair changes, or one search by error reads. Their keys are a few MB. */
+export const MATCHES_MAX = 100_000;
+
+/** Workflows that a repair changes at a time: they share commits, and leave room for the service's own. */
+export const REPAIRS_AT_ONCE = 16;
+
+/** Errors of a repair that are listed; the others are counted. */
+export const REPAIR_ERRORS_MAX = 10;
+
+/** Bytes of a request for a repair: room for the largest result of a step. */
+export const REPAIR_BYTES_MAX: number = 2 * 1024 * 1024;
+
+/** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
+export const TROUBLES_READ_MAX = 1_000;
+
+/** Characters of a cause, which has to fit into a URL. */
+export const CAUSE_CHARS_MAX = 200;
+
+/** How long the troubles of a cluster are served again, however many pages ask for them. */
+export const SURVEY_GAP_MS = 1_000;
+
+/** How long a search for troubles waits for one read: the page must show the others meanwhile. */
+export const SURVEY_TIMEOUT_MS = 3_000;
+
+/** How long any other request waits for one read. */
+export const READ_TIMEOUT_MS = 15_000;
+
+/** Characters of an input, a result or a state that are shown at once: a few hundred lines. */
+export const EXCERPT_CHARS = 20_000;
+
+/** The same for a value in a row of a list. */
+export const EXCERPT_ROW_CHARS = 1_000;

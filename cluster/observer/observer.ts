@@ -22,6 +22,9 @@ import { Sampler } from "./sampler.ts";
 import { ShardsView } from "./shards_view.ts";
 import { nameText } from "./shown_text.ts";
 import type { ObserverEnd } from "./state.ts";
+import { Census, REPORT_ROUTE } from "./stored/census.ts";
+import { Disclosure } from "./stored/disclosure.ts";
+import { REPAIR_ROUTE, StoredRoutes } from "./stored/routes.ts";
 import { Troubles } from "./troubles.ts";
 
 /** Options of {@linkcode observer}. */
@@ -33,6 +36,25 @@ export interface ObserverOptions {
    * text. Without a token, only requests from this machine are answered.
    */
   readonly token?: string | undefined;
+  /**
+   * Whether whoever has the token may make repairs, such as to retry, skip or cancel a workflow. Needs a `token`.
+   *
+   * @default {false}
+   */
+  readonly control?: boolean | undefined;
+  /**
+   * Whether to show stored data: inputs, results, tags, states, events and messages. Needs a `token`.
+   *
+   * @default {false}
+   */
+  readonly data?: boolean | undefined;
+  /**
+   * The fields of stored data whose values are never shown, at any depth. A string matches a whole name in any case.
+   * The list also applies to the names of tags, steps and collections, but not to keys or the text of errors.
+   *
+   * @default {[]}
+   */
+  readonly hide?: readonly (string | RegExp)[] | undefined;
   /**
    * The system's name on the page.
    *
@@ -72,8 +94,8 @@ export interface Observer extends Disposable {
 type EndReason = ObserverEnd["reason"];
 
 /**
- * Creates an HTTP handler for a live, read-only page that shows a system's actors, durable actors, workflows and
- * cluster.
+ * Creates an HTTP handler for a live page that shows a system's actors, durable actors, workflows and cluster. It is
+ * read-only unless `control` is set.
  *
  * Without a token, only requests from this machine are answered. With a token, send `Authorization: Bearer <token>`, or
  * open the page once with `?token=<token>`, which sets a cookie.
@@ -82,9 +104,9 @@ type EndReason = ObserverEnd["reason"];
  * its data as JSON ({@linkcode ObserverState}). `/events` sends that state every second as the server-sent event
  * `state`, and finally `end` ({@linkcode ObserverEnd}). `/history` has the key metrics of the last two minutes
  * ({@linkcode HistorySample}), and `/metrics` is for Prometheus. With `?node=<id>`, the page, `/state` and `/history`
- * show another node that has an observer.
+ * show another node that has an observer. The routes that end in `.json` list, read and repair what is stored.
  *
- * Message contents are never shown. Error messages and the keys of durable actors are, so keep secrets out of both.
+ * Stored data is shown only with `data`. Error messages and keys always are, so keep secrets out of both.
  *
  * Dispose of the observer before shutting down the HTTP server, which would wait for the open event streams. The
  * streams also end when the system does.
@@ -93,7 +115,8 @@ type EndReason = ObserverEnd["reason"];
  * letters, failures and the history.
  *
  * @throws {RangeError} When the token has fewer than 16 or more than 1,000 characters.
- * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII.
+ * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII, or `control` or
+ * `data` is set without a token.
  *
  * @example
  * ```ts
@@ -139,12 +162,15 @@ class ObserverServer {
   readonly #nodeId: string | undefined;
   readonly #shards: ShardsView | undefined;
   readonly #otherNodes: OtherNodes | undefined;
+  readonly #stored: StoredRoutes;
   #clusterEvents: ReadableStreamDefaultReader<ClusterEvent> | undefined;
   #ended: EndReason | undefined;
 
   constructor(system: ActorSystem, options: ObserverOptions) {
     const { cluster, token, name = cluster?.id ?? "Actor system", clock = systemClock } = options;
     this.#access = new Access(token);
+    const control = isSwitchedOn(options, "control");
+    const disclosure = new Disclosure(isSwitchedOn(options, "data"), options.hide ?? []);
     const inspection = new Inspection(system);
     const troubles = new Troubles(() => this.end("system"));
     const lag = new LagMeter(clock);
@@ -168,9 +194,14 @@ class ObserverServer {
       watched: (isWatched) => isWatched ? lag.start() : lag.stop(),
     });
     if (cluster !== undefined) this.#followCluster(this.#clusterEvents = cluster.events.getReader(), troubles, view!);
-    const show = (route: string) => isJsonRoute(route) ? this.#jsonOf(route) : null;
+    const show = (route: string): string | null => {
+      if (route === REPORT_ROUTE) return JSON.stringify(census.own);
+      return isJsonRoute(route) ? this.#jsonOf(route) : null;
+    };
     this.#nodeId = cluster?.id;
     this.#otherNodes = cluster && new OtherNodes(cluster, options.share === false ? undefined : show);
+    const census = new Census(stores, this.#otherNodes, clock);
+    this.#stored = new StoredRoutes({ census, disclosure, control, clock });
     // A test that runs its clock until no timer is left would never end with a history.
     if (options.history ?? options.clock === undefined) history.start();
     this.#listening = inspection.listenForTroubles(troubles);
@@ -178,14 +209,16 @@ class ObserverServer {
 
   async handle(request: Request, info: ObserverRequestInfo | undefined): Promise<Response> {
     const { method } = request;
-    if (method !== "GET" && method !== "HEAD") {
+    const route = routeOf(request);
+    if (route?.segment === REPAIR_ROUTE) {
+      if (method !== "POST") return text(405, "Only POST is allowed", { allow: "POST" });
+    } else if (method !== "GET" && method !== "HEAD") {
       return text(405, "Only GET and HEAD are allowed", { allow: "GET, HEAD" });
     }
-    const route = routeOf(request);
     if (route === undefined) return text(400, "The request's URL is invalid");
     if (request.url.length > URL_CHARS_MAX) return text(414, "The URL is too long");
-    const response = await this.#access.refusal(request, route, info) ?? await this.#show(route, method);
-    if (method === "GET" || response.body === null) return response;
+    const response = await this.#access.refusal(request, route, info) ?? await this.#show(request, route);
+    if (method !== "HEAD" || response.body === null) return response;
     return new Response(null, response);
   }
 
@@ -203,8 +236,10 @@ class ObserverServer {
     this.#clusterEvents?.cancel().catch(ignore("The stream is being discarded"));
   }
 
-  #show({ segment, url }: Route, method: string): Response | Promise<Response> {
+  #show(request: Request, route: Route): Response | Promise<Response> {
+    const { segment, url } = route;
     if (this.#ended === "observer") return text(503, "The observer has ended");
+    if (segment.endsWith(".json")) return this.#stored.answer(request, route);
     if (isJsonRoute(segment)) {
       const node = url.searchParams.get("node");
       if (node === null || node === this.#nodeId) return json(this.#jsonOf(segment));
@@ -213,7 +248,7 @@ class ObserverServer {
     if (segment === "metrics") {
       return this.#prometheus.make().then((metrics) => answer(200, metrics, { "content-type": PROMETHEUS_TYPE }));
     }
-    if (segment === "events") return method === "HEAD" ? events(null) : this.#stream();
+    if (segment === "events") return request.method === "HEAD" ? events(null) : this.#stream();
     const name = segment === "" ? "index.html" : segment;
     const asset = Object.hasOwn(ASSETS, name) ? ASSETS[name as keyof typeof ASSETS] : undefined;
     if (asset !== undefined) return answer(200, asset.text, { "content-type": asset.type });
@@ -253,6 +288,17 @@ class ObserverServer {
       }
     }
   }
+}
+
+/** Every program on a machine can reach its loopback address, so these options need a token there, too. */
+function isSwitchedOn(options: ObserverOptions, name: "control" | "data"): boolean {
+  const { [name]: isOn = false, token } = options;
+  // The text "false" of an environment variable must not switch it on.
+  if (typeof isOn !== "boolean") throw new TypeError(`${name} must be true or false, but is of type ${typeof isOn}`);
+  if (isOn && token === undefined) {
+    throw new TypeError(`Cannot switch on ${name} without a token: set one, also on loopback`);
+  }
+  return isOn;
 }
 
 function endOf(reason: EndReason): string {

@@ -40,6 +40,13 @@ export class OtherNodes implements Disposable {
     }
   }
 
+  /** Asks every other node that may answer. An answer is `null` if that node does not share the route. */
+  askAll(route: string): { readonly id: string; readonly answer: Promise<string | null> }[] {
+    return this.#node.members
+      .filter(({ id, status }) => id !== this.#node.id && status !== "down" && status !== "left")
+      .map(({ id }) => ({ id, answer: this.#ask(id, route) }));
+  }
+
   /** Other nodes cannot look at this one any more. */
   [Symbol.dispose](): void {
     this.#sharing?.[Symbol.dispose]();

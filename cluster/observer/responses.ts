@@ -29,19 +29,12 @@ export function text(status: number, line: string, headers: Readonly<Record<stri
 }
 
 /** A JSON response; `body` is already serialized. */
-export function json(body: string): Response {
-  return answer(200, body, { "content-type": "application/json; charset=utf-8" });
+export function json(body: string, status = 200, headers: Readonly<Record<string, string>> = {}): Response {
+  return answer(status, body, { "content-type": "application/json; charset=utf-8", ...headers });
 }
 
 /** Redirects to another segment of the same path, dropping the query. */
 export function redirect(segment: string, headers: Readonly<Record<string, string>> = {}): Response {
   // The "./" prefix keeps a segment from being read as a host or a scheme.
   return text(303, "See Other", { location: `./${segment}`, ...headers });
-}
-
-/** Redirects with a meta refresh, so that the next request counts as same-origin even after a cross-site link. */
-export function refreshed(segment: string, headers: Readonly<Record<string, string>> = {}): Response {
-  const to = /^[\w.-]*$/.test(segment) ? segment : "";
-  const page = `<!doctype html><meta http-equiv="refresh" content="0; url=./${to}"><title>Observer</title>\n`;
-  return answer(200, page, { "content-type": "text/html; charset=utf-8", ...headers });
 }

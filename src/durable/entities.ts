@@ -194,6 +194,7 @@ export class Entities implements AsyncDisposable {
     this.#view = new EntitiesView({
       entities: this,
       clock: system.clock,
+      isClustered,
       report: this.#emit,
       home: () => this.#home,
       recoveries: () => this.#recoveries.size,

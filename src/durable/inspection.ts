@@ -9,7 +9,7 @@ import type { ActorSystem } from "../system.ts";
 import type { Entities } from "./entities.ts";
 import type { DurableEvent } from "./events.ts";
 import type { EntitiesHome } from "./host/home.ts";
-import type { KeyedKind } from "./host/keyed_actors.ts";
+import { KeyedKind } from "./host/keyed_actors.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { Hosting, Shard } from "./host/shard.ts";
 import { localQueues, type QueueView } from "./queue/client.ts";
@@ -22,6 +22,8 @@ export interface KindView {
   readonly name: string;
   /** The name of the class of its actors; `"Workflow"` for workflows. */
   readonly className: string;
+  /** Set if it is hosted with `hostInMemory`, so that nothing of it is stored. */
+  readonly isInMemory?: true;
   /** How many of its actors are in memory. */
   readonly loaded: number;
   /** The number of held workflows; undefined for actors. */
@@ -60,6 +62,8 @@ export interface ShardOwners {
 export interface DurableView {
   /** The public calls, through which the observer reads the store and makes repairs. */
   readonly entities: Entities;
+  /** Whether it reaches kinds that only other nodes host. */
+  readonly isClustered: boolean;
   /** Passes an event to the readers of `entities.events`. */
   readonly report: (event: DurableEvent) => void;
   /** The display name of the store. */
@@ -139,7 +143,7 @@ export function durableStoresOf(system: ActorSystem): DurableStores {
 }
 
 /** The data sources of a view. */
-export interface EntitiesParts extends Pick<DurableView, "entities" | "report"> {
+export interface EntitiesParts extends Pick<DurableView, "entities" | "isClustered" | "report"> {
   readonly clock: Clock;
   /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
@@ -152,6 +156,7 @@ export interface EntitiesParts extends Pick<DurableView, "entities" | "report"> 
 /** See {@linkcode DurableView}. */
 export class EntitiesView implements DurableView {
   readonly entities: Entities;
+  readonly isClustered: boolean;
   readonly report: (event: DurableEvent) => void;
   readonly #parts: EntitiesParts;
   #commits = 0;
@@ -161,6 +166,7 @@ export class EntitiesView implements DurableView {
   constructor(parts: EntitiesParts) {
     this.#parts = parts;
     this.entities = parts.entities;
+    this.isClustered = parts.isClustered;
     this.report = parts.report;
   }
 
@@ -201,7 +207,16 @@ export class EntitiesView implements DurableView {
   get kinds(): readonly KindView[] {
     return [...this.#parts.hosted.values()].filter((hosting) => !isBuiltIn(hosting)).map((hosting) => {
       const { name } = hosting;
-      if (!("codes" in hosting)) return { name, className: hosting.className, loaded: hosting.loaded, held: undefined };
+      if (!("codes" in hosting)) {
+        const { className, loaded } = hosting;
+        return {
+          name,
+          className,
+          loaded,
+          held: undefined,
+          ...hosting instanceof KeyedKind && { isInMemory: true as const },
+        };
+      }
       const runs = this.#shards.flatMap(({ workflows }) => workflows.get(name) ?? []);
       return {
         ...{ name, className: Journal.name },

@@ -79,7 +79,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "workflows are there with the step that each is at, held ones first, and lead to their place in the tree",
+    name: "workflows are there with the step that each is at, held ones first, and lead to their timeline",
     async run(world) {
       await using shop = await openShop(world);
       const page = await world.look();
@@ -96,8 +96,13 @@ export const DURABLE_CHECKS: readonly Check[] = [
         "/order/sleeps waiting sleep, 1 done",
       ]);
       assertEquals(await page.locator("#workflows-note").innerText(), "4 under way, 1 held");
-      await page.getByRole("button", { name: "Show /order/fails in the tree" }).click();
-      assertEquals(await page.locator(".details-id").innerText(), "/order/fails");
+      assertEquals(await page.locator("#troubled-count").innerText(), "2");
+      await page.getByRole("link", { name: "/order/fails" }).click();
+      await page.getByRole("heading", { name: 'The step "charge" has failed' }).waitFor();
+      // Without options there is neither stored data nor a button.
+      assertMatch(await page.getByRole("region", { name: "Input" }).innerText(), /Not shown/);
+      assertEquals(await page.locator("#view button").count(), 0);
+      await page.goBack();
       // Who does not see the page hears of those that need a person.
       assertEquals(await page.locator("#news").innerText(), "");
       await shop.at(Orders, "late").start("breaks");

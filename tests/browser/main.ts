@@ -16,6 +16,7 @@ import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
 import { OPERATOR_CHECKS } from "./checks_operator.ts";
 import { PAGE_CHECKS } from "./checks_page.ts";
+import { REPAIR_CHECKS } from "./checks_repair.ts";
 import { SIGHT_CHECKS } from "./checks_sight.ts";
 import { TREE_CHECKS } from "./checks_tree.ts";
 import { chromiumArgs, findChromium } from "./chromium.ts";
@@ -29,7 +30,16 @@ if (executablePath === undefined) {
 
 const browser = await chromium.launch({ executablePath, args: chromiumArgs(), headless: true });
 const words = Deno.args;
-const checks = [TREE_CHECKS, PAGE_CHECKS, SIGHT_CHECKS, DURABLE_CHECKS, OPERATOR_CHECKS, LOAD_CHECKS, GATEWAY_CHECKS]
+const checks = [
+  TREE_CHECKS,
+  PAGE_CHECKS,
+  SIGHT_CHECKS,
+  DURABLE_CHECKS,
+  REPAIR_CHECKS,
+  OPERATOR_CHECKS,
+  LOAD_CHECKS,
+  GATEWAY_CHECKS,
+]
   .flat().filter((
     { name },
   ) => words.every((word) => name.includes(word)));

@@ -5,14 +5,14 @@
 
 import type { Page } from "playwright-core";
 
-/** The page as it is now. */
-export async function takePicture(page: Page, theme: "light" | "dark"): Promise<string> {
+/** The page as it is now. `label` says what is seen. */
+export async function takePicture(page: Page, theme: "light" | "dark", label: string): Promise<string> {
   const { width, height } = page.viewportSize()!;
   const styles = await page.evaluate(usedStyles, height);
   const body = await page.evaluate(visibleBody);
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" ` +
     `viewBox="0 0 ${width} ${height}" data-theme="${theme}" role="img" ` +
-    `aria-label="The page of the observer: actors, cluster, failures and dead letters">\n` +
+    `aria-label="${label}">\n` +
     `<style><![CDATA[\n${styles}]]></style>\n` +
     `<foreignObject width="${width}" height="${height}">${body}</foreignObject>\n</svg>\n`;
 }
@@ -51,7 +51,7 @@ function visibleBody(): string {
   }));
   const gone = ".hidden, [hidden], .skip, noscript, script, style, [popover], title, caption";
   for (const { node, twin } of pairs) {
-    if (node.matches(gone) || isOutside(node)) twin.remove();
+    if (node.matches(gone) || isOutside(node) || isOtherView(node)) twin.remove();
     if (node instanceof HTMLInputElement && node.type === "radio") twin.toggleAttribute("checked", node.checked);
     for (const { name } of [...twin.attributes]) {
       if (
@@ -65,6 +65,10 @@ function visibleBody(): string {
   const shown = new Set([...copy.querySelectorAll("use")].map((use) => use.getAttribute("href")));
   for (const symbol of copy.querySelectorAll("symbol")) if (!shown.has(`#${symbol.id}`)) symbol.remove();
   return new XMLSerializer().serializeToString(copy).replaceAll(/>\s+</g, "><");
+
+  function isOtherView(node: Element): boolean {
+    return node.matches("body > :not(svg)") && !node.checkVisibility();
+  }
 
   /** Whether a row is scrolled out of sight. */
   function isOutside(node: Element): boolean {

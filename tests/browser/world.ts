@@ -4,7 +4,7 @@
  */
 
 import { ActorSystem, type Addr } from "@cinema/cinema";
-import { type Observer, observer } from "@cinema/cinema/observer";
+import { type Observer, observer, type ObserverOptions } from "@cinema/cinema/observer";
 import type { Browser, BrowserContext, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { ThreeNodes } from "../../examples/observer/three_nodes.ts";
 import { type Order, Team, Worker } from "./actors.ts";
@@ -14,6 +14,8 @@ import { Relay } from "./relay.ts";
 export interface WorldOptions {
   /** Whether there is a cluster. */
   readonly hasCluster?: boolean;
+  /** Further options of the observer. */
+  readonly observer?: ObserverOptions;
   /** How the browser is set up. */
   readonly context?: BrowserContextOptions;
 }
@@ -53,7 +55,7 @@ export class World implements AsyncDisposable {
     const system = new ActorSystem({ onUnobservedFailure: () => {} });
     const cluster = options.hasCluster ? new ThreeNodes() : undefined;
     await cluster?.join();
-    const handler = observer(system, { name: "World", ...cluster === undefined ? {} : { cluster: cluster.first } });
+    const handler = observer(system, { name: "World", cluster: cluster?.first, ...options.observer });
     const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, handler);
     const relay = new Relay(server.addr.port);
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, ...options.context });
@@ -74,6 +76,12 @@ export class World implements AsyncDisposable {
     await this.page.goto(this.url);
     await this.pill("Live");
     return this.page;
+  }
+
+  /** Takes the complaints about responses with this status away, because the check has asked for them. */
+  expectStatus(status: number): void {
+    const others = this.complaints.filter((complaint) => !complaint.includes(`status of ${status}`));
+    this.complaints.splice(0, Infinity, ...others);
   }
 
   /** Spawns an actor. */

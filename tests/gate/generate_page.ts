@@ -23,6 +23,8 @@ const STYLES = [
   "tree.css",
   "details.css",
   "side.css",
+  "views.css",
+  "timeline.css",
   "layout.css",
   "forced_colors.css",
   "print.css",

@@ -124,6 +124,16 @@ export const ASSETS: Readonly<
           stroke-linejoin="round"
         />
       </symbol>
+      <symbol id="i-undo" viewBox="0 0 16 16">
+        <path
+          d="M6 2.5 2.5 6 6 9.5M2.5 6h7a3.75 3.75 0 0 1 0 7.5H7"
+          fill="none"
+          stroke="currentColor"
+          stroke-width="1.6"
+          stroke-linecap="round"
+          stroke-linejoin="round"
+        />
+      </symbol>
       <symbol id="i-close" viewBox="0 0 16 16">
         <path d="m4 4 8 8M12 4l-8 8" stroke="currentColor" stroke-width="1.6" stroke-linecap="round" />
       </symbol>
@@ -168,6 +178,30 @@ export const ASSETS: Readonly<
       </div>
     </header>
 
+    <div class="navigation" id="navigation" hidden>
+      <nav class="tabs" id="tabs" aria-label="Views">
+        <a href="#/">Overview <span class="tally bad" id="troubles-count" title="In trouble" hidden></span></a>
+        <a href="#/workflows" id="tab-workflows">Workflows</a>
+        <a href="#/actors" id="tab-actors">Durable actors</a>
+        <a href="#/queues" id="tab-queues">Queues</a>
+        <a href="#/schedules" id="tab-schedules">Schedules</a>
+        <a href="#/projections" id="tab-projections">Projections</a>
+      </nav>
+      <form id="find" role="search">
+        <label class="search"><span class="hidden">Find a workflow or a durable actor by its key</span><svg
+            class="icon"
+            aria-hidden="true"
+          ><use href="#i-search" /></svg><input
+            type="search"
+            id="find-key"
+            placeholder="Find a workflow or actor by key"
+            autocomplete="off"
+            spellcheck="false"
+            required
+          ></label>
+      </form>
+    </div>
+
     <div id="keys" popover class="keys">
       <h2>Figures</h2>
       <dl id="glossary">
@@ -176,7 +210,7 @@ export const ASSETS: Readonly<
           up. Those that have left are not counted.</dd>
         <dt>Actors</dt>
         <dd>Actors that live. A troubled one is restarting, has failed in the last minute, has a mailbox that is 80 % full
-          and more, or a handler that has run for more than a second.</dd>
+          and more, or a handler that has run for more than a second; or it is a workflow that is held or failing.</dd>
         <dt>Throughput</dt>
         <dd>What all actors have done each second since the last look: messages, ticks, items of streams, starts and ends.</dd>
         <dt>Queued</dt>
@@ -221,7 +255,7 @@ export const ASSETS: Readonly<
         <dt><kbd>P</kbd> or <kbd>Space</kbd></dt>
         <dd>Pause and go on</dd>
         <dt><kbd>/</kbd></dt>
-        <dd>Filter the actors</dd>
+        <dd>Filter the actors; in other views, find a key</dd>
         <dt><kbd>↑</kbd> <kbd>↓</kbd> <kbd>Home</kbd> <kbd>End</kbd></dt>
         <dd>Walk through the tree</dd>
         <dt><kbd>→</kbd> <kbd>←</kbd></dt>
@@ -244,6 +278,13 @@ export const ASSETS: Readonly<
       <span id="other-node-text" role="status"></span><a id="other-node-back" href="./">Back</a>
     </p>
     <p class="hidden" id="news" role="status" aria-live="polite"></p>
+
+    <div class="toasts" id="toasts" role="status"></div>
+
+    <p class="banner" id="view-problem" role="alert" hidden></p>
+    <main class="view" id="view"></main>
+
+    <section class="panel attention" id="attention" aria-labelledby="attention-title" hidden></section>
 
     <section class="figures" aria-label="Key figures" id="figures"></section>
 
@@ -391,6 +432,7 @@ export const ASSETS: Readonly<
   --accent-soft: light-dark(#ecedfb, #23254a);
   --accent-line: light-dark(#8a8ce6, #6a6ddd);
   --good: light-dark(#17754a, #5fcb95);
+  --good-soft: light-dark(#e6f5ed, #12301f);
   --warn: light-dark(#8f5200, #ebb45a);
   --warn-bar: light-dark(#c27400, #ebb45a);
   --warn-soft: light-dark(#fdf3e1, #33270f);
@@ -1835,6 +1877,786 @@ tbody th {
   vertical-align: top;
 }
 
+/* The navigation, the troubles, and what the views of stored workflows and actors share. */
+
+.bad {
+  --tone: var(--bad);
+  --tone-soft: var(--bad-soft);
+}
+
+.warn {
+  --tone: var(--warn);
+  --tone-soft: var(--warn-soft);
+}
+
+.accent {
+  --tone: var(--accent);
+  --tone-soft: var(--accent-soft);
+}
+
+.good {
+  --tone: var(--good);
+  --tone-soft: var(--good-soft);
+}
+
+.calm {
+  --tone: var(--ink-soft);
+  --tone-soft: var(--bar);
+}
+
+.soft {
+  color: var(--ink-soft);
+}
+
+.navigation {
+  display: flex;
+  flex: none;
+  flex-wrap: wrap;
+  align-items: center;
+  gap: 0 1rem;
+  margin: -0.25rem 1rem var(--gap);
+  border-bottom: 1px solid var(--line-strong);
+}
+
+.tabs {
+  display: flex;
+  flex-wrap: wrap;
+  gap: 0 1.25rem;
+}
+
+.tabs a {
+  display: flex;
+  align-items: center;
+  gap: 0.375rem;
+  margin-bottom: -1px;
+  padding: 0.5625rem 0 0.4375rem;
+  border-bottom: 2px solid transparent;
+  color: var(--ink-soft);
+  font-weight: 550;
+  text-decoration: none;
+}
+
+.tabs a:hover,
+.tabs a[aria-current] {
+  color: var(--ink);
+}
+
+.tabs a[aria-current] {
+  border-color: var(--accent);
+}
+
+#find {
+  margin-inline-start: auto;
+}
+
+#find input {
+  width: 17rem;
+}
+
+.tally {
+  padding: 0 0.375rem;
+  border-radius: 1rem;
+  color: var(--ink-soft);
+  font-size: 0.75rem;
+}
+
+.tally:is(.bad, .warn) {
+  background: var(--tone);
+  color: var(--panel);
+  font-weight: 600;
+}
+
+.badge {
+  display: inline-flex;
+  align-items: center;
+  justify-self: start;
+  gap: 0.25rem;
+  padding: 0 0.4375rem 0 0.3125rem;
+  border-radius: 0.3125rem;
+  background: var(--tone-soft);
+  color: var(--tone);
+  font: 550 0.75rem/1.25rem var(--sans);
+  white-space: nowrap;
+}
+
+.badge .icon {
+  width: 0.75rem;
+  height: 0.75rem;
+}
+
+.badge + .badge,
+.tag + .tag {
+  margin-inline-start: 0.25rem;
+}
+
+.tag {
+  display: inline-block;
+  padding: 0 0.375rem;
+  border: 1px solid var(--line);
+  border-radius: 0.3125rem;
+  color: var(--ink-soft);
+  font: 0.75rem/1.125rem var(--sans);
+  text-decoration: none;
+  overflow-wrap: anywhere;
+}
+
+a.tag:hover {
+  border-color: var(--accent-line);
+}
+
+.actions {
+  display: flex;
+  flex-wrap: wrap;
+  align-items: center;
+  gap: 0.375rem;
+}
+
+.actions:empty {
+  display: none;
+}
+
+.actions button {
+  white-space: nowrap;
+}
+
+button:is(.primary, .danger) {
+  border-color: transparent;
+  background: var(--accent);
+  color: var(--panel);
+  font-weight: 550;
+}
+
+button.danger {
+  background: var(--bad);
+}
+
+button:disabled {
+  opacity: 0.5;
+  cursor: default;
+}
+
+.attention {
+  flex: none;
+  margin: 0 1rem var(--gap);
+  border-color: var(--bad);
+}
+
+.attention ul {
+  margin: 0;
+  padding: 0;
+}
+
+.attention li {
+  display: grid;
+  grid-template-columns: 4.75rem minmax(0, 2fr) minmax(0, 3fr) 16rem;
+  align-items: center;
+  gap: 0.125rem 0.75rem;
+  padding: 0.4375rem 0.875rem;
+  border-top: 1px solid var(--line);
+}
+
+.attention .who {
+  overflow-wrap: anywhere;
+}
+
+.attention .who > :first-child a {
+  font-weight: 600;
+}
+
+.attention .some {
+  display: flex;
+  flex-wrap: wrap;
+  gap: 0 0.625rem;
+  font-size: 0.75rem;
+}
+
+.attention .actions {
+  justify-content: end;
+}
+
+.attention .open {
+  margin-inline-start: 0.375rem;
+}
+
+.attention footer {
+  padding: 0.4375rem 0.875rem;
+  border-top: 1px solid var(--line);
+}
+
+.in-view :is(.attention, .figures, .main, .skip, #pause, #other-node),
+body:not(.in-view) .view {
+  display: none;
+}
+
+.view,
+.stack-up,
+.aside {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr);
+  align-content: start;
+  gap: var(--gap);
+}
+
+.view {
+  width: 100%;
+  max-width: 100rem;
+  margin-inline: auto;
+  padding: 0 1rem 2rem;
+}
+
+.view.stale {
+  opacity: 0.6;
+  transition: opacity 0s 0.3s;
+}
+
+.view.stale .actions button {
+  pointer-events: none;
+}
+
+.view .banner {
+  margin: 0;
+}
+
+.view-head,
+.view-head h2 {
+  display: flex;
+  flex-wrap: wrap;
+  align-items: center;
+  gap: 0.5rem;
+}
+
+.view-head {
+  justify-content: space-between;
+  min-height: 2.125rem;
+}
+
+.view-head .actions:has(.choices) {
+  margin-inline: 0.5rem auto;
+}
+
+.view-head h2 {
+  min-width: 0;
+  font-size: 1.1875rem;
+  font-weight: 650;
+  letter-spacing: -0.01em;
+  overflow-wrap: anywhere;
+}
+
+.view-head h2 a,
+.key {
+  text-decoration: none;
+}
+
+.view-head h2 a:hover,
+.key:hover {
+  text-decoration: underline;
+}
+
+.key {
+  font-weight: 550;
+  overflow-wrap: anywhere;
+}
+
+.view .panel-head {
+  align-items: center;
+  gap: 0.375rem 0.625rem;
+}
+
+.view .panel-head h3 {
+  font-weight: 600;
+  overflow-wrap: anywhere;
+}
+
+.view .panel-head .actions {
+  margin-inline-start: auto;
+}
+
+.choices {
+  display: flex;
+  flex-wrap: wrap;
+  gap: 0.25rem;
+}
+
+.choices a {
+  display: flex;
+  align-items: center;
+  gap: 0.25rem;
+  min-height: 1.875rem;
+  padding: 0 0.625rem;
+  border: 1px solid var(--line);
+  border-radius: 0.4375rem;
+  background: var(--panel);
+  color: var(--ink);
+  text-decoration: none;
+}
+
+.choices a:has(.tally) {
+  padding-inline-end: 0.3125rem;
+}
+
+.choices a:hover {
+  border-color: var(--line-strong);
+}
+
+.choices a[aria-current] {
+  border-color: var(--accent-line);
+  background: var(--accent-soft);
+  color: var(--accent);
+  font-weight: 550;
+}
+
+.narrowing {
+  display: grid;
+  gap: 0.5rem;
+}
+
+.filters {
+  display: flex;
+  flex-wrap: wrap;
+  align-items: end;
+  gap: 0.375rem 0.5rem;
+}
+
+.filters .cause {
+  width: 100%;
+  overflow-wrap: anywhere;
+}
+
+.filters .field {
+  flex: 1 1 9rem;
+  max-width: 15rem;
+}
+
+.field {
+  display: grid;
+  gap: 0.125rem;
+}
+
+.field span,
+.facts dt,
+.entry-body h4 {
+  color: var(--ink-soft);
+  font-size: 0.75rem;
+}
+
+.field input {
+  width: 100%;
+  min-height: 1.875rem;
+  padding: 0 0.5rem;
+  border: 1px solid var(--line-strong);
+  border-radius: 0.4375rem;
+  background: var(--panel);
+}
+
+.facts {
+  display: flex;
+  flex-wrap: wrap;
+  gap: 0.375rem 2.25rem;
+}
+
+.panel > .facts {
+  padding: 0.625rem 0.875rem;
+}
+
+.facts dd {
+  font-weight: 550;
+  overflow-wrap: anywhere;
+}
+
+.listing {
+  table-layout: auto;
+  border-top: 1px solid var(--line);
+}
+
+.listing :is(th, td) {
+  padding-block: 0.375rem;
+  padding-inline-end: 1rem;
+}
+
+.listing td {
+  border-top: 1px solid var(--line);
+  color: var(--ink);
+  white-space: normal;
+  overflow-wrap: break-word;
+}
+
+.listing :is(time, [data-title="Took"], [data-title="Status"]) {
+  white-space: nowrap;
+}
+
+.listing :is([data-title="Error"], [data-title="Value"]) {
+  width: 45%;
+}
+
+.listing :is([data-title="Value"], [data-title="Message"]) {
+  max-width: 0;
+}
+
+.listing [data-title="Message"],
+.listing:has([data-title="What"]) [data-title="Error"] {
+  width: 28%;
+}
+
+.listing thead th {
+  position: static;
+  box-shadow: none;
+}
+
+.listing [data-title="Repair"] .actions {
+  flex-wrap: nowrap;
+}
+
+.pager {
+  display: flex;
+  justify-content: end;
+  gap: 1rem;
+  padding: 0.5rem 0.875rem;
+  border-top: 1px solid var(--line);
+}
+
+.pages {
+  gap: 0.875rem;
+}
+
+.key-list {
+  display: grid;
+  grid-template-columns: repeat(auto-fill, minmax(12rem, 1fr));
+  gap: 0.375rem 1rem;
+  margin: 0;
+  padding: 0 0.875rem 0.875rem;
+  list-style: none;
+}
+
+.repair {
+  width: min(32rem, calc(100vw - 2rem));
+  padding: 1.125rem 1.25rem;
+  border: 1px solid var(--line-strong);
+  border-radius: var(--radius);
+  background: var(--panel);
+  color: var(--ink);
+  box-shadow: 0 0.75rem 2rem rgb(10 12 24 / 22%);
+}
+
+.repair::backdrop {
+  background: rgb(10 12 24 / 45%);
+}
+
+.repair :is(form, fieldset, .repair-status) {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr);
+  gap: 0.625rem;
+}
+
+.repair :is(fieldset, .repair-status):empty {
+  position: absolute;
+}
+
+.repair h2 {
+  font-size: 1rem;
+  font-weight: 650;
+  overflow-wrap: anywhere;
+}
+
+.repair progress {
+  width: 100%;
+  accent-color: var(--accent);
+}
+
+.repair .actions {
+  justify-content: end;
+}
+
+.toasts {
+  position: fixed;
+  z-index: 5;
+  inset: auto 1rem 1rem;
+  display: grid;
+  justify-items: center;
+  gap: 0.375rem;
+  pointer-events: none;
+}
+
+.toast {
+  padding: 0.5rem 0.875rem;
+  border-radius: var(--radius);
+  background: var(--ink);
+  color: var(--panel);
+  overflow-wrap: anywhere;
+}
+
+@media (width < 52rem) {
+  .attention li {
+    grid-template-columns: auto minmax(0, 1fr);
+    align-items: start;
+    gap: 0.375rem 0.5rem;
+  }
+
+  .attention :is(.lines, .actions) {
+    grid-column: 1 / -1;
+    justify-content: start;
+  }
+
+  #find,
+  #find input {
+    width: 100%;
+  }
+
+  #find {
+    order: -1;
+    margin-top: 0.25rem;
+  }
+
+  .tabs {
+    gap: 0 0.875rem;
+  }
+
+  .listing thead,
+  .listing td:empty {
+    display: none;
+  }
+
+  .listing tr {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0.25rem 0.75rem;
+    padding: 0.5rem 0.875rem;
+  }
+
+  .listing tr + tr {
+    border-top: 1px solid var(--line);
+  }
+
+  .listing tr > td {
+    min-width: 0;
+    padding: 0;
+    border: 0;
+  }
+
+  .listing td:has(.lines, .error, .folded, .actions) {
+    width: 100%;
+    max-width: none;
+  }
+
+  .listing td:not(:first-child, :has(.badge, .tag, .lines, .error, .folded, .actions))::before {
+    color: var(--ink-soft);
+    content: attr(data-title) " ";
+  }
+
+  .listing,
+  .listing tbody {
+    display: block;
+  }
+}
+
+@media (width < 40rem) {
+  .navigation,
+  .attention {
+    margin-inline: 0.75rem;
+  }
+
+  .view {
+    padding-inline: 0.75rem;
+  }
+}
+
+/* One workflow or actor: why it is stuck, its timeline, and its stored values. */
+
+.reason {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr);
+  gap: 0.5rem;
+  padding: 0.75rem 0.875rem;
+  border: 1px solid var(--line);
+  border-inline-start: 4px solid var(--tone);
+  border-radius: var(--radius);
+  background: var(--panel);
+}
+
+.reason h3 {
+  font-size: 0.9375rem;
+  font-weight: 600;
+  overflow-wrap: anywhere;
+}
+
+.error {
+  padding: 0.375rem 0.625rem;
+  border-radius: 0.375rem;
+  background: var(--bad-soft);
+  color: var(--bad);
+}
+
+.reason.calm .error {
+  background: var(--raised);
+  color: var(--ink);
+}
+
+.error pre {
+  font: 0.75rem/1.5 var(--mono);
+  white-space: pre-wrap;
+  overflow-wrap: anywhere;
+}
+
+.stack {
+  color: var(--ink-soft);
+  font-size: 0.75rem;
+}
+
+summary {
+  cursor: pointer;
+}
+
+.columns {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr) minmax(0, 24rem);
+  align-items: start;
+  gap: var(--gap);
+}
+
+.entry {
+  border-top: 1px solid var(--line);
+}
+
+.entry > summary {
+  display: grid;
+  grid-template-columns: 0.5rem 3.75rem minmax(0, 5fr) 5.75rem minmax(0, 2fr) 3.5rem;
+  align-items: center;
+  gap: 0.625rem;
+  padding: 0.375rem 0.875rem;
+}
+
+.entry > summary::before {
+  color: var(--ink-soft);
+  content: "›";
+}
+
+.entry[open] > summary::before {
+  rotate: 90deg;
+}
+
+.entry > summary:hover,
+.entry[open] {
+  background: var(--raised);
+}
+
+.entry > summary:focus-visible {
+  outline-offset: -2px;
+}
+
+.entry > summary > :is(time, .took) {
+  color: var(--ink-soft);
+  white-space: nowrap;
+}
+
+.took {
+  text-align: end;
+}
+
+.what {
+  display: flex;
+  align-items: baseline;
+  gap: 0.5rem;
+}
+
+.what strong {
+  flex: none;
+  max-width: 100%;
+  font-weight: 550;
+  overflow-wrap: anywhere;
+}
+
+.what .tag {
+  flex: none;
+}
+
+.preview {
+  color: var(--ink-soft);
+  font: 0.75rem/1.5 var(--mono);
+}
+
+.preview.step-error {
+  color: var(--bad);
+}
+
+.what .preview,
+:is(.value, .folded) summary {
+  overflow: hidden;
+  text-overflow: ellipsis;
+  white-space: nowrap;
+}
+
+.value details[open] > summary > .preview {
+  display: none;
+}
+
+.bar {
+  width: 100%;
+  height: 0.5rem;
+  border-radius: 2px;
+  background: var(--bar);
+  fill: var(--tone);
+}
+
+.entry-body {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr);
+  gap: 0.5rem;
+  padding: 0.25rem 0.875rem 0.75rem 2rem;
+}
+
+.entry-body dd {
+  font-weight: 400;
+}
+
+.value {
+  font: 0.75rem/1.6 var(--mono);
+  white-space: pre-wrap;
+  overflow-wrap: anywhere;
+}
+
+p.value {
+  font: inherit;
+}
+
+.panel > .value {
+  padding: 0 0.875rem 0.75rem;
+}
+
+.branch {
+  margin-inline-start: 0.1875rem;
+  padding-inline-start: 0.875rem;
+  border-inline-start: 1px solid var(--line);
+}
+
+.is-string {
+  color: var(--good);
+}
+
+:is(.is-number, .is-boolean, .is-object) {
+  color: var(--accent);
+}
+
+@media (width < 68rem) {
+  .columns {
+    grid-template-columns: minmax(0, 1fr);
+  }
+}
+
+@media (width < 40rem) {
+  .entry > summary {
+    grid-template-columns: 0.5rem minmax(0, 1fr) auto 3.25rem;
+  }
+
+  .entry > summary > :is(:first-child, .bar),
+  .what .preview {
+    display: none;
+  }
+
+  .what {
+    flex-wrap: wrap;
+    row-gap: 0;
+  }
+}
+
 /* Where the parts of the page are: all at once on a large window, below each other on a small one. */
 
 .main {
@@ -1883,15 +2705,24 @@ tbody th {
 }
 
 @media (width >= 68rem) and (height >= 48rem) {
-  body {
+  body:not(.in-view) {
     display: flex;
     flex-direction: column;
     height: 100vh;
   }
 
+  .figures {
+    flex: none;
+  }
+
   .main {
     flex: 1;
     min-height: 0;
+  }
+
+  /* Troubles push the rest down instead of squeezing it. */
+  .attention:not([hidden]) ~ .main {
+    min-height: 36rem;
   }
 
   .actors {
@@ -2052,6 +2883,7 @@ tbody th {
   }
 
   body,
+  body:not(.in-view),
   .main,
   .main.alone,
   .side,
@@ -2062,6 +2894,8 @@ tbody th {
   }
 
   .top-controls,
+  .navigation,
+  .actions,
   .tools,
   .keys {
     display: none;
@@ -3144,6 +3978,62 @@ class Connection {
   }
 }
 
+// address.js
+
+/**
+ * The address of a view. It is the fragment of the URL, so it works wherever the page is mounted, and has no token.
+ * @module
+ */
+
+/** @typedef {Readonly<Record<string, string | number | undefined | null>>} Fields */
+
+/**
+ * A query of these fields on top of \`base\`. An empty one is removed, apart from a key, which may be empty.
+ * @param {Fields} fields
+ * @param {URLSearchParams} [base]
+ */
+function queryOf(fields, base) {
+  const query = new URLSearchParams(base);
+  for (const [name, value] of Object.entries(fields)) {
+    if (value === undefined || value === null || value === "" && name !== "key") query.delete(name);
+    else query.set(name, \`\${value}\`);
+  }
+  return query;
+}
+
+/**
+ * The address of a view.
+ * @param {string} view
+ * @param {Fields} [fields]
+ * @param {URLSearchParams} [base]
+ */
+function addressOf(view, fields = {}, base = undefined) {
+  const query = queryOf(fields, base);
+  return query.size === 0 ? \`#/\${view}\` : \`#/\${view}?\${query}\`;
+}
+
+/**
+ * The address of the workflow or durable actor that has an id, such as \`/order/17\`.
+ * @param {"workflow" | "actor"} view
+ * @param {string} id
+ */
+function addressOfId(view, id) {
+  const [, kind, ...key] = id.split("/");
+  return addressOf(view, { kind, key: key.join("/") });
+}
+
+/** The view that the URL names; the overview has no name. */
+function currentAddress() {
+  const [, view = "", query = ""] = /^#\\/(\\w*)(?:\\?(.*))?$/s.exec(location.hash) ?? [];
+  return { view, query: new URLSearchParams(query) };
+}
+
+/** The address of this view with other fields. @param {Fields} fields */
+function addressWith(fields) {
+  const { view, query } = currentAddress();
+  return addressOf(view, fields, query);
+}
+
 // sparkline.js
 
 /**
@@ -3266,12 +4156,15 @@ function mailboxText(actor) {
 /**
  * The troubles of an actor, as sentences; none where it is well.
  * @param {ActorState} actor
- * @param {number} now Unix ms
+ * @param {ObserverState} state
  * @returns {string[]}
  */
-function troublesOf(actor, now) {
-  const { status, waiting, busyMs, lastFailure } = actor;
+function troublesOf(actor, { at: now, durable }) {
+  const { id, status, waiting, busyMs, lastFailure } = actor;
   const troubles = [];
+  const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
+  if (workflow?.status === "held") troubles.push(\`It is held: \${workflow.error}\`);
+  else if (workflow?.tries) troubles.push(\`Its step "\${workflow.step}" fails: \${workflow.error}\`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
   if (lastFailure !== null && isRecent(lastFailure, now)) troubles.push(\`It failed \${ago(now - lastFailure.at)}.\`);
@@ -3298,6 +4191,7 @@ class Details {
     new Icon("close").node,
   );
   #className = html("span", { class: "class-name" }, "");
+  #stored = html("a", {}, "");
   #troubles = html("p", { class: "details-troubles" }, "");
   #figures = html("dl", { class: "details-figures" });
   /** @type {Map<string, HTMLElement>} */
@@ -3318,7 +4212,7 @@ class Details {
   constructor(onClose) {
     this.#close.addEventListener("click", onClose);
     this.#failure.append(this.#failureTitle, this.#failureText);
-    const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#close);
+    const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#stored, this.#close);
     // What was thrown is what somebody came for: it is not to be scrolled to.
     this.#panel.append(head, this.#troubles, this.#failure, this.#figures);
     for (const name of ["State", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
@@ -3365,10 +4259,14 @@ class Details {
     show(this.#panel, this.#selected !== undefined);
     if (this.#selected === undefined) return;
     setText(this.#id, this.#selected);
+    const kind = state.durable?.kinds.find(({ name }) => this.#selected?.startsWith(\`/\${name}/\`));
+    show(this.#stored, kind !== undefined);
+    setText(this.#stored, kind?.held === null ? "Stored state" : "Timeline");
+    this.#stored.href = addressOfId(kind?.held === null ? "actor" : "workflow", this.#selected);
     const actor = findActor(state.actors, this.#selected);
     this.#panel.classList.toggle("gone", actor === undefined);
     if (actor === undefined) this.#showGone(this.#selected, state);
-    else this.#show(actor, state.at);
+    else this.#show(actor, state);
   }
 
   /**
@@ -3387,14 +4285,14 @@ class Details {
 
   /**
    * @param {ActorState} actor
-   * @param {number} now
+   * @param {ObserverState} state
    */
-  #show(actor, now) {
+  #show(actor, state) {
     const { capacity, busyMs, children, omitted, lastFailure } = actor;
     this.#drawn = actor.id;
     show(this.#figures, true);
     setText(this.#className, actor.className);
-    setText(this.#troubles, troublesOf(actor, now).join(" "));
+    setText(this.#troubles, troublesOf(actor, state).join(" "));
     const texts = {
       "State": busyMs === null ? actor.status : \`\${actor.status}, \${duration(busyMs)}\`,
       "Mailbox": capacity === null ? \`\${count(actor.queued)}, no limit\` : mailboxText(actor),
@@ -3405,7 +4303,7 @@ class Details {
       "Children": count(children.length + omitted),
     };
     for (const [name, text] of Object.entries(texts)) setText(this.#values.get(name) ?? this.#figures, text);
-    this.#showFailure(lastFailure, now);
+    this.#showFailure(lastFailure, state.at);
   }
 
   /**
@@ -3455,165 +4353,6 @@ function startHints() {
     const hint = hintOf(head.textContent ?? "");
     if (hint !== "") head.setAttribute("title", hint);
   }
-}
-
-// logs.js
-
-/**
- * Failures and dead letters: by cause, or the latest one by one.
- * @module
- */
-
-/** Both panels. */
-class Logs {
-  /** @type {Log<FailureState>} */
-  #failures;
-  /** @type {Log<DeadLetterState>} */
-  #letters;
-
-  /** @param {(id: string) => void} onActor Called when somebody wants to see an actor in the tree. */
-  constructor(onActor) {
-    this.#failures = new Log({
-      name: "failures",
-      title: "Failures",
-      empty: "No failures. What an actor throws appears here, with the actor that threw it.",
-      fields: { Error: ({ error }) => error },
-      onActor,
-    });
-    this.#letters = new Log({
-      name: "letters",
-      title: "Dead letters",
-      empty: "No dead letters. Messages that nobody handled appear here, with the reason.",
-      fields: { Message: ({ type }) => type, Reason: ({ reason }) => reason },
-      onActor,
-    });
-  }
-
-  /** @param {ObserverState} state */
-  update({ at, failures, failureCauses, deadLetters, deadLetterCauses, system }) {
-    const note = system.restarts === 0 ? "" : \`, \${plural(system.restarts, "restart")}\`;
-    this.#failures.update({ at, latest: failures, causes: failureCauses, total: system.failures, note });
-    this.#letters.update({ at, latest: deadLetters, causes: deadLetterCauses, total: system.deadLetters, note: "" });
-  }
-}
-
-/**
- * @template Item
- * @typedef {{
- *   at: number, latest: readonly Item[], causes: readonly CauseState<Item>[], total: number, note: string,
- * }} LogContent
- */
-
-/**
- * One panel: two tables, and a button that chooses between them.
- * @template {{ at: number, id: string }} Item
- */
-class Log {
-  #name;
-  /** @type {Table<CauseState<Item>>} */
-  #causes;
-  /** @type {Table<{ latest: Item }>} */
-  #latest;
-  #isByCause = true;
-  /** @type {LogContent<Item>} */
-  #content = { at: 0, latest: [], causes: [], total: 0, note: "" };
-
-  /**
-   * @param {{
-   *   name: string, title: string, empty: string, fields: Record<string, (item: Item) => string>,
-   *   onActor: (id: string) => void,
-   * }} options
-   */
-  constructor({ name, title, empty, fields, onActor }) {
-    this.#name = name;
-    /** @type {Column<{ latest: Item }>} */
-    const when = {
-      title: "When",
-      name: "when",
-      text: ({ latest }) => timeOrDay(latest.at, this.#content.at),
-      hint: ({ latest }) => dateAndTime(latest.at),
-    };
-    /** @type {Column<{ latest: Item }>} */
-    const who = {
-      title: "Actor",
-      name: "who",
-      text: ({ latest }) => latest.id,
-      draw: (cell, { latest }) => drawActor(cell, latest.id, onActor),
-    };
-    /** @type {Column<{ latest: Item }>[]} */
-    const what = Object.entries(fields).map(([title, read]) => ({
-      title,
-      name: title.toLowerCase(),
-      text: ({ latest }) => read(latest),
-      draw: (cell, { latest }) => drawLines(cell, read(latest)),
-    }));
-    /** @type {Column<CauseState<Item>>} */
-    const times = {
-      title: "Times",
-      name: "count number",
-      text: (cause) => count(cause.count),
-      hint: (cause) => \`\${plural(cause.count, "time")} since \${dateAndTime(cause.firstAt)}\`,
-    };
-    this.#causes = new Table({
-      ...{ name: \`\${name} causes\`, caption: \`\${title} by cause, the newest cause first\`, empty },
-      keyOf: ({ cause }) => cause,
-      columns: [{ ...when, title: "Last" }, { ...who, title: "Last actor" }, ...what, times],
-    });
-    this.#latest = new Table({
-      ...{ name, caption: \`Latest \${title.toLowerCase()}, the newest first\`, empty },
-      keyOf: ({ latest }) => JSON.stringify(latest),
-      columns: [when, who, ...what],
-    });
-    show(this.#latest.node, false);
-    byId(\`\${name}-body\`).append(this.#causes.node, this.#latest.node);
-    byId(\`\${name}-by-cause\`).addEventListener("click", () => {
-      this.#isByCause = !this.#isByCause;
-      this.update(this.#content);
-    });
-  }
-
-  /** @param {LogContent<Item>} content */
-  update(content) {
-    const { latest, causes, total, note } = this.#content = content;
-    const isByCause = this.#isByCause;
-    setAttribute(byId(\`\${this.#name}-by-cause\`), "aria-pressed", \`\${isByCause}\`);
-    show(this.#causes.node, isByCause);
-    show(this.#latest.node, !isByCause);
-    this.#causes.update(isByCause ? causes : []);
-    this.#latest.update(isByCause ? [] : latest.map((item) => ({ latest: item })));
-    const shown = isByCause ? causes.reduce((sum, { count }) => sum + count, 0) : latest.length;
-    setText(byId(\`\${this.#name}-note\`), noteOf(shown, total) + note);
-  }
-}
-
-/**
- * @param {number} shown
- * @param {number} all
- */
-function noteOf(shown, all) {
-  if (all === 0) return "";
-  return shown < all ? \`latest \${count(shown)} of \${count(all)}\` : count(all);
-}
-
-/**
- * A button that shows the actor in the tree.
- * @param {HTMLElement} cell
- * @param {string} id
- * @param {(id: string) => void} onActor
- */
-function drawActor(cell, id, onActor) {
-  let button = cell.querySelector("button");
-  if (button === null) {
-    button = html("button", { type: "button", class: "link" });
-    button.addEventListener("click", () => onActor(button?.dataset["actor"] ?? ""));
-    cell.replaceChildren(button);
-  }
-  if (button.dataset["actor"] === id) return;
-  button.dataset["actor"] = id;
-  // Where there is no room for all of it, the end is shown: it tells more.
-  const start = id.lastIndexOf("/") + 1;
-  button.replaceChildren(html("span", { class: "path" }, id.slice(0, start)), html("span", {}, id.slice(start)));
-  setAttribute(button, "aria-label", \`Show \${id} in the tree\`);
 }
 
 // durable.js
@@ -3685,8 +4424,7 @@ class Durable {
   });
   #workflows;
 
-  /** @param {(id: string) => void} onActor Called when somebody wants to see an actor in the tree. */
-  constructor(onActor) {
+  constructor() {
     /** @type {ConstructorParameters<typeof Table<WorkflowState>>[0]} */
     const workflows = {
       name: "workflows",
@@ -3698,7 +4436,7 @@ class Durable {
           title: "Workflow",
           name: "who",
           text: ({ id }) => id,
-          draw: (cell, { id }) => drawActor(cell, id, onActor),
+          draw: drawWorkflowLink,
         },
         { title: "Status", name: "status", text: ({ status }) => status, draw: drawWorkflowStatus },
         { title: "Step", name: "step", text: stepText, draw: drawStep },
@@ -3751,6 +4489,16 @@ class Durable {
     setText(byId("troubles-note"), count(troublesTotal));
     this.#troubles.update(troubles);
   }
+}
+
+/**
+ * @param {HTMLElement} cell
+ * @param {WorkflowState} workflow
+ */
+function drawWorkflowLink(cell, { id }) {
+  const link = cell.firstElementChild ?? cell.appendChild(html("a", { class: "key" }));
+  setText(link, id);
+  setAttribute(link, "href", addressOfId("workflow", id));
 }
 
 /** @param {ProjectionState} projection */
@@ -3926,11 +4674,15 @@ class Figures {
   /**
    * @param {ObserverState} state
    * @param {number} troubled
+   * @param {number} stuck Workflows and durable actors that are held or failing, loaded or not.
    */
-  show(state, troubled) {
+  show(state, troubled, stuck) {
     const { actors, queued, lagMs, failures, deadLetters } = state.system;
     const { handledPerSecond } = state.elapsedMs === 0 ? this.#samples.at(-1) ?? state.system : state.system;
-    this.#actors.show({ value: count(actors), note: troubled === 0 ? "none troubled" : \`\${count(troubled)} troubled\` });
+    const note = stuck > 0
+      ? \`\${count(stuck)} held or failing\`
+      : \`\${troubled === 0 ? "none" : count(troubled)} troubled\`;
+    this.#actors.show({ value: count(actors), note });
     this.#handled.show({
       value: rate(handledPerSecond),
       unit: "/ s",
@@ -3981,9 +4733,9 @@ const STORED_KEYS = "cinema-observer-keys";
 
 /**
  * Calls back at \`p\`, at the space bar and at \`/\`, where these mean nothing else.
- * @param {{ pause: () => void, filter: () => void, escape: () => void }} actions
+ * @param {{ canPause: () => boolean, pause: () => void, filter: () => void, escape: () => void }} actions
  */
-function startKeys({ pause, filter, escape }) {
+function startKeys({ canPause, pause, filter, escape }) {
   const box = byId("single-keys");
   const isOn = () => !(box instanceof HTMLInputElement) || box.checked;
   if (box instanceof HTMLInputElement) rememberBox(box);
@@ -3995,7 +4747,8 @@ function startKeys({ pause, filter, escape }) {
       return;
     }
     if (!isOn() || isText(event.target)) return;
-    if (event.key === "p" || event.key === "P" || event.key === " " && !isControl(event.target)) pause();
+    const isPause = event.key === "p" || event.key === "P" || event.key === " " && !isControl(event.target);
+    if (isPause && canPause()) pause();
     else if (event.key === "/") filter();
     else return;
     event.preventDefault();
@@ -4021,6 +4774,165 @@ function isText(target) {
 function isControl(target) {
   return target instanceof Element &&
     target.closest("button, input, select, summary, a, [role=row], [tabindex='0']") !== null;
+}
+
+// logs.js
+
+/**
+ * Failures and dead letters: by cause, or the latest one by one.
+ * @module
+ */
+
+/** Both panels. */
+class Logs {
+  /** @type {Log<FailureState>} */
+  #failures;
+  /** @type {Log<DeadLetterState>} */
+  #letters;
+
+  /** @param {(id: string) => void} onActor Called when somebody wants to see an actor in the tree. */
+  constructor(onActor) {
+    this.#failures = new Log({
+      name: "failures",
+      title: "Failures",
+      empty: "No failures. What an actor throws appears here, with the actor that threw it.",
+      fields: { Error: ({ error }) => error },
+      onActor,
+    });
+    this.#letters = new Log({
+      name: "letters",
+      title: "Dead letters",
+      empty: "No dead letters. Messages that nobody handled appear here, with the reason.",
+      fields: { Message: ({ type }) => type, Reason: ({ reason }) => reason },
+      onActor,
+    });
+  }
+
+  /** @param {ObserverState} state */
+  update({ at, failures, failureCauses, deadLetters, deadLetterCauses, system }) {
+    const note = system.restarts === 0 ? "" : \`, \${plural(system.restarts, "restart")}\`;
+    this.#failures.update({ at, latest: failures, causes: failureCauses, total: system.failures, note });
+    this.#letters.update({ at, latest: deadLetters, causes: deadLetterCauses, total: system.deadLetters, note: "" });
+  }
+}
+
+/**
+ * @template Item
+ * @typedef {{
+ *   at: number, latest: readonly Item[], causes: readonly CauseState<Item>[], total: number, note: string,
+ * }} LogContent
+ */
+
+/**
+ * One panel: two tables, and a button that chooses between them.
+ * @template {{ at: number, id: string }} Item
+ */
+class Log {
+  #name;
+  /** @type {Table<CauseState<Item>>} */
+  #causes;
+  /** @type {Table<{ latest: Item }>} */
+  #latest;
+  #isByCause = true;
+  /** @type {LogContent<Item>} */
+  #content = { at: 0, latest: [], causes: [], total: 0, note: "" };
+
+  /**
+   * @param {{
+   *   name: string, title: string, empty: string, fields: Record<string, (item: Item) => string>,
+   *   onActor: (id: string) => void,
+   * }} options
+   */
+  constructor({ name, title, empty, fields, onActor }) {
+    this.#name = name;
+    /** @type {Column<{ latest: Item }>} */
+    const when = {
+      title: "When",
+      name: "when",
+      text: ({ latest }) => timeOrDay(latest.at, this.#content.at),
+      hint: ({ latest }) => dateAndTime(latest.at),
+    };
+    /** @type {Column<{ latest: Item }>} */
+    const who = {
+      title: "Actor",
+      name: "who",
+      text: ({ latest }) => latest.id,
+      draw: (cell, { latest }) => drawActor(cell, latest.id, onActor),
+    };
+    /** @type {Column<{ latest: Item }>[]} */
+    const what = Object.entries(fields).map(([title, read]) => ({
+      title,
+      name: title.toLowerCase(),
+      text: ({ latest }) => read(latest),
+      draw: (cell, { latest }) => drawLines(cell, read(latest)),
+    }));
+    /** @type {Column<CauseState<Item>>} */
+    const times = {
+      title: "Times",
+      name: "count number",
+      text: (cause) => count(cause.count),
+      hint: (cause) => \`\${plural(cause.count, "time")} since \${dateAndTime(cause.firstAt)}\`,
+    };
+    this.#causes = new Table({
+      ...{ name: \`\${name} causes\`, caption: \`\${title} by cause, the newest cause first\`, empty },
+      keyOf: ({ cause }) => cause,
+      columns: [{ ...when, title: "Last" }, { ...who, title: "Last actor" }, ...what, times],
+    });
+    this.#latest = new Table({
+      ...{ name, caption: \`Latest \${title.toLowerCase()}, the newest first\`, empty },
+      keyOf: ({ latest }) => JSON.stringify(latest),
+      columns: [when, who, ...what],
+    });
+    show(this.#latest.node, false);
+    byId(\`\${name}-body\`).append(this.#causes.node, this.#latest.node);
+    byId(\`\${name}-by-cause\`).addEventListener("click", () => {
+      this.#isByCause = !this.#isByCause;
+      this.update(this.#content);
+    });
+  }
+
+  /** @param {LogContent<Item>} content */
+  update(content) {
+    const { latest, causes, total, note } = this.#content = content;
+    const isByCause = this.#isByCause;
+    setAttribute(byId(\`\${this.#name}-by-cause\`), "aria-pressed", \`\${isByCause}\`);
+    show(this.#causes.node, isByCause);
+    show(this.#latest.node, !isByCause);
+    this.#causes.update(isByCause ? causes : []);
+    this.#latest.update(isByCause ? [] : latest.map((item) => ({ latest: item })));
+    const shown = isByCause ? causes.reduce((sum, { count }) => sum + count, 0) : latest.length;
+    setText(byId(\`\${this.#name}-note\`), noteOf(shown, total) + note);
+  }
+}
+
+/**
+ * @param {number} shown
+ * @param {number} all
+ */
+function noteOf(shown, all) {
+  if (all === 0) return "";
+  return shown < all ? \`latest \${count(shown)} of \${count(all)}\` : count(all);
+}
+
+/**
+ * A button that shows the actor in the tree.
+ * @param {HTMLElement} cell
+ * @param {string} id
+ * @param {(id: string) => void} onActor
+ */
+function drawActor(cell, id, onActor) {
+  let button = cell.querySelector("button");
+  if (button === null) {
+    button = html("button", { type: "button", class: "link" });
+    button.addEventListener("click", () => onActor(button?.dataset["actor"] ?? ""));
+    cell.replaceChildren(button);
+  }
+  if (button.dataset["actor"] === id) return;
+  button.dataset["actor"] = id;
+  // Where there is no room for all of it, the end is shown: it tells more.
+  const start = id.lastIndexOf("/") + 1;
+  button.replaceChildren(html("span", { class: "path" }, id.slice(0, start)), html("span", {}, id.slice(start)));
+  setAttribute(button, "aria-label", \`Show \${id} in the tree\`);
 }
 
 // news.js
@@ -4287,6 +5199,8 @@ class Status {
   #came = 0;
   #pausedAt = 0;
   #isPaused = false;
+  /** The parts of the tab's title. */
+  #title = { view: "", troubled: 0, name: "", bad: "" };
 
   /** Keeps the ages right while nothing comes. */
   start() {
@@ -4323,7 +5237,22 @@ class Status {
   update(name, { cluster }) {
     setText(byId("system-name"), name);
     const bad = cluster === null ? "" : badText(healthOf(cluster).bad);
-    const title = \`\${bad && \`(\${bad}) \`}\${name} · Observer\`;
+    this.#retitle({ name, bad });
+  }
+
+  /**
+   * @param {string} view The title of the view; empty for the overview.
+   * @param {number} troubled How many workflows and durable actors are in trouble.
+   */
+  entitle(view, troubled) {
+    this.#retitle({ view, troubled });
+  }
+
+  /** @param {{ view?: string, troubled?: number, name?: string, bad?: string }} changes */
+  #retitle(changes) {
+    const { view, troubled, name, bad } = Object.assign(this.#title, changes);
+    const alarms = [bad, troubled > 0 && \`\${count(troubled)} in trouble\`].filter(Boolean).join(", ");
+    const title = \`\${alarms && \`(\${alarms}) \`}\${[view, name, "Observer"].filter(Boolean).join(" · ")}\`;
     if (document.title !== title) document.title = title;
   }
 
@@ -4480,7 +5409,7 @@ function treeRows(state, choice) {
   const find = (actors) =>
     actors.map((actor) => {
       const children = find(actor.children);
-      const troubles = troublesOf(actor, now);
+      const troubles = troublesOf(actor, state);
       seen++;
       if (troubles.length > 0) troubled++;
       const fits = (!choice.troubledOnly || troubles.length > 0) && hasWords(actor, words);
@@ -5027,6 +5956,1689 @@ function rowKeyOf(target) {
   return row instanceof HTMLElement ? row.dataset["key"] : undefined;
 }
 
+// parts.js
+
+/**
+ * What the views of stored workflows and actors are made of.
+ * @module
+ */
+
+/**
+ * A child of an element. What is \`false\` or undefined is left out.
+ * @typedef {Node | string | false | undefined} Part
+ *
+ * Reads what the query names, and draws it.
+ * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<{ title: string, parts: Part[] }>} StoredView
+ */
+
+/** The colour and the symbol of each status. @type {Readonly<Record<string, readonly [tone: string, icon: string]>>} */
+const LOOKS = {
+  "held": ["bad", "warning"],
+  "stuck": ["bad", "warning"],
+  "failing": ["warn", "restarting"],
+  "undoing": ["warn", "undo"],
+  "refused": ["warn", "close"],
+  "paused": ["warn", "pause"],
+  "running": ["accent", "busy"],
+  "waiting": ["accent", "idle"],
+  "done": ["good", "up"],
+  "active": ["good", "up"],
+  "skipped": ["calm", "chevron"],
+  "undone": ["calm", "undo"],
+};
+
+/** @param {readonly Part[]} parts */
+function present(parts) {
+  return parts.filter((part) => part !== false && part !== undefined);
+}
+
+/**
+ * An element with a class.
+ * @template {keyof HTMLElementTagNameMap} T
+ * @param {T} tag
+ * @param {string} className
+ * @param {Part[]} parts
+ */
+function box(tag, className, ...parts) {
+  return html(tag, className === "" ? {} : { class: className }, ...present(parts));
+}
+
+/**
+ * Marks an element as the same one in each drawing.
+ * @template {Element} E
+ * @param {string} key
+ * @param {E} element
+ */
+function keyed(key, element) {
+  element.setAttribute("data-key", key);
+  return element;
+}
+
+/** @param {string} status */
+function toneOf(status) {
+  return LOOKS[status]?.[0] ?? "calm";
+}
+
+/** A status in its colour, with its symbol. @param {string} status */
+function badge(status) {
+  return box("span", \`badge \${toneOf(status)}\`, new Icon(LOOKS[status]?.[1] ?? "left").node, status);
+}
+
+/**
+ * @param {string} label
+ * @param {() => void} onClick
+ * @param {string} [className]
+ */
+function actionButton(label, onClick, className = "") {
+  const made = keyed(label, box("button", className, label));
+  return Object.assign(made, { type: "button", onclick: onClick });
+}
+
+/**
+ * A link to a workflow or an actor.
+ * @param {"workflow" | "actor"} view
+ * @param {{ kind: string, key: string }} target
+ * @param {string} [text]
+ */
+function linkTo(view, { kind, key }, text = \`\${kind}/\${key}\`) {
+  return html("a", { href: addressOf(view, { kind, key }), class: "key", dir: "auto" }, text || '""');
+}
+
+/**
+ * A time, as its distance from now.
+ * @param {number | undefined} at
+ * @param {number} now
+ */
+function when(at, now) {
+  if (at === undefined) return "–";
+  return html("time", { title: dateAndTime(at) }, at > now + 1_000 ? \`in \${span(at - now)}\` : ago(now - at));
+}
+
+/**
+ * The top of a view.
+ * @param {Part[]} title
+ * @param {Part[]} [actions]
+ */
+function viewHead(title, actions = []) {
+  return box("header", "view-head", box("h2", "", ...title), box("div", "actions", ...actions));
+}
+
+/**
+ * A panel with a title, which \`notes\` follow.
+ * @param {string} title
+ * @param {Part[]} notes
+ * @param {Part[]} parts
+ */
+function card(title, notes, ...parts) {
+  const head = box("header", "panel-head", html("h3", {}, title), ...notes);
+  return keyed(title, html("section", { class: "panel", "aria-label": title }, head, ...present(parts)));
+}
+
+/**
+ * Names and their values. Those without a value are left out.
+ * @param {Readonly<Record<string, Part>>} values
+ */
+function facts(values) {
+  const pairs = Object.entries(values).map(([name, value]) =>
+    value !== undefined && value !== false && box("div", "", html("dt", {}, name), html("dd", {}, value))
+  );
+  return box("dl", "facts", ...pairs);
+}
+
+/**
+ * A table. On a narrow screen each row becomes a block.
+ * @template Item
+ * @param {readonly Item[]} items
+ * @param {{ keyOf: (item: Item) => string, empty: string }} options
+ * @param {Readonly<Record<string, ((item: Item) => Part | Part[]) | false>>} columns By title.
+ */
+function listing(items, { keyOf, empty }, columns) {
+  if (items.length === 0) return box("p", "empty", empty);
+  const shown = Object.entries(columns).flatMap(([title, draw]) => draw === false ? [] : [{ title, draw }]);
+  const heads = shown.map(({ title }) => html("th", { scope: "col", "data-title": title }, title));
+  const rows = items.map((item) => {
+    const cells = shown.map(({ title, draw }) => html("td", { "data-title": title }, ...present([draw(item)].flat())));
+    return keyed(keyOf(item), html("tr", {}, ...cells));
+  });
+  return box("table", "listing", html("thead", {}, html("tr", {}, ...heads)), html("tbody", {}, ...rows));
+}
+
+/**
+ * Links to the first and the next page of a list, where it has several.
+ * @param {URLSearchParams} query
+ * @param {string | number | undefined} next
+ * @param {string} [field]
+ */
+function pager(query, next, field = "after") {
+  return (query.has(field) || next !== undefined) && box(
+    "nav",
+    "pager",
+    query.has(field) && html("a", { href: addressWith({ [field]: undefined }) }, "First page"),
+    next !== undefined && html("a", { href: addressWith({ [field]: next }) }, "Next page"),
+  );
+}
+
+/**
+ * Links of which one is chosen.
+ * @param {string} label
+ * @param {readonly { href: string, isChosen: boolean, parts: Part[] }[]} choices
+ */
+function choiceLinks(label, choices) {
+  const links = choices.map(({ href, isChosen, parts }) =>
+    html("a", { href, ...isChosen && { "aria-current": "true" } }, ...present(parts))
+  );
+  return html("nav", { class: "choices", "aria-label": label }, ...links);
+}
+
+/**
+ * A link for each kind.
+ * @param {string} view
+ * @param {readonly { name: string }[]} kinds
+ * @param {string} chosen
+ */
+function kindLinks(view, kinds, chosen) {
+  const choices = kinds.map(({ name }) => {
+    return { href: addressOf(view, { kind: name }), isChosen: name === chosen, parts: [name] };
+  });
+  return choiceLinks("Kind", choices);
+}
+
+/**
+ * Fields that narrow a list. Their values go into the address.
+ * @param {Part[]} fields
+ */
+function filterForm(...fields) {
+  const form = box("form", "filters", ...fields, html("button", {}, "Filter"));
+  /** @param {Event} event */
+  const apply = (event) => {
+    event.preventDefault();
+    if (!(event.currentTarget instanceof HTMLFormElement)) return;
+    const values = [...new FormData(event.currentTarget)].map(([name, value]) => [name, \`\${value}\`]);
+    location.hash = addressWith({ ...Object.fromEntries(values), after: undefined });
+  };
+  return Object.assign(form, { onsubmit: apply });
+}
+
+/**
+ * A field of a form, below its label.
+ * @param {string} label
+ * @param {Readonly<Record<string, string>>} attributes
+ */
+function field(label, attributes) {
+  const input = html("input", { autocomplete: "off", spellcheck: "false", ...attributes });
+  return box("label", "field", html("span", {}, label), input);
+}
+
+/**
+ * An error in full, and where it was thrown.
+ * @param {{ error?: string | undefined, stack?: string | undefined }} failure
+ */
+function errorBlock({ error = "", stack }) {
+  const trace = stack !== undefined && box("details", "stack", html("summary", {}, "Stack"), html("pre", {}, stack));
+  return box("div", "error", html("pre", { dir: "auto" }, error), trace);
+}
+
+/** The first lines of an error. @param {string | undefined} error */
+function errorLines(error) {
+  return error !== undefined && html("div", { class: "lines step-error", dir: "auto", title: error }, error);
+}
+
+/** Says why there are no buttons. @param {StoredKinds} known */
+function readOnlyNote({ control }) {
+  return !control &&
+    box("p", "soft", "Read-only. Repairs need the observer's option ", box("code", "", "control"), ".");
+}
+
+// requests.js
+
+/**
+ * Requests to the routes for stored workflows and actors.
+ * @module
+ */
+
+/** Longer than the server waits for its store. */
+const READ_MS = 40_000;
+
+/**
+ * Reads a route.
+ * @param {string} route
+ * @param {URLSearchParams} [query]
+ */
+async function readRoute(route, query) {
+  const url = query?.size ? \`\${route}.json?\${query}\` : \`\${route}.json\`;
+  return await (await checked(await fetch(url, { signal: AbortSignal.timeout(READ_MS) }))).json();
+}
+
+/**
+ * Asks for a repair, and yields its progress.
+ * @param {object} repair
+ * @param {AbortSignal} signal Stops a repair of many workflows.
+ * @returns {AsyncGenerator<RepairProgress>}
+ */
+async function* sendRepair(repair, signal) {
+  const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(repair) };
+  const { body } = await checked(await fetch("repair.json", { ...init, signal }));
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
+    const lines = (rest + read.value).split("\\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) yield JSON.parse(line);
+  }
+}
+
+/** What went wrong with a request. @param {unknown} error */
+function problemOf(error) {
+  if (error instanceof TypeError) return \`The server cannot be reached (\${error.message}).\`;
+  return error instanceof Error ? error.message : \`\${error}\`;
+}
+
+/** @param {Response} response */
+async function checked(response) {
+  if (response.ok) return response;
+  if (response.status === 401) throw new Error("You are signed out. Reload the page to sign in.");
+  const type = response.headers.get("content-type") ?? "";
+  if (type.startsWith("application/json")) throw new Error((await response.json()).error);
+  // A proxy may answer with a whole page of its own.
+  throw new Error(type.startsWith("text/plain") ? await response.text() : \`The server answered \${response.status}.\`);
+}
+
+// repair_dialog.js
+
+/**
+ * The dialog through which every change goes: what will happen and to how many, a confirmation, and the progress.
+ * @module
+ */
+
+/**
+ * @typedef {object} Repair
+ * @property {string} verb What the button says.
+ * @property {string} subject What is changed, as in "order/17".
+ * @property {string} effect What will happen.
+ * @property {Record<string, unknown>} body The request, apart from the fields.
+ * @property {Part[]} [fields] Inputs that are named like the fields of the request.
+ * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
+ * @property {boolean} [isFinal] Whether it cannot be taken back.
+ * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
+ */
+
+/** How long the news of a repair stays. */
+const TOAST_MS = 6_000;
+
+/** Emits \`"repaired"\` when something may have changed. */
+const REPAIRS = new EventTarget();
+
+/** Asks for a confirmation, and makes the repair. @param {Repair} repair */
+function confirmRepair(repair) {
+  new RepairDialog(repair).open();
+}
+
+class RepairDialog {
+  #repair;
+  #stop = new AbortController();
+  #dialog = html("dialog", { class: "repair", "aria-labelledby": "repair-title" });
+  #form = html("form");
+  #fields = html("fieldset");
+  #status = html("div", { role: "status", class: "repair-status" });
+  #back = actionButton("Back", () => this.#isRunning ? this.#stop.abort() : this.#dialog.close());
+  #confirm;
+  #isRunning = false;
+  /** How many workflows match the filter. @type {number | undefined} */
+  #count;
+  /** Workflows that start after the count are not among those that were confirmed. @type {number | undefined} */
+  #countedAt;
+
+  /** @param {Repair} repair */
+  constructor(repair) {
+    this.#repair = repair;
+    const { verb, subject, effect, fields = [], isFinal } = repair;
+    this.#confirm = box("button", isFinal ? "danger" : "primary", verb);
+    this.#fields.append(...present(fields));
+    const title = html("h2", { id: "repair-title" }, \`\${verb} \`, html("bdi", {}, subject), "?");
+    const buttons = box("div", "actions", this.#back, this.#confirm);
+    this.#form.append(title, html("p", {}, effect), this.#fields, this.#status, buttons);
+    this.#dialog.append(this.#form);
+  }
+
+  open() {
+    this.#form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      this.#run();
+    });
+    this.#dialog.addEventListener("close", () => {
+      this.#stop.abort();
+      this.#dialog.remove();
+    });
+    document.body.append(this.#dialog);
+    this.#dialog.showModal();
+    if (this.#repair.filter !== undefined) this.#countMatches(this.#repair.filter);
+  }
+
+  /**
+   * @param {URLSearchParams} filter
+   * @param {Node[]} problems Why it is counted again.
+   */
+  async #countMatches(filter, ...problems) {
+    this.#confirm.disabled = true;
+    this.#status.replaceChildren("Counting…");
+    try {
+      const { count: matches, at } = await readRoute("count", filter);
+      [this.#count, this.#countedAt] = [matches, at];
+      this.#status.replaceChildren(
+        ...problems,
+        html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
+      );
+      setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches, "workflow")}\`);
+      this.#confirm.disabled = matches === 0;
+    } catch (error) {
+      this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
+    }
+  }
+
+  #body() {
+    const { body, filter } = this.#repair;
+    const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
+    const fields = typed.map(([name, value]) => [name, name === "result" ? parseResult(\`\${value}\`) : value]);
+    const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
+    const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
+    const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
+    return { ...body, ...Object.fromEntries(fields), ...many };
+  }
+
+  async #run() {
+    /** @type {RepairProgress | undefined} */
+    let progress;
+    try {
+      const body = this.#body();
+      this.#setRunning(true);
+      for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
+      if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
+      if (this.#repair.filter === undefined) this.#succeed(body);
+    } catch (error) {
+      const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
+      if (progress === undefined) this.#status.replaceChildren();
+      this.#status.append(errorBlock({ error: problem }));
+    }
+    this.#setRunning(false);
+    REPAIRS.dispatchEvent(new Event("repaired"));
+    if (progress === undefined && !this.#stop.signal.aborted) {
+      // It was refused, perhaps because more workflows match by now.
+      if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
+      return;
+    }
+    show(this.#confirm, false);
+    setText(this.#back, "Close");
+    this.#back.focus();
+  }
+
+  /** @param {boolean} isRunning */
+  #setRunning(isRunning) {
+    this.#isRunning = this.#confirm.disabled = this.#fields.disabled = isRunning;
+    setText(this.#back, isRunning ? "Stop" : "Back");
+  }
+
+  /** @param {RepairProgress} progress */
+  #showProgress({ total, changed, unchanged, failed, errors, isOver }) {
+    const handled = changed + unchanged + failed;
+    const counts = [
+      \`\${count(changed)} changed\`,
+      unchanged > 0 && \`\${count(unchanged)} left alone, because it does not apply to them\`,
+      failed > 0 && \`\${count(failed)} failed\`,
+    ];
+    this.#status.replaceChildren(
+      html("progress", { max: \`\${total}\`, value: \`\${handled}\`, "aria-label": "Progress" }),
+      html("p", {}, \`\${isOver ? "Finished" : \`\${count(handled)} of \${count(total)}\`}: \${present(counts).join(", ")}.\`),
+      ...errors.map(({ key, error }) => errorBlock({ error: \`\${key}: \${error}\` })),
+    );
+  }
+
+  /** @param {Record<string, unknown>} body */
+  #succeed(body) {
+    const { verb, subject, done } = this.#repair;
+    this.#dialog.close();
+    const toast = box("p", "toast", \`Done: \${verb.toLowerCase()} \${subject}\`);
+    byId("toasts").append(toast);
+    setTimeout(() => toast.remove(), TOAST_MS);
+    done?.(body);
+  }
+}
+
+/** @param {string} text */
+function parseResult(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error(\`The result must be JSON. Put a text into quotes, as in \${JSON.stringify(text.slice(0, 40))}.\`);
+  }
+}
+
+// repairs.js
+
+/**
+ * The buttons for repairs, and what their dialogs say.
+ * @module
+ */
+
+/** What each repair of a workflow does. */
+const WORKFLOW_REPAIRS = {
+  retry: {
+    verb: "Retry",
+    effect: "The workflow goes on now from where it stopped. Completed steps are not repeated. Use this once the " +
+      "cause is fixed.",
+  },
+  skip: {
+    verb: "Skip step",
+    effect: "The step counts as done without running, and the code gets the result that you enter. If its undo is " +
+      "what fails, it counts as undone. Use this when the work was done by other means.",
+    isFinal: true,
+  },
+  pause: {
+    verb: "Pause",
+    effect: "Running steps finish, and no new ones begin. Messages, timers and a cancel wait until it is resumed.",
+  },
+  resume: { verb: "Resume", effect: "The paused workflow goes on." },
+  cancel: {
+    verb: "Cancel",
+    effect: "The workflow stops, the children that it waits for are cancelled, and its completed steps are undone, " +
+      "the last one first. A step that is running or failing must end first, or be skipped.",
+    isFinal: true,
+  },
+  terminate: {
+    verb: "Terminate",
+    effect: "The workflow ends at once, and NOTHING IS UNDONE. To undo its steps, cancel it instead.",
+    isFinal: true,
+  },
+  fork: {
+    verb: "Fork",
+    effect:
+      "A new workflow gets the input and the results before the step, and runs from there with the newest code. " +
+      "That step and the later ones run again, with new idempotency keys.",
+  },
+  delete: {
+    verb: "Delete",
+    effect: "The history and the result are removed for good, and the key can be started again.",
+    isFinal: true,
+  },
+};
+
+/**
+ * One workflow, or all that match a filter, which \`subject\` then puts into words.
+ * @typedef {{ kind: string, key: string } | { kind: string, filter: URLSearchParams, subject: string }} Workflows
+ */
+
+/**
+ * A button that repairs workflows.
+ * @param {keyof typeof WORKFLOW_REPAIRS} action
+ * @param {Workflows} target
+ * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean }} [options]
+ */
+function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
+  const { kind } = target;
+  const repair = WORKFLOW_REPAIRS[action];
+  const key = "key" in target ? target.key : undefined;
+  const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
+  const subject = action === "skip" ? \`of \${which.subject}\` : which.subject;
+  /** @param {Record<string, unknown>} body */
+  const done = ({ to }) => {
+    if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
+  };
+  const open = () =>
+    confirmRepair({
+      ...repair,
+      ...which,
+      subject,
+      done,
+      body: { action, kind, key },
+      fields: fieldsOf(action, key, step),
+    });
+  return actionButton(
+    label ?? (key === undefined ? \`\${repair.verb} all\` : repair.verb),
+    open,
+    isPrimary ? "primary" : "",
+  );
+}
+
+/**
+ * @param {keyof typeof WORKFLOW_REPAIRS} action
+ * @param {string | undefined} key
+ * @param {string} step
+ * @returns {Part[]}
+ */
+function fieldsOf(action, key, step) {
+  switch (action) {
+    case "retry":
+      return [field("Move to another version of the code (optional)", { name: "version" })];
+    case "skip":
+      return [
+        field("Step", { name: "step", value: step, required: "" }),
+        field("Its result, as JSON (empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
+      ];
+    case "cancel":
+    case "terminate":
+      return [field("Reason (optional)", { name: "reason" })];
+    case "fork":
+      return [
+        key === undefined
+          ? field("Added to each key", { name: "suffix", value: "-fork", required: "" })
+          : field("New key", { name: "to", value: \`\${key}-fork\`, required: "" }),
+        field("From the step (empty for the start)", { name: "from", value: step }),
+      ];
+    default:
+      return [];
+  }
+}
+
+/**
+ * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
+ * @param {{ kind: string, key: string, id: string, source: string, name: string }} delivery \`name\` is the type of the
+ * message, or the name of the projection.
+ */
+function deliveryButtons({ kind, key, id, source, name }) {
+  const isEvent = source === "projection";
+  const subject = isEvent ? \`of \${kind}/\${key} in the projection \${name}\` : \`"\${name}" of \${kind}/\${key}\`;
+  const noun = isEvent ? "event" : source;
+  const retry = {
+    verb: \`Retry \${noun}\`,
+    effect: "The next try begins now, instead of after its pause.",
+    body: { action: "retry", kind, key, id },
+  };
+  const drop = {
+    verb: isEvent ? "Skip event" : \`Drop \${noun}\`,
+    effect: isEvent
+      ? "The projection never gets this event, and goes on with the next one. The actor keeps the event."
+      : "The message is removed, and the actor never handles it.",
+    body: { action: "drop", kind, key, id },
+    isFinal: true,
+  };
+  return [retry, drop].map((repair) => actionButton(repair.verb, () => confirmRepair({ ...repair, subject })));
+}
+
+const SCHEDULE_REPAIRS = {
+  pause: { verb: "Pause", effect: "No runs start until it is resumed. A run that has started goes on." },
+  resume: { verb: "Resume", effect: "Runs start again at their times." },
+  trigger: {
+    verb: "Trigger",
+    effect: "One run starts now, beside the planned ones, by the schedule's rule for overlap.",
+  },
+};
+
+/**
+ * @param {keyof typeof SCHEDULE_REPAIRS} action
+ * @param {string} kind
+ * @param {string} schedule
+ */
+function scheduleButton(action, kind, schedule) {
+  const repair = { ...SCHEDULE_REPAIRS[action], subject: \`the schedule \${schedule}\`, body: { action, kind, schedule } };
+  return actionButton(repair.verb, () => confirmRepair(repair));
+}
+
+// value_view.js
+
+/**
+ * Stored values as trees of text. What the server has left out of one is a link to a view of that part.
+ * @module
+ */
+
+/** Levels of a value that are unfolded at first. */
+const OPEN_LEVELS = 2;
+/** A part with more items than this starts folded, because it would push its siblings out of sight. */
+const OPEN_ITEMS_MAX = 12;
+/** Characters of the line that stands for a folded part. */
+const PREVIEW_CHARS = 100;
+
+/**
+ * A stored value, or why it is not shown.
+ * @param {Excerpt | undefined} excerpt
+ * @param {{ data: boolean }} known
+ * @param {readonly string[]} [path] Where the excerpt is in its whole value.
+ * @param {number} [from] The place of its first item.
+ */
+function valueTree(excerpt, { data }, path = [], from = 0) {
+  if (!data) {
+    return box("p", "soft value", "Not shown. Stored data needs the observer's option ", box("code", "", "data"), ".");
+  }
+  if (excerpt === undefined) return box("p", "soft value", "None.");
+  const { id, omitted } = excerpt;
+  const cuts = new Map(omitted.map((cut) => [JSON.stringify(cut.path), cut]));
+  const { view, query } = currentAddress();
+
+  /**
+   * @param {unknown} value
+   * @param {readonly string[]} at
+   * @param {Part} label
+   * @returns {HTMLElement}
+   */
+  const draw = (value, at, label) => {
+    const cut = cuts.get(JSON.stringify(at));
+    const fields = { of: query.get("of") ?? view, value: id, path: JSON.stringify(at), offset: cut?.from };
+    const more = cut && html("a", { href: addressOf("value", fields, query) }, \`\${count(cut.total - cut.from)} more…\`);
+    if (typeof value !== "object" || value === null) {
+      const text = typeof value === "string" ? \`"\${value}"\` : \`\${value}\`;
+      const type = value === "[hidden]" ? "soft" : \`is-\${typeof value}\`;
+      return box("div", "", label, html("bdi", { class: type }, text), more && " ", more);
+    }
+    const level = at.length - path.length;
+    const entries = Object.entries(value);
+    const total = cut?.total ?? entries.length;
+    const size = Array.isArray(value) ? plural(total, "item") : plural(total, "field");
+    if (total === 0) return box("div", "", label, JSON.stringify(value));
+    const children = entries.map(([place, part]) => {
+      const name = level === 0 && Array.isArray(value) ? \`\${Number(place) + from}\` : place;
+      return keyed(name, draw(part, [...at, name], html("bdi", { class: "name" }, \`\${name}: \`)));
+    });
+    if (level === 0) return box("div", "", ...children, more);
+    const preview = box("span", "preview", \` \${JSON.stringify(value).slice(0, PREVIEW_CHARS)}\`);
+    const summary = box("summary", "", label, box("span", "soft", size), preview);
+    const open = level < OPEN_LEVELS && total <= OPEN_ITEMS_MAX;
+    return Object.assign(box("details", "", summary, box("div", "branch", ...children, more)), { open });
+  };
+  return box("div", "value", draw(excerpt.value, path, false));
+}
+
+/** A value in one line. @param {Excerpt | undefined} excerpt */
+function valueLine(excerpt) {
+  return excerpt !== undefined && box("span", "preview", JSON.stringify(excerpt.value).slice(0, PREVIEW_CHARS));
+}
+
+/** A part of a large value. @type {StoredView} */
+async function valueView(query, known) {
+  const of = query.get("of") ?? "";
+  if (of !== "workflow" && of !== "actor") throw new Error("This address names no workflow or actor.");
+  const target = { kind: query.get("kind") ?? "", key: query.get("key") ?? "" };
+  /** @type {Excerpt} */
+  const excerpt = await readRoute(of, queryOf({ of: undefined }, query));
+  /** @type {string[]} */
+  const path = JSON.parse(query.get("path") ?? "[]");
+  const from = Number(query.get("offset"));
+  const name = [excerpt.id, ...path].join(" › ");
+  const start = from > 0 && html("a", { href: addressWith({ offset: undefined }) }, "Back to its start");
+  const notes = [from > 0 && box("p", "note", \`from \${count(from)}\`), start];
+  const parts = [viewHead([linkTo(of, target)]), card(name, notes, valueTree(excerpt, known, path, from))];
+  return { title: \`\${name} of \${target.kind}/\${target.key}\`, parts };
+}
+
+// actor_views.js
+
+/**
+ * Durable actors as the store has them, loaded or not: their keys, and one of them.
+ * @module
+ */
+
+/** The rows that the route gives of each list. */
+const ACTOR_PAGE = 50;
+
+/** The keys of a kind. @type {StoredView} */
+async function actorsView(given, known) {
+  const kinds = known.kinds.filter(({ type }) => type === "actor");
+  const kind = given.get("kind") ?? kinds[0]?.name ?? "";
+  const query = queryOf({ kind }, given);
+  /** @type {KeysDocument} */
+  const { keys, next } = await readRoute("keys", query);
+  const links = keys.map(({ key }) => keyed(key, box("li", "", linkTo("actor", { kind, key }, key))));
+  const parts = [
+    viewHead(["Durable actors"], [kindLinks("actors", kinds, kind)]),
+    filterForm(field("Key begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    card(
+      kind,
+      [],
+      keys.length === 0 ? box("p", "empty", "No actor matches.") : box("ul", "key-list", ...links),
+      pager(query, next),
+    ),
+  ];
+  return { title: \`Actors of \${kind}\`, parts };
+}
+
+/** The workflows and actors of all kinds whose keys begin with a text. @type {StoredView} */
+async function findView(query, { kinds }) {
+  /** @type {KeysDocument} */
+  const { keys } = await readRoute("keys", query);
+  const typeOf = (/** @type {string} */ kind) => kinds.find(({ name }) => name === kind)?.type ?? "actor";
+  const title = \`Keys that begin with "\${query.get("prefix") ?? ""}"\`;
+  const found = listing(keys, { keyOf: ({ kind, key }) => \`\${kind}/\${key}\`, empty: "There are none." }, {
+    Key: (target) => linkTo(typeOf(target.kind), target),
+    Type: ({ kind }) => typeOf(kind),
+  });
+  return { title, parts: [viewHead([title]), card("Found", [box("p", "note", "the first ten of each kind")], found)] };
+}
+
+/** @type {StoredView} */
+async function actorView(query, known) {
+  /** @type {ActorDocument} */
+  const actor = await readRoute("actor", query);
+  const { kind, key, status, error, state, isLoaded } = actor;
+  const title = \`\${kind}/\${key}\`;
+  const list = html("a", { href: addressOf("actors", { kind }) }, kind);
+  const mark = status === "held" ? badge("held") : box("span", "tag", isLoaded ? "in memory" : "not in memory");
+  const held = status === "held" &&
+    box("section", "reason bad", html("h3", {}, "Held: this code cannot read its data."), errorBlock({ error }));
+  const parts = [
+    viewHead([list, " / ", html("bdi", {}, key), mark]),
+    held,
+    drawPending(actor, known),
+    card(
+      "State",
+      [],
+      status === "none" ? box("p", "empty", "Nothing is stored under this key.") : valueTree(state, known),
+    ),
+    drawCollections(actor, query, known),
+    drawEvents(actor, known),
+  ];
+  return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
+}
+
+/**
+ * A value in one line, which unfolds.
+ * @param {Excerpt | undefined} excerpt
+ * @param {StoredKinds} known
+ */
+function foldedValue(excerpt, known) {
+  return excerpt !== undefined &&
+    box("details", "folded", box("summary", "", valueLine(excerpt)), valueTree(excerpt, known));
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {StoredKinds} known
+ */
+function drawPending({ kind, key, pending }, known) {
+  const isFailing = pending.some(({ error }) => error !== undefined);
+  const note = box(
+    "p",
+    "note",
+    pending.length < ACTOR_PAGE ? "timers, tells and stuck events" : \`the first \${ACTOR_PAGE}\`,
+  );
+  return pending.length > 0 && card(
+    "Not yet delivered",
+    [note, isFailing && readOnlyNote(known)],
+    listing(pending, { keyOf: ({ id }) => id, empty: "" }, {
+      What: ({ source, projection, type }) =>
+        projection === undefined ? \`\${source} "\${type}"\` : \`event "\${type}" for the projection "\${projection}"\`,
+      Due: ({ at }) => when(at, known.at),
+      Message: known.data && (({ message }) => foldedValue(message, known)),
+      Error: isFailing &&
+        (({ error, tries }) => error !== undefined && errorBlock({ error: \`Try \${tries}: \${error}\` })),
+      Repair: known.control && isFailing &&
+        (({ id, source, projection, type, error }) =>
+          error !== undefined &&
+          box("div", "actions", ...deliveryButtons({ kind, key, id, source, name: projection ?? type }))),
+    }),
+  );
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {URLSearchParams} query
+ * @param {StoredKinds} known
+ */
+function drawCollections({ collections, rows, next }, query, known) {
+  const chosen = query.get("collection") ?? collections[0]?.name;
+  const links = collections.map(({ name, size }) => ({
+    href: addressWith({ collection: name, after: undefined }),
+    isChosen: name === chosen,
+    parts: [name, box("span", "tally", count(size))],
+  }));
+  const empty = rows === undefined ? "Its rows are not shown." : "No rows.";
+  return collections.length > 0 && card(
+    "Collections",
+    [choiceLinks("Collection", links)],
+    listing(rows ?? [], { keyOf: ({ key }) => JSON.stringify(key), empty }, {
+      Key: ({ key }) => html("bdi", {}, typeof key === "string" ? key : JSON.stringify(key)),
+      Value: ({ value }) => foldedValue(value, known),
+    }),
+    pager(query, next),
+  );
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {StoredKinds} known
+ */
+function drawEvents({ events, seq }, known) {
+  const [first, last] = [events[0]?.seq ?? 1, events.at(-1)?.seq ?? seq];
+  /** @type {(label: string, from: number | undefined) => HTMLElement} */
+  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
+  const pages = box(
+    "nav",
+    "actions pages",
+    first > 1 && link("Earlier", Math.max(1, first - ACTOR_PAGE)),
+    ...last < seq ? [link("Later", last + 1), link("Latest", undefined)] : [],
+  );
+  return seq > 0 && card(
+    "Events",
+    [box("p", "note", \`\${count(seq)} in all, the newest first\`), pages],
+    listing(events.toReversed(), { keyOf: ({ seq }) => \`\${seq}\`, empty: "The store no longer has these events." }, {
+      Number: ({ seq }) => count(seq),
+      When: ({ at }) => when(at, known.at),
+      Type: ({ type }) => type,
+      Value: known.data && (({ event }) => foldedValue(event, known)),
+    }),
+  );
+}
+
+// attention.js
+
+/**
+ * What is held or failing, by cause. It leads the overview, and is counted in every view.
+ * @module
+ */
+
+/** The filter for the workflows that are failing and not held. */
+const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
+
+/**
+ * The content of the panel.
+ * @param {TroublesDocument} troubles
+ * @param {StoredKinds} known
+ */
+function drawAttention({ total, groups, gaps }, known) {
+  const note = box("p", "note", \`\${count(total)} in trouble, \${plural(groups.length, "cause")}\`);
+  const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
+  const rows = groups.map((group) => keyed(\`\${group.source} \${group.kind} \${group.cause}\`, drawGroup(group, known)));
+  const notes = [...gaps.map((gap) => box("p", "soft", \`\${gap}.\`)), total > 0 && readOnlyNote(known)];
+  return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/**
+ * @param {TroubleGroup} group
+ * @param {StoredKinds} known
+ */
+function drawGroup(group, { control }) {
+  const { source, kind, name = "", error, cause, some, parent } = group;
+  const { key = "", id } = some[0] ?? {};
+  const isWorkflow = source === "held" || source === "failing";
+  const view = isWorkflow ? "workflow" : "actor";
+  const filter = queryOf({ kind, cause }, new URLSearchParams(source === "held" ? "status=held" : FAILING_FILTER));
+  const isMany = group.count > 1;
+  const href = isMany && isWorkflow ? addressOf("workflows", {}, filter) : addressOf(view, { kind, key });
+  const who = isMany ? \`\${count(group.count)} × \${kind}\` : \`\${kind}/\${key}\`;
+  const what = {
+    held: name === "" ? "held" : \`held, last step "\${name}"\`,
+    failing: \`step "\${name}" fails\`,
+    state: "its data cannot be read",
+    timer: \`timer "\${name}" fails\`,
+    tell: \`tell "\${name}" fails\`,
+    projection: \`its event blocks the projection "\${name}"\`,
+  }[source];
+  const others = isMany &&
+    box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
+  const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
+  const target = isMany
+    ? { kind, filter, subject: \`all workflows of \${kind} that are \${source} for this cause\` }
+    : { kind, key };
+  const buttons = isWorkflow
+    ? [workflowButton("retry", target)]
+    : !isMany && id !== undefined
+    ? deliveryButtons({ kind, key, id, source, name })
+    : [];
+  return box(
+    "li",
+    "",
+    badge({ held: "held", state: "held", projection: "stuck" }[/** @type {"held"} */ (source)] ?? "failing"),
+    box(
+      "div",
+      "who",
+      box("p", "", html("a", { href, dir: "auto" }, who), " ", box("span", "soft", what)),
+      others,
+      origin,
+    ),
+    errorLines(error),
+    box(
+      "div",
+      "actions",
+      ...control ? buttons : [],
+      html("a", { href, class: "open", "aria-label": \`Open \${who}\` }, "Open"),
+    ),
+  );
+}
+
+// background_views.js
+
+/**
+ * What works in the background: queues, schedules and projections.
+ * @module
+ */
+
+/** @type {StoredView} */
+async function queuesView(query) {
+  /** @type {{ queues: QueueRow[] }} */
+  const { queues } = await readRoute("queues", query);
+  const cards = queues.map(
+    ({ kind, limit, groupLimit, rate, running, waiting, oldestMs, runningKeys, groups = [] }) => {
+      const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
+      return card(
+        kind,
+        [],
+        facts({
+          "Running": limit === null ? count(running) : \`\${count(running)} of \${count(limit)}\`,
+          "Waiting": count(waiting),
+          "Oldest has waited": waiting > 0 && duration(oldestMs),
+          "Limit of a group": groupLimit !== null && count(groupLimit),
+          "Rate": rate && \`\${count(rate.count)} in \${duration(rate.per)}\`,
+        }),
+        links.length > 0 && box("p", "empty", running > links.length ? "Some of those that run:" : "Those that run:"),
+        links.length > 0 && box("ul", "key-list", ...links),
+        groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
+          Group: ({ name }) => html("bdi", {}, name),
+          Running: ({ running }) => count(running),
+          Waiting: ({ waiting }) => count(waiting),
+        }),
+      );
+    },
+  );
+  const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
+  return { title: "Queues", parts: [viewHead(["Queues"]), ...cards, empty] };
+}
+
+/** @type {StoredView} */
+async function schedulesView(query, known) {
+  /** @type {SchedulesDocument} */
+  const { schedules, next } = await readRoute("schedules", query);
+  const table = listing(schedules, { keyOf: ({ kind, name }) => \`\${kind}/\${name}\`, empty: "There are no schedules." }, {
+    "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
+    "Starts": ({ kind }) => kind,
+    "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
+    "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
+    "Next run": ({ next }) => when(next, known.at),
+    "Last run": ({ kind, last }) => {
+      if (last === undefined) return "–";
+      const link = html(
+        "a",
+        { href: addressOf("workflow", { kind, key: last.key }) },
+        when(last.scheduledAt, known.at),
+      );
+      return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
+    },
+    "Skipped": ({ skipped }) => count(skipped),
+    "Repair": known.control &&
+      (({ kind, name, isPaused }) =>
+        box(
+          "div",
+          "actions",
+          scheduleButton(isPaused ? "resume" : "pause", kind, name),
+          scheduleButton("trigger", kind, name),
+        )),
+  });
+  const pages = [
+    query.has("kind") && html("a", { href: addressWith({ kind: undefined, after: undefined }) }, "First page"),
+    ...next.map((page) => html("a", { href: addressWith(page) }, \`More of \${page.kind}\`)),
+  ];
+  const parts = [
+    viewHead(["Schedules"], [readOnlyNote(known)]),
+    filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    card("Schedules", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
+  ];
+  return { title: "Schedules", parts };
+}
+
+/** @type {StoredView} */
+async function projectionsView(_query, known) {
+  /** @type {{ projections: ProjectionRow[], gaps: string[] }} */
+  const { projections, gaps } = await readRoute("projections");
+  const cards = projections.map(({ name, kind, behindMs, stuck }) =>
+    card(
+      name,
+      [badge(stuck.length > 0 ? "stuck" : "active")],
+      facts({ "Events of": kind, "Behind": behindMs === 0 ? "up to date" : duration(behindMs) }),
+      stuck.length > 0 && listing(stuck, { keyOf: ({ key, id }) => \`\${key} \${id}\`, empty: "" }, {
+        "Stuck on an event of": (trouble) => linkTo("actor", trouble),
+        "Tries": ({ tries }) => count(tries),
+        "Error": errorBlock,
+        "Repair": known.control &&
+          (({ key, id = "", source }) => box("div", "actions", ...deliveryButtons({ kind, key, id, source, name }))),
+      }),
+    )
+  );
+  const notes = [...gaps, ...projections.length === 0 ? ["No projection is running"] : []];
+  const head = viewHead(["Projections"], [readOnlyNote(known)]);
+  return { title: "Projections", parts: [head, ...cards, ...notes.map((note) => box("p", "soft", \`\${note}.\`))] };
+}
+
+// patch.js
+
+/**
+ * Makes what is shown equal to a new drawing of it, and touches only what differs. So a view is a plain function of its
+ * data, while focus, selections, typed text and unfolded parts stay as they are.
+ * @module
+ */
+
+/**
+ * Gives \`parent\` these children. An element with a \`data-key\` is matched by that, and others by their order.
+ * @param {Element} parent
+ * @param {readonly Node[]} children
+ */
+function patchChildren(parent, children) {
+  const old = Map.groupBy(parent.childNodes, identityOf);
+  const wanted = children.map((child) => {
+    const twin = old.get(identityOf(child))?.shift();
+    if (twin !== undefined) patchNode(twin, child);
+    return twin ?? child;
+  });
+  for (const unused of [...old.values()].flat()) unused.remove();
+  /** @type {Node | null} */
+  let cursor = parent.firstChild;
+  for (const node of wanted) {
+    if (node === cursor) cursor = node.nextSibling;
+    else parent.insertBefore(node, cursor);
+  }
+}
+
+/** @param {Node} node */
+function identityOf(node) {
+  return node instanceof Element ? \`\${node.nodeName} \${node.getAttribute("data-key") ?? ""}\` : node.nodeName;
+}
+
+/**
+ * @param {Node} shown
+ * @param {Node} drawn
+ */
+function patchNode(shown, drawn) {
+  if (!(shown instanceof Element && drawn instanceof Element)) {
+    if (shown.nodeValue !== drawn.nodeValue) shown.nodeValue = drawn.nodeValue;
+    return;
+  }
+  for (const name of new Set([...shown.getAttributeNames(), ...drawn.getAttributeNames()])) {
+    if (name !== "open") setAttribute(shown, name, drawn.getAttribute(name));
+  }
+  if (shown instanceof HTMLElement && drawn instanceof HTMLElement) {
+    Object.assign(shown, { onclick: drawn.onclick, onchange: drawn.onchange, onsubmit: drawn.onsubmit });
+  }
+  patchChildren(shown, [...drawn.childNodes]);
+}
+
+// timeline.js
+
+/**
+ * A page of a workflow's history: a row with a bar for each entry, which unfolds to its result and its errors.
+ * @module
+ */
+
+/** The entries that the route gives unless it is asked for another number. */
+const TIMELINE_PAGE = 50;
+/** The width of the shortest bar, in percent. */
+const BAR_MIN = 0.8;
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+function drawTimeline(workflow, known) {
+  const { entries, total, isForgotten, endedAt = known.at } = workflow;
+  const first = entries[0]?.index ?? 0;
+  const start = Math.min(...entries.map(({ startedAt }) => startedAt ?? Infinity));
+  const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
+  const rows = entries.map((entry) => {
+    const { startedAt } = entry;
+    const ms = startedAt === undefined ? undefined : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
+    const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
+    const size = { x: \`\${left}%\`, width: \`\${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%\`, height: "100%", rx: "2" };
+    const bar = svg("svg", { class: \`bar \${toneOf(statusOfEntry(entry))}\`, "aria-hidden": "true" });
+    if (ms !== undefined) bar.append(svg("rect", size));
+    const time = box("span", "took", ms !== undefined && duration(ms));
+    const summary = box("summary", "", ...drawLabel(entry, known), bar, time);
+    return keyed(\`\${entry.index}\`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
+  });
+  const isWhole = entries.length === total;
+  const range = isWhole
+    ? plural(total, "entry", "entries")
+    : \`\${count(first + 1)} to \${count(first + entries.length)} of \${count(total)}\`;
+  const empty = isForgotten ? "Its history was removed, because it ended long ago." : "Nothing yet.";
+  return card(
+    "Timeline",
+    [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
+    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", ...rows),
+  );
+}
+
+/** @param {TimelineEntry} entry */
+function statusOfEntry({ kind, status }) {
+  return status !== "pending" ? status : kind === "step" ? "running" : "waiting";
+}
+
+/**
+ * @param {TimelineEntry} entry
+ * @param {StoredKinds} known
+ */
+function drawLabel(entry, { at, kinds }) {
+  const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
+  const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
+  const label = target === undefined ? [html("bdi", {}, name)] : [\`\${kind} \`, linkTo(view, target)];
+  const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  return [
+    startedAt === undefined
+      ? box("span", "")
+      : html("time", { title: dateAndTime(startedAt) }, timeOrDay(startedAt, at)),
+    box("span", "what", box("strong", "", ...label), tries > 1 && box("span", "tag", \`\${count(tries)} tries\`), note),
+    badge(statusOfEntry(entry)),
+  ];
+}
+
+/**
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+function drawEntry(entry, { kind, key, status }, known) {
+  const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
+  const hasEnded = status === "done" || status === "undone";
+  const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
+    /^(pending|failing|held|undoing)$/.test(entry.status);
+  const buttons = [
+    isSkippable && workflowButton("skip", { kind, key }, { step: name }),
+    hasEnded && entry.kind === "step" && workflowButton("fork", { kind, key }, { step: name, label: "Fork from here" }),
+  ];
+  const tries = failures.map((failure) => {
+    const title = box(
+      "h4",
+      "",
+      \`\${failure.isUndo ? "Undo, try" : "Try"} \${failure.attempt}, \`,
+      when(failure.at, known.at),
+    );
+    return box("div", "", title, errorBlock(failure));
+  });
+  return box(
+    "div",
+    "entry-body",
+    facts({
+      Began: startedAt !== undefined && dateAndTime(startedAt),
+      Ended: endedAt !== undefined && dateAndTime(endedAt),
+      Undone: undoneAt !== undefined && dateAndTime(undoneAt),
+      Deadline: until !== undefined && dateAndTime(until),
+    }),
+    ...tries,
+    error !== undefined && !failures.some((failure) => failure.error === error) && errorBlock({ error }),
+    (result !== undefined || entry.status === "done" && entry.kind === "step") &&
+      box("div", "", html("h4", {}, "Result"), valueTree(result, known)),
+    known.control && box("div", "actions", ...buttons),
+  );
+}
+
+/**
+ * @param {number} first
+ * @param {number} end
+ * @param {number} total
+ */
+function drawPages(first, end, total) {
+  const size = Number(currentAddress().query.get("limit") ?? TIMELINE_PAGE);
+  /** @type {(label: string, from: number | undefined) => HTMLElement} */
+  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
+  return box(
+    "nav",
+    "actions pages",
+    ...first > 0 ? [link("First", 0), link("Earlier", Math.max(0, first - size))] : [],
+    ...end < total ? [link("Later", end), link("Latest", undefined)] : [],
+  );
+}
+
+// tallies.js
+
+/**
+ * The counts above a list. A count takes longer the more workflows there are, so the list does not wait for it.
+ * @module
+ */
+
+/** How long a list waits for its counts. A later drawing shows those that have come meanwhile. */
+const TALLY_WAIT_MS = 400;
+/** A count is repeated after this multiple of its time. */
+const TALLY_PAUSE_FACTOR = 50;
+/** Counts that are kept: those of the last few filters. */
+const TALLIES_MAX = 64;
+
+/** By filter. @type {Map<string, { count?: number, staleAt: number }>} */
+const tallies = new Map();
+REPAIRS.addEventListener("repaired", () => tallies.clear());
+
+/**
+ * How many workflows match a filter; undefined while that is not known.
+ * @param {URLSearchParams} filter
+ */
+async function tallyOf(filter) {
+  const tally = tallies.get(\`\${filter}\`) ?? { staleAt: 0 };
+  tallies.set(\`\${filter}\`, tally);
+  if (tallies.size > TALLIES_MAX) tallies.delete(tallies.keys().next().value ?? "");
+  const start = performance.now();
+  if (start >= tally.staleAt) {
+    tally.staleAt = Infinity;
+    // If the filter is wrong or the store is away, the list says so.
+    const read = readRoute("count", filter).catch(() => ({})).then(({ count }) => {
+      const tookMs = performance.now() - start;
+      Object.assign(tally, { count, staleAt: tookMs < TALLY_WAIT_MS ? 0 : start + tookMs * TALLY_PAUSE_FACTOR });
+    });
+    await Promise.race([read, new Promise((resolve) => setTimeout(resolve, TALLY_WAIT_MS))]);
+  }
+  return tally.count;
+}
+
+// workflows_view.js
+
+/**
+ * The workflows of a kind, as the store lists them, and the repairs for all that match the filter.
+ * @module
+ */
+
+/**
+ * The choices above the list: their filters, and the repairs that make sense for all of them.
+ * @type {Readonly<Record<string, { filter: string, actions: Parameters<typeof workflowButton>[0][] }>>}
+ */
+const STATUS_CHOICES = {
+  all: { filter: "", actions: ["retry", "pause", "resume", "cancel"] },
+  held: { filter: "status=held", actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
+  running: { filter: "status=running", actions: ["retry", "skip", "pause", "resume", "cancel"] },
+  undoing: { filter: "status=undoing", actions: ["retry", "skip", "terminate"] },
+  done: { filter: "status=done", actions: ["fork", "delete"] },
+  undone: { filter: "status=undone", actions: ["fork", "delete"] },
+};
+
+/** @type {StoredView} */
+async function workflowsView(given, known) {
+  const kinds = known.kinds.filter(({ type }) => type === "workflow");
+  const kind = given.get("kind") ?? kinds[0]?.name ?? "";
+  const query = queryOf({ kind }, given);
+  const filter = queryOf({ after: undefined, limit: undefined }, query);
+  const rest = queryOf({ status: undefined, isFailing: undefined, isPaused: undefined }, filter);
+  const choices = Object.entries(STATUS_CHOICES).map(([name, choice]) => {
+    const own = new URLSearchParams(\`\${rest}&\${choice.filter}\`);
+    return { name, ...choice, own, isChosen: \`\${[...own].sort()}\` === \`\${[...filter].sort()}\` };
+  });
+  // To count by error is to read every row, which is worth it only for the chosen status.
+  const isCounted = !rest.has("error") && !rest.has("cause");
+  /** @type {[WorkflowsDocument, ...(number | undefined)[]]} */
+  const [list, ...counts] = await Promise.all([
+    readRoute("workflows", query),
+    ...choices.map(({ own, isChosen }) => isCounted || isChosen ? tallyOf(own) : undefined),
+  ]);
+  const chosen = choices.find(({ isChosen }) => isChosen);
+  const matches = chosen && counts[choices.indexOf(chosen)];
+  const links = choices.map(({ name, own, isChosen }, i) => {
+    const n = counts[i];
+    const tone = n !== 0 && /^(held|failing|paused)$/.test(name) ? toneOf(name) : "";
+    const parts = [name, n !== undefined && box("span", \`tally \${tone}\`, count(n))];
+    return { href: addressOf("workflows", {}, own), isChosen, parts };
+  });
+  const adjective = chosen === undefined || chosen.name === "all" ? "" : \`\${chosen.name} \`;
+  const subject = \`all \${adjective}workflows of \${kind}\${rest.size > 1 || !chosen ? " that match the filter" : ""}\`;
+  const actions = known.control && list.workflows.length > 0 && filter.size > 1
+    ? (chosen ?? choices[0])?.actions ?? []
+    : [];
+  const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
+  const note = matches !== undefined && box("p", "note", \`\${plural(matches, "match", "matches")}, the newest first\`);
+  const parts = [
+    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
+    box("div", "narrowing", choiceLinks("Status", links), drawFilters(query, known)),
+    list.isPartial && box("p", "banner calm", "The store is still indexing workflows, so some are missing here."),
+    card(
+      kind,
+      [note, box("div", "actions", ...buttons, readOnlyNote(known))],
+      drawWorkflows(list.workflows, kind, known),
+      pager(query, list.next),
+    ),
+  ];
+  return { title: \`Workflows of \${kind}\`, parts };
+}
+
+/**
+ * @param {URLSearchParams} query
+ * @param {StoredKinds} known
+ */
+function drawFilters(query, { data }) {
+  /** @type {(label: string, name: string, placeholder: string) => HTMLElement} */
+  const input = (label, name, placeholder) => field(label, { name, placeholder, value: query.get(name) ?? "" });
+  const cause = query.get("cause");
+  const remove = html("a", { href: addressWith({ cause: undefined, after: undefined }) }, "Show all causes");
+  return filterForm(
+    cause !== null && box("p", "cause", box("span", "soft", "Cause: "), html("bdi", {}, cause), " ", remove),
+    data && input("Tag", "tag", "name=value"),
+    input("Error contains", "error", "text"),
+    input("Started since", "since", "2h, 7d or a date"),
+    input("Started before", "until", "2h, 7d or a date"),
+  );
+}
+
+/**
+ * @param {readonly WorkflowRow[]} workflows
+ * @param {string} kind
+ * @param {StoredKinds} known
+ */
+function drawWorkflows(workflows, kind, { at }) {
+  return listing(workflows, { keyOf: ({ key }) => key, empty: "No workflow matches." }, {
+    Key: ({ key }) => linkTo("workflow", { kind, key }, key),
+    Status: statusBadges,
+    Started: ({ startedAt }) => when(startedAt, at),
+    Took: ({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt),
+    Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
+    Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
+    Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
+  });
+}
+
+/** @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused">} workflow */
+function statusBadges({ status, isFailing, isPaused }) {
+  const marks = [...isFailing && status !== "held" ? ["failing"] : [], ...isPaused ? ["paused"] : []];
+  return [...status === "running" && marks.length > 0 ? [] : [status], ...marks].map(badge);
+}
+
+/**
+ * Each tag leads to the workflows that have it.
+ * @param {string} kind
+ * @param {WorkflowRow["tags"]} tags
+ */
+function tagLinks(kind, tags = {}) {
+  return Object.entries(tags).map(([name, value]) => {
+    const tag = \`\${name}=\${value}\`;
+    if (value === "[hidden]") return box("span", "tag", tag);
+    return html("a", { class: "tag", dir: "auto", href: addressOf("workflows", { kind, tag }) }, tag);
+  });
+}
+
+// workflow_view.js
+
+/**
+ * One workflow: why it does not go on, what can be done about it, and what it has done so far.
+ * @module
+ */
+
+/** Pending children whose status is read with each refresh. In a wider fan-out, the overview lists those in trouble. */
+const CHILDREN_ASKED_MAX = 3;
+
+/** @type {StoredView} */
+async function workflowView(query, known) {
+  /** @type {WorkflowDocument} */
+  const workflow = await readRoute("workflow", query);
+  const { kind, key, input, result, shown, inbox } = workflow;
+  const title = \`\${kind}/\${key}\`;
+  const list = html("a", { href: addressOf("workflows", { kind }) }, kind);
+  const values = [
+    card("Input", [], valueTree(input, known)),
+    workflow.status === "done" && card("Result", [], valueTree(result, known)),
+    shown !== undefined && card("Progress", [], valueTree(shown, known)),
+    inbox.length > 0 && card("Inbox", [box("p", "note", "not taken yet")], box("p", "value", inbox.join(", "))),
+  ];
+  const parts = [
+    viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
+    drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    box("div", "panel", drawFacts(workflow, known)),
+    box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
+  ];
+  return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
+}
+
+/** @param {WorkflowDocument} workflow */
+function hasEnded({ status }) {
+  return status === "done" || status === "undone";
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part[]}
+ */
+function actionsOf(workflow, known) {
+  const { kind, key, status, isPaused } = workflow;
+  if (!known.control) return [readOnlyNote(known)];
+  if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  return [
+    workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
+    status !== "undoing" && workflowButton("cancel", { kind, key }),
+    workflowButton("terminate", { kind, key }),
+  ];
+}
+
+/**
+ * Why it does not go on, or has not succeeded, with the repairs for that.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part}
+ */
+function drawReason(workflow, { control }) {
+  const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
+  const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const what = \`\${status === "undoing" ? "The undo of the step" : "The step"} "\${step}"\`;
+  /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
+  const reason = (tone, title, ...parts) =>
+    keyed("reason", box("section", \`reason \${tone}\`, html("h3", {}, title), ...parts));
+  const repairs = control && box(
+    "div",
+    "actions",
+    workflowButton("retry", { kind, key }, { isPrimary: true }),
+    (entry !== undefined || isFailing) && workflowButton("skip", { kind, key }, { step }),
+  );
+  if (isPaused && !isFailing && status !== "held") {
+    return reason("warn", "Paused: nothing goes on until it is resumed.");
+  }
+  if (status === "held") {
+    const title = entry === undefined ? "Held: its code cannot go on." : \`Held at the step "\${step}".\`;
+    const advice = box("p", "soft", "Nothing is lost. It waits until it is retried, or other code is deployed.");
+    return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
+  }
+  if (isFailing) {
+    const title = \`\${what} has failed \${plural(tries ?? 0, "time")}, and is tried again\${
+      isPaused ? " once resumed" : ""
+    }.\`;
+    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), repairs);
+  }
+  if (status !== "undoing" && status !== "undone") return false;
+  const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";
+  return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
+}
+
+/**
+ * A workflow that looks well may be stuck because its child is.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Promise<Part>}
+ */
+async function drawChildTrouble({ entries }, { kinds }) {
+  const calls = entries.flatMap(({ kind, status, target }) =>
+    kind === "call" && status === "pending" ? target ?? [] : []
+  );
+  const reads = calls.filter(({ kind }) => kinds.some(({ name }) => name === kind)).slice(0, CHILDREN_ASKED_MAX)
+    .map((child) => readRoute("workflow", queryOf({ ...child, limit: 1 })).catch(() => undefined));
+  /** @type {(WorkflowDocument | undefined)[]} */
+  const children = await Promise.all(reads);
+  const child = children.find((child) => child?.status === "held" || child?.isFailing || child?.isPaused);
+  if (child === undefined) return false;
+  const how = child.status === "held" ? "held" : child.isFailing ? \`failing at the step "\${child.step}"\` : "paused";
+  const title = box("h3", "", "It waits for its child ", linkTo("workflow", child), \`, which is \${how}.\`);
+  return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+function drawFacts(workflow, { at, kinds }) {
+  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, tags = {} } =
+    workflow;
+  const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
+  const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
+  return facts({
+    "Started": when(startedAt, at),
+    "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
+    "Steps done": count(workflow.done),
+    "Next try": retryAt !== undefined && when(retryAt, at),
+    "Waits for": child === undefined ? waits : linkTo("workflow", child),
+    "Waiting since": since !== undefined && when(since, at),
+    "Deadline": until !== undefined && when(until, at),
+    "Version": version !== "0" && version,
+    "Restarts with again()": round > 0 && count(round),
+    "Parent": parent && linkTo("workflow", parent),
+    "Fork of": forkOf !== undefined && linkTo("workflow", { kind, key: forkOf }),
+    "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
+    "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
+  });
+}
+
+// views.js
+
+/**
+ * Shows the view that the URL names, and keeps it and the troubles up to date.
+ * @module
+ */
+
+/** Each view, with the link of the navigation that it belongs to. @type {Map<string, [StoredView, tab: string]>} */
+const VIEWS = new Map([
+  ["workflows", [workflowsView, "workflows"]],
+  ["workflow", [workflowView, "workflows"]],
+  ["actors", [actorsView, "actors"]],
+  ["actor", [actorView, "actors"]],
+  ["queues", [queuesView, "queues"]],
+  ["schedules", [schedulesView, "schedules"]],
+  ["projections", [projectionsView, "projections"]],
+  ["find", [findView, "none"]],
+  ["value", [valueView, "none"]],
+]);
+
+const REFRESH_MS = 2_000;
+/** A slow read is repeated after this multiple of its time, so that an open tab does not keep the service busy. */
+const REFRESH_FACTOR = 20;
+const REFRESH_MAX_MS = 60_000;
+/** A repair takes a moment to show its effect. */
+const AFTER_REPAIR_MS = 1_200;
+
+/** Repeats a read while the tab is visible. */
+class Refresher {
+  #read;
+  #round = 0;
+  /** @type {number | undefined} */
+  #timer;
+
+  /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */
+  constructor(read) {
+    this.#read = read;
+  }
+
+  /** Reads now. An earlier read that is still under way is no longer current. @param {number} [nextMs] */
+  async now(nextMs) {
+    const round = ++this.#round;
+    const isCurrent = () => round === this.#round;
+    clearTimeout(this.#timer);
+    const start = performance.now();
+    await this.#read(isCurrent);
+    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, (performance.now() - start) * REFRESH_FACTOR));
+    if (isCurrent()) this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
+  }
+}
+
+/** The navigation, and all views but the overview. */
+class Views {
+  #view = new Refresher((isCurrent) => this.#readView(isCurrent));
+  #troubles = new Refresher((isCurrent) => this.#readTroubles(isCurrent));
+  #onChange;
+  #hasStore = false;
+  /** The fragment of the URL whose view is drawn. */
+  #drawn = "";
+  /** The title of that view; empty for the overview. */
+  title = "";
+  /** How many workflows and durable actors are in trouble. */
+  troubled = 0;
+
+  /** @param {() => void} onChange Called when the view, its title or the number of troubles may have changed. */
+  constructor(onChange) {
+    this.#onChange = onChange;
+  }
+
+  get isOverview() {
+    return !VIEWS.has(currentAddress().view);
+  }
+
+  start() {
+    addEventListener("hashchange", () => this.#navigate());
+    document.addEventListener("visibilitychange", () => document.hidden || this.#refresh());
+    REPAIRS.addEventListener("repaired", () => this.#refresh(AFTER_REPAIR_MS));
+    byId("find").addEventListener("submit", (event) => {
+      event.preventDefault();
+      const input = byId("find-key");
+      if (input instanceof HTMLInputElement) location.hash = addressOf("find", { prefix: input.value.trim() });
+    });
+    this.#navigate();
+  }
+
+  /** The system has a store, so there is something to navigate to. */
+  storeFound() {
+    if (this.#hasStore) return;
+    this.#hasStore = true;
+    this.#troubles.now();
+  }
+
+  /** @param {number} [nextMs] */
+  #refresh(nextMs) {
+    this.#view.now(nextMs);
+    if (this.#hasStore) this.#troubles.now(nextMs);
+  }
+
+  #navigate() {
+    const tab = VIEWS.get(currentAddress().view)?.[1] ?? "";
+    document.body.classList.toggle("in-view", !this.isOverview);
+    for (const link of byId("tabs").querySelectorAll("a")) {
+      setAttribute(link, "aria-current", link.hash === addressOf(tab) ? "page" : null);
+    }
+    // Until the new view is there, the buttons of the old one must not be taken for its own.
+    byId("view").classList.add("stale");
+    if (this.isOverview) {
+      this.title = this.#drawn = "";
+      byId("view").replaceChildren();
+    }
+    this.#refresh();
+    this.#onChange();
+  }
+
+  /** @param {() => boolean} isCurrent */
+  async #readView(isCurrent) {
+    const { view, query } = currentAddress();
+    const [draw] = VIEWS.get(view) ?? [];
+    const [node, problem] = [byId("view"), byId("view-problem")];
+    if (draw === undefined) return show(problem, false);
+    try {
+      const { title, parts } = await draw(query, await readRoute("kinds"));
+      if (!isCurrent()) return;
+      patchChildren(node, present(parts).map((part) => typeof part === "string" ? new Text(part) : part));
+      if (this.#drawn !== location.hash) {
+        for (const form of node.querySelectorAll("form")) form.reset();
+        if (title !== this.title || query.has("after")) scrollTo(0, 0);
+      }
+      [this.title, this.#drawn] = [title, location.hash];
+      node.classList.remove("stale");
+      show(problem, false);
+    } catch (error) {
+      if (!isCurrent()) return;
+      // A filter that was refused stays, so that it can be corrected.
+      if (!this.#drawn.startsWith(\`#/\${view}\`) || query.has("key") && this.#drawn !== location.hash) {
+        node.replaceChildren();
+      }
+      node.classList.add("stale");
+      setText(problem, problemOf(error));
+      show(problem, true);
+    }
+    this.#onChange();
+  }
+
+  /** @param {() => boolean} isCurrent */
+  async #readTroubles(isCurrent) {
+    /** @type {[TroublesDocument, StoredKinds] | undefined} */
+    const read = await Promise.all([readRoute("troubles"), readRoute("kinds")]).catch(() => undefined);
+    // The banner says that the connection is lost.
+    if (!isCurrent() || read === undefined) return;
+    const [troubles, known] = read;
+    const { kinds } = known;
+    const has = {
+      workflows: kinds.some(({ type }) => type === "workflow"),
+      actors: kinds.some(({ type }) => type === "actor"),
+      queues: kinds.some(({ hasQueue }) => hasQueue),
+    };
+    for (const [tab, isShown] of Object.entries({ ...has, schedules: has.workflows, projections: has.actors })) {
+      show(byId(\`tab-\${tab}\`), isShown);
+    }
+    show(byId("navigation"), true);
+    this.troubled = troubles.total;
+    setText(byId("troubles-count"), count(troubles.total));
+    show(byId("troubles-count"), troubles.total > 0);
+    show(byId("attention"), troubles.total > 0 || troubles.gaps.length > 0);
+    patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
+    this.#onChange();
+  }
+}
+
 // main.js
 
 /**
@@ -5050,20 +7662,27 @@ class Page {
   #tree = new Tree((id) => this.#select(id));
   #details = new Details(() => this.#closeDetails());
   #cluster = new Cluster();
-  #durable = new Durable((id) => this.#reveal(id));
+  #durable = new Durable();
   #logs = new Logs((id) => this.#reveal(id));
   #news = new News();
   #status = new Status();
+  #views = new Views(() => this.#showView());
   /** @type {string | undefined} */
   #selected;
 
   start() {
     startTheme();
     startHints();
-    startKeys({ pause: () => this.#pause(), filter: () => byId("filter").focus(), escape: () => this.#escape() });
+    startKeys({
+      canPause: () => this.#views.isOverview,
+      pause: () => this.#pause(),
+      filter: () => byId(this.#views.isOverview ? "filter" : "find-key").focus(),
+      escape: () => this.#escape(),
+    });
     byId("pause").addEventListener("click", () => this.#pause());
     this.#startTools();
     this.#status.start();
+    this.#views.start();
     /** @type {ConnectionStatus} */
     let before = "connecting";
     const connection = new Connection((state) => this.#takeServing(state), (status, reason) => {
@@ -5098,6 +7717,7 @@ class Page {
   #takeServing(state) {
     this.#serving = state;
     this.#status.came();
+    if (state.durable !== undefined) this.#views.storeFound();
     if (!this.#isPaused) this.#showCluster(state);
     if (isOtherChosen(state)) this.#other.ask(state);
     else this.#take(state);
@@ -5116,7 +7736,7 @@ class Page {
   async #loadHistory() {
     this.#needsHistory = false;
     this.#figures.restore(await fetchHistory());
-    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled);
+    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled, this.#views.troubled);
   }
 
   /** @param {ObserverState} state */
@@ -5131,12 +7751,18 @@ class Page {
   #show(state) {
     this.#shown = state;
     this.#tree.update(state);
-    this.#figures.show(state, this.#tree.troubled);
+    this.#figures.show(state, this.#tree.troubled, this.#views.troubled);
     setText(byId("troubled-count"), count(this.#tree.troubled));
     setAttribute(byId("troubled"), "data-none", this.#tree.troubled === 0 ? "" : null);
     this.#details.update(state);
     this.#durable.update(state);
     this.#logs.update(state);
+  }
+
+  #showView() {
+    this.#status.entitle(this.#views.title, this.#views.troubled);
+    // Only the overview can be paused.
+    if (this.#isPaused && !this.#views.isOverview) this.#pause();
   }
 
   #pause() {

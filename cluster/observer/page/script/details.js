@@ -6,6 +6,7 @@
 
 /** @import { ActorState, ObserverState } from "../../state.ts" */
 
+import { addressOfId } from "./address.js";
 import { byId, html, Icon, setText, show } from "./dom.js";
 import { ago, count, duration, plural, rate, timeOfDay } from "./format.js";
 import { History, Sparkline } from "./sparkline.js";
@@ -21,6 +22,7 @@ export class Details {
     new Icon("close").node,
   );
   #className = html("span", { class: "class-name" }, "");
+  #stored = html("a", {}, "");
   #troubles = html("p", { class: "details-troubles" }, "");
   #figures = html("dl", { class: "details-figures" });
   /** @type {Map<string, HTMLElement>} */
@@ -41,7 +43,7 @@ export class Details {
   constructor(onClose) {
     this.#close.addEventListener("click", onClose);
     this.#failure.append(this.#failureTitle, this.#failureText);
-    const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#close);
+    const head = html("header", { class: "details-head" }, this.#id, this.#className, this.#stored, this.#close);
     // What was thrown is what somebody came for: it is not to be scrolled to.
     this.#panel.append(head, this.#troubles, this.#failure, this.#figures);
     for (const name of ["State", "Mailbox", "Waiting", "Per second", "Handled", "Restarts", "Children"]) {
@@ -88,10 +90,14 @@ export class Details {
     show(this.#panel, this.#selected !== undefined);
     if (this.#selected === undefined) return;
     setText(this.#id, this.#selected);
+    const kind = state.durable?.kinds.find(({ name }) => this.#selected?.startsWith(`/${name}/`));
+    show(this.#stored, kind !== undefined);
+    setText(this.#stored, kind?.held === null ? "Stored state" : "Timeline");
+    this.#stored.href = addressOfId(kind?.held === null ? "actor" : "workflow", this.#selected);
     const actor = findActor(state.actors, this.#selected);
     this.#panel.classList.toggle("gone", actor === undefined);
     if (actor === undefined) this.#showGone(this.#selected, state);
-    else this.#show(actor, state.at);
+    else this.#show(actor, state);
   }
 
   /**
@@ -110,14 +116,14 @@ export class Details {
 
   /**
    * @param {ActorState} actor
-   * @param {number} now
+   * @param {ObserverState} state
    */
-  #show(actor, now) {
+  #show(actor, state) {
     const { capacity, busyMs, children, omitted, lastFailure } = actor;
     this.#drawn = actor.id;
     show(this.#figures, true);
     setText(this.#className, actor.className);
-    setText(this.#troubles, troublesOf(actor, now).join(" "));
+    setText(this.#troubles, troublesOf(actor, state).join(" "));
     const texts = {
       "State": busyMs === null ? actor.status : `${actor.status}, ${duration(busyMs)}`,
       "Mailbox": capacity === null ? `${count(actor.queued)}, no limit` : mailboxText(actor),
@@ -128,7 +134,7 @@ export class Details {
       "Children": count(children.length + omitted),
     };
     for (const [name, text] of Object.entries(texts)) setText(this.#values.get(name) ?? this.#figures, text);
-    this.#showFailure(lastFailure, now);
+    this.#showFailure(lastFailure, state.at);
   }
 
   /**

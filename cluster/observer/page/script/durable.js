@@ -7,10 +7,10 @@
 /** @import { DurableState, DurableTroubleState, KindState, ObserverState } from "../../state.ts" */
 /** @import { ProjectionState, WorkflowState } from "../../state.ts" */
 
+import { addressOfId } from "./address.js";
 import { byId, html, Icon, setAttribute, setText, show } from "./dom.js";
 import { count, dateAndTime, duration, plural, rate, timeOrDay } from "./format.js";
 import { hintOf } from "./glossary.js";
-import { drawActor } from "./logs.js";
 import { drawLines, Table } from "./tables.js";
 
 const WORKFLOW_ICONS = { running: "busy", waiting: "idle", undoing: "restarting", held: "warning" };
@@ -75,8 +75,7 @@ export class Durable {
   });
   #workflows;
 
-  /** @param {(id: string) => void} onActor Called when somebody wants to see an actor in the tree. */
-  constructor(onActor) {
+  constructor() {
     /** @type {ConstructorParameters<typeof Table<WorkflowState>>[0]} */
     const workflows = {
       name: "workflows",
@@ -88,7 +87,7 @@ export class Durable {
           title: "Workflow",
           name: "who",
           text: ({ id }) => id,
-          draw: (cell, { id }) => drawActor(cell, id, onActor),
+          draw: drawWorkflowLink,
         },
         { title: "Status", name: "status", text: ({ status }) => status, draw: drawWorkflowStatus },
         { title: "Step", name: "step", text: stepText, draw: drawStep },
@@ -141,6 +140,16 @@ export class Durable {
     setText(byId("troubles-note"), count(troublesTotal));
     this.#troubles.update(troubles);
   }
+}
+
+/**
+ * @param {HTMLElement} cell
+ * @param {WorkflowState} workflow
+ */
+function drawWorkflowLink(cell, { id }) {
+  const link = cell.firstElementChild ?? cell.appendChild(html("a", { class: "key" }));
+  setText(link, id);
+  setAttribute(link, "href", addressOfId("workflow", id));
 }
 
 /** @param {ProjectionState} projection */

@@ -117,11 +117,15 @@ export class Figures {
   /**
    * @param {ObserverState} state
    * @param {number} troubled
+   * @param {number} stuck Workflows and durable actors that are held or failing, loaded or not.
    */
-  show(state, troubled) {
+  show(state, troubled, stuck) {
     const { actors, queued, lagMs, failures, deadLetters } = state.system;
     const { handledPerSecond } = state.elapsedMs === 0 ? this.#samples.at(-1) ?? state.system : state.system;
-    this.#actors.show({ value: count(actors), note: troubled === 0 ? "none troubled" : `${count(troubled)} troubled` });
+    const note = stuck > 0
+      ? `${count(stuck)} held or failing`
+      : `${troubled === 0 ? "none" : count(troubled)} troubled`;
+    this.#actors.show({ value: count(actors), note });
     this.#handled.show({
       value: rate(handledPerSecond),
       unit: "/ s",

@@ -11,9 +11,9 @@ const STORED_KEYS = "cinema-observer-keys";
 
 /**
  * Calls back at `p`, at the space bar and at `/`, where these mean nothing else.
- * @param {{ pause: () => void, filter: () => void, escape: () => void }} actions
+ * @param {{ canPause: () => boolean, pause: () => void, filter: () => void, escape: () => void }} actions
  */
-export function startKeys({ pause, filter, escape }) {
+export function startKeys({ canPause, pause, filter, escape }) {
   const box = byId("single-keys");
   const isOn = () => !(box instanceof HTMLInputElement) || box.checked;
   if (box instanceof HTMLInputElement) rememberBox(box);
@@ -25,7 +25,8 @@ export function startKeys({ pause, filter, escape }) {
       return;
     }
     if (!isOn() || isText(event.target)) return;
-    if (event.key === "p" || event.key === "P" || event.key === " " && !isControl(event.target)) pause();
+    const isPause = event.key === "p" || event.key === "P" || event.key === " " && !isControl(event.target);
+    if (isPause && canPause()) pause();
     else if (event.key === "/") filter();
     else return;
     event.preventDefault();

@@ -148,7 +148,7 @@ function noteOf(shown, all) {
  * @param {string} id
  * @param {(id: string) => void} onActor
  */
-export function drawActor(cell, id, onActor) {
+function drawActor(cell, id, onActor) {
   let button = cell.querySelector("button");
   if (button === null) {
     button = html("button", { type: "button", class: "link" });

@@ -24,6 +24,7 @@ import { Shards } from "./shards.js";
 import { connectionNews, Status } from "./status.js";
 import { startTheme } from "./theme.js";
 import { Tree } from "./tree.js";
+import { Views } from "./views.js";
 
 /** The page as a whole. */
 class Page {
@@ -41,20 +42,27 @@ class Page {
   #tree = new Tree((id) => this.#select(id));
   #details = new Details(() => this.#closeDetails());
   #cluster = new Cluster();
-  #durable = new Durable((id) => this.#reveal(id));
+  #durable = new Durable();
   #logs = new Logs((id) => this.#reveal(id));
   #news = new News();
   #status = new Status();
+  #views = new Views(() => this.#showView());
   /** @type {string | undefined} */
   #selected;
 
   start() {
     startTheme();
     startHints();
-    startKeys({ pause: () => this.#pause(), filter: () => byId("filter").focus(), escape: () => this.#escape() });
+    startKeys({
+      canPause: () => this.#views.isOverview,
+      pause: () => this.#pause(),
+      filter: () => byId(this.#views.isOverview ? "filter" : "find-key").focus(),
+      escape: () => this.#escape(),
+    });
     byId("pause").addEventListener("click", () => this.#pause());
     this.#startTools();
     this.#status.start();
+    this.#views.start();
     /** @type {ConnectionStatus} */
     let before = "connecting";
     const connection = new Connection((state) => this.#takeServing(state), (status, reason) => {
@@ -89,6 +97,7 @@ class Page {
   #takeServing(state) {
     this.#serving = state;
     this.#status.came();
+    if (state.durable !== undefined) this.#views.storeFound();
     if (!this.#isPaused) this.#showCluster(state);
     if (isOtherChosen(state)) this.#other.ask(state);
     else this.#take(state);
@@ -107,7 +116,7 @@ class Page {
   async #loadHistory() {
     this.#needsHistory = false;
     this.#figures.restore(await fetchHistory());
-    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled);
+    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled, this.#views.troubled);
   }
 
   /** @param {ObserverState} state */
@@ -122,12 +131,18 @@ class Page {
   #show(state) {
     this.#shown = state;
     this.#tree.update(state);
-    this.#figures.show(state, this.#tree.troubled);
+    this.#figures.show(state, this.#tree.troubled, this.#views.troubled);
     setText(byId("troubled-count"), count(this.#tree.troubled));
     setAttribute(byId("troubled"), "data-none", this.#tree.troubled === 0 ? "" : null);
     this.#details.update(state);
     this.#durable.update(state);
     this.#logs.update(state);
+  }
+
+  #showView() {
+    this.#status.entitle(this.#views.title, this.#views.troubled);
+    // Only the overview can be paused.
+    if (this.#isPaused && !this.#views.isOverview) this.#pause();
   }
 
   #pause() {

@@ -8,7 +8,7 @@
 /** @import { ConnectionStatus } from "./connection.js" */
 
 import { byId, setAttribute, setText, show } from "./dom.js";
-import { span, timeOfDay } from "./format.js";
+import { count, span, timeOfDay } from "./format.js";
 import { badText, healthOf } from "./members.js";
 
 /** What an end means that has no other reason. */
@@ -28,6 +28,8 @@ export class Status {
   #came = 0;
   #pausedAt = 0;
   #isPaused = false;
+  /** The parts of the tab's title. */
+  #title = { view: "", troubled: 0, name: "", bad: "" };
 
   /** Keeps the ages right while nothing comes. */
   start() {
@@ -64,7 +66,22 @@ export class Status {
   update(name, { cluster }) {
     setText(byId("system-name"), name);
     const bad = cluster === null ? "" : badText(healthOf(cluster).bad);
-    const title = `${bad && `(${bad}) `}${name} · Observer`;
+    this.#retitle({ name, bad });
+  }
+
+  /**
+   * @param {string} view The title of the view; empty for the overview.
+   * @param {number} troubled How many workflows and durable actors are in trouble.
+   */
+  entitle(view, troubled) {
+    this.#retitle({ view, troubled });
+  }
+
+  /** @param {{ view?: string, troubled?: number, name?: string, bad?: string }} changes */
+  #retitle(changes) {
+    const { view, troubled, name, bad } = Object.assign(this.#title, changes);
+    const alarms = [bad, troubled > 0 && `${count(troubled)} in trouble`].filter(Boolean).join(", ");
+    const title = `${alarms && `(${alarms}) `}${[view, name, "Observer"].filter(Boolean).join(" · ")}`;
     if (document.title !== title) document.title = title;
   }
 

@@ -68,7 +68,7 @@ export function treeRows(state, choice) {
   const find = (actors) =>
     actors.map((actor) => {
       const children = find(actor.children);
-      const troubles = troublesOf(actor, now);
+      const troubles = troublesOf(actor, state);
       seen++;
       if (troubles.length > 0) troubled++;
       const fits = (!choice.troubledOnly || troubles.length > 0) && hasWords(actor, words);

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** @import { ActorState } from "../../state.ts" */
+/** @import { ActorState, ObserverState } from "../../state.ts" */
 
 import { ago, count, duration, plural } from "./format.js";
 
@@ -50,12 +50,15 @@ export function mailboxText(actor) {
 /**
  * The troubles of an actor, as sentences; none where it is well.
  * @param {ActorState} actor
- * @param {number} now Unix ms
+ * @param {ObserverState} state
  * @returns {string[]}
  */
-export function troublesOf(actor, now) {
-  const { status, waiting, busyMs, lastFailure } = actor;
+export function troublesOf(actor, { at: now, durable }) {
+  const { id, status, waiting, busyMs, lastFailure } = actor;
   const troubles = [];
+  const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
+  if (workflow?.status === "held") troubles.push(`It is held: ${workflow.error}`);
+  else if (workflow?.tries) troubles.push(`Its step "${workflow.step}" fails: ${workflow.error}`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
   if (lastFailure !== null && isRecent(lastFailure, now)) troubles.push(`It failed ${ago(now - lastFailure.at)}.`);

@@ -1,0 +1,183 @@
+// @ts-check
+/**
+ * Durable actors as the store has them, loaded or not: their keys, and one of them.
+ * @module
+ */
+
+/** @import { ActorDocument, Excerpt, KeysDocument, StoredKinds } from "../../stored/documents.ts" */
+/** @import { StoredView } from "./parts.js" */
+
+import { addressOf, addressWith, queryOf } from "./address.js";
+import { html } from "./dom.js";
+import { count } from "./format.js";
+import {
+  badge,
+  box,
+  card,
+  choiceLinks,
+  errorBlock,
+  field,
+  filterForm,
+  keyed,
+  kindLinks,
+  linkTo,
+  listing,
+  pager,
+  readOnlyNote,
+  viewHead,
+  when,
+} from "./parts.js";
+import { deliveryButtons } from "./repairs.js";
+import { readRoute } from "./requests.js";
+import { valueLine, valueTree } from "./value_view.js";
+
+/** The rows that the route gives of each list. */
+const ACTOR_PAGE = 50;
+
+/** The keys of a kind. @type {StoredView} */
+export async function actorsView(given, known) {
+  const kinds = known.kinds.filter(({ type }) => type === "actor");
+  const kind = given.get("kind") ?? kinds[0]?.name ?? "";
+  const query = queryOf({ kind }, given);
+  /** @type {KeysDocument} */
+  const { keys, next } = await readRoute("keys", query);
+  const links = keys.map(({ key }) => keyed(key, box("li", "", linkTo("actor", { kind, key }, key))));
+  const parts = [
+    viewHead(["Durable actors"], [kindLinks("actors", kinds, kind)]),
+    filterForm(field("Key begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    card(
+      kind,
+      [],
+      keys.length === 0 ? box("p", "empty", "No actor matches.") : box("ul", "key-list", ...links),
+      pager(query, next),
+    ),
+  ];
+  return { title: `Actors of ${kind}`, parts };
+}
+
+/** The workflows and actors of all kinds whose keys begin with a text. @type {StoredView} */
+export async function findView(query, { kinds }) {
+  /** @type {KeysDocument} */
+  const { keys } = await readRoute("keys", query);
+  const typeOf = (/** @type {string} */ kind) => kinds.find(({ name }) => name === kind)?.type ?? "actor";
+  const title = `Keys that begin with "${query.get("prefix") ?? ""}"`;
+  const found = listing(keys, { keyOf: ({ kind, key }) => `${kind}/${key}`, empty: "There are none." }, {
+    Key: (target) => linkTo(typeOf(target.kind), target),
+    Type: ({ kind }) => typeOf(kind),
+  });
+  return { title, parts: [viewHead([title]), card("Found", [box("p", "note", "the first ten of each kind")], found)] };
+}
+
+/** @type {StoredView} */
+export async function actorView(query, known) {
+  /** @type {ActorDocument} */
+  const actor = await readRoute("actor", query);
+  const { kind, key, status, error, state, isLoaded } = actor;
+  const title = `${kind}/${key}`;
+  const list = html("a", { href: addressOf("actors", { kind }) }, kind);
+  const mark = status === "held" ? badge("held") : box("span", "tag", isLoaded ? "in memory" : "not in memory");
+  const held = status === "held" &&
+    box("section", "reason bad", html("h3", {}, "Held: this code cannot read its data."), errorBlock({ error }));
+  const parts = [
+    viewHead([list, " / ", html("bdi", {}, key), mark]),
+    held,
+    drawPending(actor, known),
+    card(
+      "State",
+      [],
+      status === "none" ? box("p", "empty", "Nothing is stored under this key.") : valueTree(state, known),
+    ),
+    drawCollections(actor, query, known),
+    drawEvents(actor, known),
+  ];
+  return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
+}
+
+/**
+ * A value in one line, which unfolds.
+ * @param {Excerpt | undefined} excerpt
+ * @param {StoredKinds} known
+ */
+function foldedValue(excerpt, known) {
+  return excerpt !== undefined &&
+    box("details", "folded", box("summary", "", valueLine(excerpt)), valueTree(excerpt, known));
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {StoredKinds} known
+ */
+function drawPending({ kind, key, pending }, known) {
+  const isFailing = pending.some(({ error }) => error !== undefined);
+  const note = box(
+    "p",
+    "note",
+    pending.length < ACTOR_PAGE ? "timers, tells and stuck events" : `the first ${ACTOR_PAGE}`,
+  );
+  return pending.length > 0 && card(
+    "Not yet delivered",
+    [note, isFailing && readOnlyNote(known)],
+    listing(pending, { keyOf: ({ id }) => id, empty: "" }, {
+      What: ({ source, projection, type }) =>
+        projection === undefined ? `${source} "${type}"` : `event "${type}" for the projection "${projection}"`,
+      Due: ({ at }) => when(at, known.at),
+      Message: known.data && (({ message }) => foldedValue(message, known)),
+      Error: isFailing &&
+        (({ error, tries }) => error !== undefined && errorBlock({ error: `Try ${tries}: ${error}` })),
+      Repair: known.control && isFailing &&
+        (({ id, source, projection, type, error }) =>
+          error !== undefined &&
+          box("div", "actions", ...deliveryButtons({ kind, key, id, source, name: projection ?? type }))),
+    }),
+  );
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {URLSearchParams} query
+ * @param {StoredKinds} known
+ */
+function drawCollections({ collections, rows, next }, query, known) {
+  const chosen = query.get("collection") ?? collections[0]?.name;
+  const links = collections.map(({ name, size }) => ({
+    href: addressWith({ collection: name, after: undefined }),
+    isChosen: name === chosen,
+    parts: [name, box("span", "tally", count(size))],
+  }));
+  const empty = rows === undefined ? "Its rows are not shown." : "No rows.";
+  return collections.length > 0 && card(
+    "Collections",
+    [choiceLinks("Collection", links)],
+    listing(rows ?? [], { keyOf: ({ key }) => JSON.stringify(key), empty }, {
+      Key: ({ key }) => html("bdi", {}, typeof key === "string" ? key : JSON.stringify(key)),
+      Value: ({ value }) => foldedValue(value, known),
+    }),
+    pager(query, next),
+  );
+}
+
+/**
+ * @param {ActorDocument} actor
+ * @param {StoredKinds} known
+ */
+function drawEvents({ events, seq }, known) {
+  const [first, last] = [events[0]?.seq ?? 1, events.at(-1)?.seq ?? seq];
+  /** @type {(label: string, from: number | undefined) => HTMLElement} */
+  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
+  const pages = box(
+    "nav",
+    "actions pages",
+    first > 1 && link("Earlier", Math.max(1, first - ACTOR_PAGE)),
+    ...last < seq ? [link("Later", last + 1), link("Latest", undefined)] : [],
+  );
+  return seq > 0 && card(
+    "Events",
+    [box("p", "note", `${count(seq)} in all, the newest first`), pages],
+    listing(events.toReversed(), { keyOf: ({ seq }) => `${seq}`, empty: "The store no longer has these events." }, {
+      Number: ({ seq }) => count(seq),
+      When: ({ at }) => when(at, known.at),
+      Type: ({ type }) => type,
+      Value: known.data && (({ event }) => foldedValue(event, known)),
+    }),
+  );
+}

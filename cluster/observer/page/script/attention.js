@@ -1,0 +1,82 @@
+// @ts-check
+/**
+ * What is held or failing, by cause. It leads the overview, and is counted in every view.
+ * @module
+ */
+
+/** @import { StoredKinds, TroubleGroup, TroublesDocument } from "../../stored/documents.ts" */
+
+import { addressOf, queryOf } from "./address.js";
+import { html } from "./dom.js";
+import { count, plural } from "./format.js";
+import { badge, box, errorLines, keyed, linkTo, present, readOnlyNote } from "./parts.js";
+import { deliveryButtons, workflowButton } from "./repairs.js";
+
+/** The filter for the workflows that are failing and not held. */
+export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
+
+/**
+ * The content of the panel.
+ * @param {TroublesDocument} troubles
+ * @param {StoredKinds} known
+ */
+export function drawAttention({ total, groups, gaps }, known) {
+  const note = box("p", "note", `${count(total)} in trouble, ${plural(groups.length, "cause")}`);
+  const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
+  const rows = groups.map((group) => keyed(`${group.source} ${group.kind} ${group.cause}`, drawGroup(group, known)));
+  const notes = [...gaps.map((gap) => box("p", "soft", `${gap}.`)), total > 0 && readOnlyNote(known)];
+  return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/**
+ * @param {TroubleGroup} group
+ * @param {StoredKinds} known
+ */
+function drawGroup(group, { control }) {
+  const { source, kind, name = "", error, cause, some, parent } = group;
+  const { key = "", id } = some[0] ?? {};
+  const isWorkflow = source === "held" || source === "failing";
+  const view = isWorkflow ? "workflow" : "actor";
+  const filter = queryOf({ kind, cause }, new URLSearchParams(source === "held" ? "status=held" : FAILING_FILTER));
+  const isMany = group.count > 1;
+  const href = isMany && isWorkflow ? addressOf("workflows", {}, filter) : addressOf(view, { kind, key });
+  const who = isMany ? `${count(group.count)} × ${kind}` : `${kind}/${key}`;
+  const what = {
+    held: name === "" ? "held" : `held, last step "${name}"`,
+    failing: `step "${name}" fails`,
+    state: "its data cannot be read",
+    timer: `timer "${name}" fails`,
+    tell: `tell "${name}" fails`,
+    projection: `its event blocks the projection "${name}"`,
+  }[source];
+  const others = isMany &&
+    box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
+  const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
+  const target = isMany
+    ? { kind, filter, subject: `all workflows of ${kind} that are ${source} for this cause` }
+    : { kind, key };
+  const buttons = isWorkflow
+    ? [workflowButton("retry", target)]
+    : !isMany && id !== undefined
+    ? deliveryButtons({ kind, key, id, source, name })
+    : [];
+  return box(
+    "li",
+    "",
+    badge({ held: "held", state: "held", projection: "stuck" }[/** @type {"held"} */ (source)] ?? "failing"),
+    box(
+      "div",
+      "who",
+      box("p", "", html("a", { href, dir: "auto" }, who), " ", box("span", "soft", what)),
+      others,
+      origin,
+    ),
+    errorLines(error),
+    box(
+      "div",
+      "actions",
+      ...control ? buttons : [],
+      html("a", { href, class: "open", "aria-label": `Open ${who}` }, "Open"),
+    ),
+  );
+}

@@ -1,0 +1,124 @@
+// @ts-check
+/**
+ * What works in the background: queues, schedules and projections.
+ * @module
+ */
+
+/** @import { ProjectionRow, QueueRow, SchedulesDocument } from "../../stored/documents.ts" */
+/** @import { StoredView } from "./parts.js" */
+
+import { addressOf, addressWith } from "./address.js";
+import { html } from "./dom.js";
+import { count, duration } from "./format.js";
+import {
+  badge,
+  box,
+  card,
+  errorBlock,
+  errorLines,
+  facts,
+  field,
+  filterForm,
+  linkTo,
+  listing,
+  readOnlyNote,
+  viewHead,
+  when,
+} from "./parts.js";
+import { deliveryButtons, scheduleButton } from "./repairs.js";
+import { readRoute } from "./requests.js";
+
+/** @type {StoredView} */
+export async function queuesView(query) {
+  /** @type {{ queues: QueueRow[] }} */
+  const { queues } = await readRoute("queues", query);
+  const cards = queues.map(
+    ({ kind, limit, groupLimit, rate, running, waiting, oldestMs, runningKeys, groups = [] }) => {
+      const links = runningKeys.map((key) => box("li", "", linkTo("workflow", { kind, key }, key)));
+      return card(
+        kind,
+        [],
+        facts({
+          "Running": limit === null ? count(running) : `${count(running)} of ${count(limit)}`,
+          "Waiting": count(waiting),
+          "Oldest has waited": waiting > 0 && duration(oldestMs),
+          "Limit of a group": groupLimit !== null && count(groupLimit),
+          "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
+        }),
+        links.length > 0 && box("p", "empty", running > links.length ? "Some of those that run:" : "Those that run:"),
+        links.length > 0 && box("ul", "key-list", ...links),
+        groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
+          Group: ({ name }) => html("bdi", {}, name),
+          Running: ({ running }) => count(running),
+          Waiting: ({ waiting }) => count(waiting),
+        }),
+      );
+    },
+  );
+  const empty = queues.length === 0 && box("p", "soft", "No kind of workflow has a queue.");
+  return { title: "Queues", parts: [viewHead(["Queues"]), ...cards, empty] };
+}
+
+/** @type {StoredView} */
+export async function schedulesView(query, known) {
+  /** @type {SchedulesDocument} */
+  const { schedules, next } = await readRoute("schedules", query);
+  const table = listing(schedules, { keyOf: ({ kind, name }) => `${kind}/${name}`, empty: "There are no schedules." }, {
+    "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
+    "Starts": ({ kind }) => kind,
+    "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
+    "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
+    "Next run": ({ next }) => when(next, known.at),
+    "Last run": ({ kind, last }) => {
+      if (last === undefined) return "–";
+      const link = html(
+        "a",
+        { href: addressOf("workflow", { kind, key: last.key }) },
+        when(last.scheduledAt, known.at),
+      );
+      return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
+    },
+    "Skipped": ({ skipped }) => count(skipped),
+    "Repair": known.control &&
+      (({ kind, name, isPaused }) =>
+        box(
+          "div",
+          "actions",
+          scheduleButton(isPaused ? "resume" : "pause", kind, name),
+          scheduleButton("trigger", kind, name),
+        )),
+  });
+  const pages = [
+    query.has("kind") && html("a", { href: addressWith({ kind: undefined, after: undefined }) }, "First page"),
+    ...next.map((page) => html("a", { href: addressWith(page) }, `More of ${page.kind}`)),
+  ];
+  const parts = [
+    viewHead(["Schedules"], [readOnlyNote(known)]),
+    filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
+    card("Schedules", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
+  ];
+  return { title: "Schedules", parts };
+}
+
+/** @type {StoredView} */
+export async function projectionsView(_query, known) {
+  /** @type {{ projections: ProjectionRow[], gaps: string[] }} */
+  const { projections, gaps } = await readRoute("projections");
+  const cards = projections.map(({ name, kind, behindMs, stuck }) =>
+    card(
+      name,
+      [badge(stuck.length > 0 ? "stuck" : "active")],
+      facts({ "Events of": kind, "Behind": behindMs === 0 ? "up to date" : duration(behindMs) }),
+      stuck.length > 0 && listing(stuck, { keyOf: ({ key, id }) => `${key} ${id}`, empty: "" }, {
+        "Stuck on an event of": (trouble) => linkTo("actor", trouble),
+        "Tries": ({ tries }) => count(tries),
+        "Error": errorBlock,
+        "Repair": known.control &&
+          (({ key, id = "", source }) => box("div", "actions", ...deliveryButtons({ kind, key, id, source, name }))),
+      }),
+    )
+  );
+  const notes = [...gaps, ...projections.length === 0 ? ["No projection is running"] : []];
+  const head = viewHead(["Projections"], [readOnlyNote(known)]);
+  return { title: "Projections", parts: [head, ...cards, ...notes.map((note) => box("p", "soft", `${note}.`))] };
+}

@@ -1,0 +1,237 @@
+// @ts-check
+/**
+ * What the views of stored workflows and actors are made of.
+ * @module
+ */
+
+/** @import { StoredKinds } from "../../stored/documents.ts" */
+
+import { addressOf, addressWith } from "./address.js";
+import { html, Icon } from "./dom.js";
+import { ago, dateAndTime, span } from "./format.js";
+
+/**
+ * A child of an element. What is `false` or undefined is left out.
+ * @typedef {Node | string | false | undefined} Part
+ *
+ * Reads what the query names, and draws it.
+ * @typedef {(query: URLSearchParams, known: StoredKinds) => Promise<{ title: string, parts: Part[] }>} StoredView
+ */
+
+/** The colour and the symbol of each status. @type {Readonly<Record<string, readonly [tone: string, icon: string]>>} */
+const LOOKS = {
+  "held": ["bad", "warning"],
+  "stuck": ["bad", "warning"],
+  "failing": ["warn", "restarting"],
+  "undoing": ["warn", "undo"],
+  "refused": ["warn", "close"],
+  "paused": ["warn", "pause"],
+  "running": ["accent", "busy"],
+  "waiting": ["accent", "idle"],
+  "done": ["good", "up"],
+  "active": ["good", "up"],
+  "skipped": ["calm", "chevron"],
+  "undone": ["calm", "undo"],
+};
+
+/** @param {readonly Part[]} parts */
+export function present(parts) {
+  return parts.filter((part) => part !== false && part !== undefined);
+}
+
+/**
+ * An element with a class.
+ * @template {keyof HTMLElementTagNameMap} T
+ * @param {T} tag
+ * @param {string} className
+ * @param {Part[]} parts
+ */
+export function box(tag, className, ...parts) {
+  return html(tag, className === "" ? {} : { class: className }, ...present(parts));
+}
+
+/**
+ * Marks an element as the same one in each drawing.
+ * @template {Element} E
+ * @param {string} key
+ * @param {E} element
+ */
+export function keyed(key, element) {
+  element.setAttribute("data-key", key);
+  return element;
+}
+
+/** @param {string} status */
+export function toneOf(status) {
+  return LOOKS[status]?.[0] ?? "calm";
+}
+
+/** A status in its colour, with its symbol. @param {string} status */
+export function badge(status) {
+  return box("span", `badge ${toneOf(status)}`, new Icon(LOOKS[status]?.[1] ?? "left").node, status);
+}
+
+/**
+ * @param {string} label
+ * @param {() => void} onClick
+ * @param {string} [className]
+ */
+export function actionButton(label, onClick, className = "") {
+  const made = keyed(label, box("button", className, label));
+  return Object.assign(made, { type: "button", onclick: onClick });
+}
+
+/**
+ * A link to a workflow or an actor.
+ * @param {"workflow" | "actor"} view
+ * @param {{ kind: string, key: string }} target
+ * @param {string} [text]
+ */
+export function linkTo(view, { kind, key }, text = `${kind}/${key}`) {
+  return html("a", { href: addressOf(view, { kind, key }), class: "key", dir: "auto" }, text || '""');
+}
+
+/**
+ * A time, as its distance from now.
+ * @param {number | undefined} at
+ * @param {number} now
+ */
+export function when(at, now) {
+  if (at === undefined) return "–";
+  return html("time", { title: dateAndTime(at) }, at > now + 1_000 ? `in ${span(at - now)}` : ago(now - at));
+}
+
+/**
+ * The top of a view.
+ * @param {Part[]} title
+ * @param {Part[]} [actions]
+ */
+export function viewHead(title, actions = []) {
+  return box("header", "view-head", box("h2", "", ...title), box("div", "actions", ...actions));
+}
+
+/**
+ * A panel with a title, which `notes` follow.
+ * @param {string} title
+ * @param {Part[]} notes
+ * @param {Part[]} parts
+ */
+export function card(title, notes, ...parts) {
+  const head = box("header", "panel-head", html("h3", {}, title), ...notes);
+  return keyed(title, html("section", { class: "panel", "aria-label": title }, head, ...present(parts)));
+}
+
+/**
+ * Names and their values. Those without a value are left out.
+ * @param {Readonly<Record<string, Part>>} values
+ */
+export function facts(values) {
+  const pairs = Object.entries(values).map(([name, value]) =>
+    value !== undefined && value !== false && box("div", "", html("dt", {}, name), html("dd", {}, value))
+  );
+  return box("dl", "facts", ...pairs);
+}
+
+/**
+ * A table. On a narrow screen each row becomes a block.
+ * @template Item
+ * @param {readonly Item[]} items
+ * @param {{ keyOf: (item: Item) => string, empty: string }} options
+ * @param {Readonly<Record<string, ((item: Item) => Part | Part[]) | false>>} columns By title.
+ */
+export function listing(items, { keyOf, empty }, columns) {
+  if (items.length === 0) return box("p", "empty", empty);
+  const shown = Object.entries(columns).flatMap(([title, draw]) => draw === false ? [] : [{ title, draw }]);
+  const heads = shown.map(({ title }) => html("th", { scope: "col", "data-title": title }, title));
+  const rows = items.map((item) => {
+    const cells = shown.map(({ title, draw }) => html("td", { "data-title": title }, ...present([draw(item)].flat())));
+    return keyed(keyOf(item), html("tr", {}, ...cells));
+  });
+  return box("table", "listing", html("thead", {}, html("tr", {}, ...heads)), html("tbody", {}, ...rows));
+}
+
+/**
+ * Links to the first and the next page of a list, where it has several.
+ * @param {URLSearchParams} query
+ * @param {string | number | undefined} next
+ * @param {string} [field]
+ */
+export function pager(query, next, field = "after") {
+  return (query.has(field) || next !== undefined) && box(
+    "nav",
+    "pager",
+    query.has(field) && html("a", { href: addressWith({ [field]: undefined }) }, "First page"),
+    next !== undefined && html("a", { href: addressWith({ [field]: next }) }, "Next page"),
+  );
+}
+
+/**
+ * Links of which one is chosen.
+ * @param {string} label
+ * @param {readonly { href: string, isChosen: boolean, parts: Part[] }[]} choices
+ */
+export function choiceLinks(label, choices) {
+  const links = choices.map(({ href, isChosen, parts }) =>
+    html("a", { href, ...isChosen && { "aria-current": "true" } }, ...present(parts))
+  );
+  return html("nav", { class: "choices", "aria-label": label }, ...links);
+}
+
+/**
+ * A link for each kind.
+ * @param {string} view
+ * @param {readonly { name: string }[]} kinds
+ * @param {string} chosen
+ */
+export function kindLinks(view, kinds, chosen) {
+  const choices = kinds.map(({ name }) => {
+    return { href: addressOf(view, { kind: name }), isChosen: name === chosen, parts: [name] };
+  });
+  return choiceLinks("Kind", choices);
+}
+
+/**
+ * Fields that narrow a list. Their values go into the address.
+ * @param {Part[]} fields
+ */
+export function filterForm(...fields) {
+  const form = box("form", "filters", ...fields, html("button", {}, "Filter"));
+  /** @param {Event} event */
+  const apply = (event) => {
+    event.preventDefault();
+    if (!(event.currentTarget instanceof HTMLFormElement)) return;
+    const values = [...new FormData(event.currentTarget)].map(([name, value]) => [name, `${value}`]);
+    location.hash = addressWith({ ...Object.fromEntries(values), after: undefined });
+  };
+  return Object.assign(form, { onsubmit: apply });
+}
+
+/**
+ * A field of a form, below its label.
+ * @param {string} label
+ * @param {Readonly<Record<string, string>>} attributes
+ */
+export function field(label, attributes) {
+  const input = html("input", { autocomplete: "off", spellcheck: "false", ...attributes });
+  return box("label", "field", html("span", {}, label), input);
+}
+
+/**
+ * An error in full, and where it was thrown.
+ * @param {{ error?: string | undefined, stack?: string | undefined }} failure
+ */
+export function errorBlock({ error = "", stack }) {
+  const trace = stack !== undefined && box("details", "stack", html("summary", {}, "Stack"), html("pre", {}, stack));
+  return box("div", "error", html("pre", { dir: "auto" }, error), trace);
+}
+
+/** The first lines of an error. @param {string | undefined} error */
+export function errorLines(error) {
+  return error !== undefined && html("div", { class: "lines step-error", dir: "auto", title: error }, error);
+}
+
+/** Says why there are no buttons. @param {StoredKinds} known */
+export function readOnlyNote({ control }) {
+  return !control &&
+    box("p", "soft", "Read-only. Repairs need the observer's option ", box("code", "", "control"), ".");
+}

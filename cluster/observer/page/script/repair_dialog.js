@@ -1,0 +1,175 @@
+// @ts-check
+/**
+ * The dialog through which every change goes: what will happen and to how many, a confirmation, and the progress.
+ * @module
+ */
+
+/** @import { RepairProgress } from "../../stored/documents.ts" */
+/** @import { Part } from "./parts.js" */
+
+import { byId, html, setText, show } from "./dom.js";
+import { count, plural } from "./format.js";
+import { actionButton, box, errorBlock, present } from "./parts.js";
+import { problemOf, readRoute, sendRepair } from "./requests.js";
+
+/**
+ * @typedef {object} Repair
+ * @property {string} verb What the button says.
+ * @property {string} subject What is changed, as in "order/17".
+ * @property {string} effect What will happen.
+ * @property {Record<string, unknown>} body The request, apart from the fields.
+ * @property {Part[]} [fields] Inputs that are named like the fields of the request.
+ * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
+ * @property {boolean} [isFinal] Whether it cannot be taken back.
+ * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
+ */
+
+/** How long the news of a repair stays. */
+const TOAST_MS = 6_000;
+
+/** Emits `"repaired"` when something may have changed. */
+export const REPAIRS = new EventTarget();
+
+/** Asks for a confirmation, and makes the repair. @param {Repair} repair */
+export function confirmRepair(repair) {
+  new RepairDialog(repair).open();
+}
+
+class RepairDialog {
+  #repair;
+  #stop = new AbortController();
+  #dialog = html("dialog", { class: "repair", "aria-labelledby": "repair-title" });
+  #form = html("form");
+  #fields = html("fieldset");
+  #status = html("div", { role: "status", class: "repair-status" });
+  #back = actionButton("Back", () => this.#isRunning ? this.#stop.abort() : this.#dialog.close());
+  #confirm;
+  #isRunning = false;
+  /** How many workflows match the filter. @type {number | undefined} */
+  #count;
+  /** Workflows that start after the count are not among those that were confirmed. @type {number | undefined} */
+  #countedAt;
+
+  /** @param {Repair} repair */
+  constructor(repair) {
+    this.#repair = repair;
+    const { verb, subject, effect, fields = [], isFinal } = repair;
+    this.#confirm = box("button", isFinal ? "danger" : "primary", verb);
+    this.#fields.append(...present(fields));
+    const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
+    const buttons = box("div", "actions", this.#back, this.#confirm);
+    this.#form.append(title, html("p", {}, effect), this.#fields, this.#status, buttons);
+    this.#dialog.append(this.#form);
+  }
+
+  open() {
+    this.#form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      this.#run();
+    });
+    this.#dialog.addEventListener("close", () => {
+      this.#stop.abort();
+      this.#dialog.remove();
+    });
+    document.body.append(this.#dialog);
+    this.#dialog.showModal();
+    if (this.#repair.filter !== undefined) this.#countMatches(this.#repair.filter);
+  }
+
+  /**
+   * @param {URLSearchParams} filter
+   * @param {Node[]} problems Why it is counted again.
+   */
+  async #countMatches(filter, ...problems) {
+    this.#confirm.disabled = true;
+    this.#status.replaceChildren("Counting…");
+    try {
+      const { count: matches, at } = await readRoute("count", filter);
+      [this.#count, this.#countedAt] = [matches, at];
+      this.#status.replaceChildren(
+        ...problems,
+        html("strong", {}, `${plural(matches, "workflow matches", "workflows match")}.`),
+      );
+      setText(this.#confirm, `${this.#repair.verb} ${plural(matches, "workflow")}`);
+      this.#confirm.disabled = matches === 0;
+    } catch (error) {
+      this.#status.replaceChildren(errorBlock({ error: problemOf(error) }));
+    }
+  }
+
+  #body() {
+    const { body, filter } = this.#repair;
+    const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
+    const fields = typed.map(([name, value]) => [name, name === "result" ? parseResult(`${value}`) : value]);
+    const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
+    const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
+    const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
+    return { ...body, ...Object.fromEntries(fields), ...many };
+  }
+
+  async #run() {
+    /** @type {RepairProgress | undefined} */
+    let progress;
+    try {
+      const body = this.#body();
+      this.#setRunning(true);
+      for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
+      if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
+      if (this.#repair.filter === undefined) this.#succeed(body);
+    } catch (error) {
+      const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
+      if (progress === undefined) this.#status.replaceChildren();
+      this.#status.append(errorBlock({ error: problem }));
+    }
+    this.#setRunning(false);
+    REPAIRS.dispatchEvent(new Event("repaired"));
+    if (progress === undefined && !this.#stop.signal.aborted) {
+      // It was refused, perhaps because more workflows match by now.
+      if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
+      return;
+    }
+    show(this.#confirm, false);
+    setText(this.#back, "Close");
+    this.#back.focus();
+  }
+
+  /** @param {boolean} isRunning */
+  #setRunning(isRunning) {
+    this.#isRunning = this.#confirm.disabled = this.#fields.disabled = isRunning;
+    setText(this.#back, isRunning ? "Stop" : "Back");
+  }
+
+  /** @param {RepairProgress} progress */
+  #showProgress({ total, changed, unchanged, failed, errors, isOver }) {
+    const handled = changed + unchanged + failed;
+    const counts = [
+      `${count(changed)} changed`,
+      unchanged > 0 && `${count(unchanged)} left alone, because it does not apply to them`,
+      failed > 0 && `${count(failed)} failed`,
+    ];
+    this.#status.replaceChildren(
+      html("progress", { max: `${total}`, value: `${handled}`, "aria-label": "Progress" }),
+      html("p", {}, `${isOver ? "Finished" : `${count(handled)} of ${count(total)}`}: ${present(counts).join(", ")}.`),
+      ...errors.map(({ key, error }) => errorBlock({ error: `${key}: ${error}` })),
+    );
+  }
+
+  /** @param {Record<string, unknown>} body */
+  #succeed(body) {
+    const { verb, subject, done } = this.#repair;
+    this.#dialog.close();
+    const toast = box("p", "toast", `Done: ${verb.toLowerCase()} ${subject}`);
+    byId("toasts").append(toast);
+    setTimeout(() => toast.remove(), TOAST_MS);
+    done?.(body);
+  }
+}
+
+/** @param {string} text */
+function parseResult(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new Error(`The result must be JSON. Put a text into quotes, as in ${JSON.stringify(text.slice(0, 40))}.`);
+  }
+}

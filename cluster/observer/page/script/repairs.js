@@ -1,0 +1,164 @@
+// @ts-check
+/**
+ * The buttons for repairs, and what their dialogs say.
+ * @module
+ */
+
+/** @import { Part } from "./parts.js" */
+
+import { addressOf } from "./address.js";
+import { actionButton, field } from "./parts.js";
+import { confirmRepair } from "./repair_dialog.js";
+
+/** What each repair of a workflow does. */
+const WORKFLOW_REPAIRS = {
+  retry: {
+    verb: "Retry",
+    effect: "The workflow goes on now from where it stopped. Completed steps are not repeated. Use this once the " +
+      "cause is fixed.",
+  },
+  skip: {
+    verb: "Skip step",
+    effect: "The step counts as done without running, and the code gets the result that you enter. If its undo is " +
+      "what fails, it counts as undone. Use this when the work was done by other means.",
+    isFinal: true,
+  },
+  pause: {
+    verb: "Pause",
+    effect: "Running steps finish, and no new ones begin. Messages, timers and a cancel wait until it is resumed.",
+  },
+  resume: { verb: "Resume", effect: "The paused workflow goes on." },
+  cancel: {
+    verb: "Cancel",
+    effect: "The workflow stops, the children that it waits for are cancelled, and its completed steps are undone, " +
+      "the last one first. A step that is running or failing must end first, or be skipped.",
+    isFinal: true,
+  },
+  terminate: {
+    verb: "Terminate",
+    effect: "The workflow ends at once, and NOTHING IS UNDONE. To undo its steps, cancel it instead.",
+    isFinal: true,
+  },
+  fork: {
+    verb: "Fork",
+    effect:
+      "A new workflow gets the input and the results before the step, and runs from there with the newest code. " +
+      "That step and the later ones run again, with new idempotency keys.",
+  },
+  delete: {
+    verb: "Delete",
+    effect: "The history and the result are removed for good, and the key can be started again.",
+    isFinal: true,
+  },
+};
+
+/**
+ * One workflow, or all that match a filter, which `subject` then puts into words.
+ * @typedef {{ kind: string, key: string } | { kind: string, filter: URLSearchParams, subject: string }} Workflows
+ */
+
+/**
+ * A button that repairs workflows.
+ * @param {keyof typeof WORKFLOW_REPAIRS} action
+ * @param {Workflows} target
+ * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean }} [options]
+ */
+export function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
+  const { kind } = target;
+  const repair = WORKFLOW_REPAIRS[action];
+  const key = "key" in target ? target.key : undefined;
+  const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
+  const subject = action === "skip" ? `of ${which.subject}` : which.subject;
+  /** @param {Record<string, unknown>} body */
+  const done = ({ to }) => {
+    if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
+  };
+  const open = () =>
+    confirmRepair({
+      ...repair,
+      ...which,
+      subject,
+      done,
+      body: { action, kind, key },
+      fields: fieldsOf(action, key, step),
+    });
+  return actionButton(
+    label ?? (key === undefined ? `${repair.verb} all` : repair.verb),
+    open,
+    isPrimary ? "primary" : "",
+  );
+}
+
+/**
+ * @param {keyof typeof WORKFLOW_REPAIRS} action
+ * @param {string | undefined} key
+ * @param {string} step
+ * @returns {Part[]}
+ */
+function fieldsOf(action, key, step) {
+  switch (action) {
+    case "retry":
+      return [field("Move to another version of the code (optional)", { name: "version" })];
+    case "skip":
+      return [
+        field("Step", { name: "step", value: step, required: "" }),
+        field("Its result, as JSON (empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
+      ];
+    case "cancel":
+    case "terminate":
+      return [field("Reason (optional)", { name: "reason" })];
+    case "fork":
+      return [
+        key === undefined
+          ? field("Added to each key", { name: "suffix", value: "-fork", required: "" })
+          : field("New key", { name: "to", value: `${key}-fork`, required: "" }),
+        field("From the step (empty for the start)", { name: "from", value: step }),
+      ];
+    default:
+      return [];
+  }
+}
+
+/**
+ * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
+ * @param {{ kind: string, key: string, id: string, source: string, name: string }} delivery `name` is the type of the
+ * message, or the name of the projection.
+ */
+export function deliveryButtons({ kind, key, id, source, name }) {
+  const isEvent = source === "projection";
+  const subject = isEvent ? `of ${kind}/${key} in the projection ${name}` : `"${name}" of ${kind}/${key}`;
+  const noun = isEvent ? "event" : source;
+  const retry = {
+    verb: `Retry ${noun}`,
+    effect: "The next try begins now, instead of after its pause.",
+    body: { action: "retry", kind, key, id },
+  };
+  const drop = {
+    verb: isEvent ? "Skip event" : `Drop ${noun}`,
+    effect: isEvent
+      ? "The projection never gets this event, and goes on with the next one. The actor keeps the event."
+      : "The message is removed, and the actor never handles it.",
+    body: { action: "drop", kind, key, id },
+    isFinal: true,
+  };
+  return [retry, drop].map((repair) => actionButton(repair.verb, () => confirmRepair({ ...repair, subject })));
+}
+
+const SCHEDULE_REPAIRS = {
+  pause: { verb: "Pause", effect: "No runs start until it is resumed. A run that has started goes on." },
+  resume: { verb: "Resume", effect: "Runs start again at their times." },
+  trigger: {
+    verb: "Trigger",
+    effect: "One run starts now, beside the planned ones, by the schedule's rule for overlap.",
+  },
+};
+
+/**
+ * @param {keyof typeof SCHEDULE_REPAIRS} action
+ * @param {string} kind
+ * @param {string} schedule
+ */
+export function scheduleButton(action, kind, schedule) {
+  const repair = { ...SCHEDULE_REPAIRS[action], subject: `the schedule ${schedule}`, body: { action, kind, schedule } };
+  return actionButton(repair.verb, () => confirmRepair(repair));
+}

@@ -1,0 +1,54 @@
+// @ts-check
+/**
+ * Requests to the routes for stored workflows and actors.
+ * @module
+ */
+
+/** @import { RepairProgress } from "../../stored/documents.ts" */
+
+/** Longer than the server waits for its store. */
+const READ_MS = 40_000;
+
+/**
+ * Reads a route.
+ * @param {string} route
+ * @param {URLSearchParams} [query]
+ */
+export async function readRoute(route, query) {
+  const url = query?.size ? `${route}.json?${query}` : `${route}.json`;
+  return await (await checked(await fetch(url, { signal: AbortSignal.timeout(READ_MS) }))).json();
+}
+
+/**
+ * Asks for a repair, and yields its progress.
+ * @param {object} repair
+ * @param {AbortSignal} signal Stops a repair of many workflows.
+ * @returns {AsyncGenerator<RepairProgress>}
+ */
+export async function* sendRepair(repair, signal) {
+  const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(repair) };
+  const { body } = await checked(await fetch("repair.json", { ...init, signal }));
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let read = await reader?.read(); read?.done === false; read = await reader?.read()) {
+    const lines = (rest + read.value).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) yield JSON.parse(line);
+  }
+}
+
+/** What went wrong with a request. @param {unknown} error */
+export function problemOf(error) {
+  if (error instanceof TypeError) return `The server cannot be reached (${error.message}).`;
+  return error instanceof Error ? error.message : `${error}`;
+}
+
+/** @param {Response} response */
+async function checked(response) {
+  if (response.ok) return response;
+  if (response.status === 401) throw new Error("You are signed out. Reload the page to sign in.");
+  const type = response.headers.get("content-type") ?? "";
+  if (type.startsWith("application/json")) throw new Error((await response.json()).error);
+  // A proxy may answer with a whole page of its own.
+  throw new Error(type.startsWith("text/plain") ? await response.text() : `The server answered ${response.status}.`);
+}

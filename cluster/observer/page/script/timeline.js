@@ -1,0 +1,131 @@
+// @ts-check
+/**
+ * A page of a workflow's history: a row with a bar for each entry, which unfolds to its result and its errors.
+ * @module
+ */
+
+/** @import { StoredKinds, TimelineEntry, WorkflowDocument } from "../../stored/documents.ts" */
+
+import { addressWith, currentAddress } from "./address.js";
+import { html, svg } from "./dom.js";
+import { count, dateAndTime, duration, plural, timeOrDay } from "./format.js";
+import { badge, box, card, errorBlock, facts, keyed, linkTo, toneOf, when } from "./parts.js";
+import { workflowButton } from "./repairs.js";
+import { valueLine, valueTree } from "./value_view.js";
+
+/** The entries that the route gives unless it is asked for another number. */
+const TIMELINE_PAGE = 50;
+/** The width of the shortest bar, in percent. */
+const BAR_MIN = 0.8;
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+export function drawTimeline(workflow, known) {
+  const { entries, total, isForgotten, endedAt = known.at } = workflow;
+  const first = entries[0]?.index ?? 0;
+  const start = Math.min(...entries.map(({ startedAt }) => startedAt ?? Infinity));
+  const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
+  const rows = entries.map((entry) => {
+    const { startedAt } = entry;
+    const ms = startedAt === undefined ? undefined : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
+    const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
+    const size = { x: `${left}%`, width: `${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%`, height: "100%", rx: "2" };
+    const bar = svg("svg", { class: `bar ${toneOf(statusOfEntry(entry))}`, "aria-hidden": "true" });
+    if (ms !== undefined) bar.append(svg("rect", size));
+    const time = box("span", "took", ms !== undefined && duration(ms));
+    const summary = box("summary", "", ...drawLabel(entry, known), bar, time);
+    return keyed(`${entry.index}`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
+  });
+  const isWhole = entries.length === total;
+  const range = isWhole
+    ? plural(total, "entry", "entries")
+    : `${count(first + 1)} to ${count(first + entries.length)} of ${count(total)}`;
+  const empty = isForgotten ? "Its history was removed, because it ended long ago." : "Nothing yet.";
+  return card(
+    "Timeline",
+    [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
+    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", ...rows),
+  );
+}
+
+/** @param {TimelineEntry} entry */
+function statusOfEntry({ kind, status }) {
+  return status !== "pending" ? status : kind === "step" ? "running" : "waiting";
+}
+
+/**
+ * @param {TimelineEntry} entry
+ * @param {StoredKinds} known
+ */
+function drawLabel(entry, { at, kinds }) {
+  const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
+  const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
+  const label = target === undefined ? [html("bdi", {}, name)] : [`${kind} `, linkTo(view, target)];
+  const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  return [
+    startedAt === undefined
+      ? box("span", "")
+      : html("time", { title: dateAndTime(startedAt) }, timeOrDay(startedAt, at)),
+    box("span", "what", box("strong", "", ...label), tries > 1 && box("span", "tag", `${count(tries)} tries`), note),
+    badge(statusOfEntry(entry)),
+  ];
+}
+
+/**
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+function drawEntry(entry, { kind, key, status }, known) {
+  const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
+  const hasEnded = status === "done" || status === "undone";
+  const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
+    /^(pending|failing|held|undoing)$/.test(entry.status);
+  const buttons = [
+    isSkippable && workflowButton("skip", { kind, key }, { step: name }),
+    hasEnded && entry.kind === "step" && workflowButton("fork", { kind, key }, { step: name, label: "Fork from here" }),
+  ];
+  const tries = failures.map((failure) => {
+    const title = box(
+      "h4",
+      "",
+      `${failure.isUndo ? "Undo, try" : "Try"} ${failure.attempt}, `,
+      when(failure.at, known.at),
+    );
+    return box("div", "", title, errorBlock(failure));
+  });
+  return box(
+    "div",
+    "entry-body",
+    facts({
+      Began: startedAt !== undefined && dateAndTime(startedAt),
+      Ended: endedAt !== undefined && dateAndTime(endedAt),
+      Undone: undoneAt !== undefined && dateAndTime(undoneAt),
+      Deadline: until !== undefined && dateAndTime(until),
+    }),
+    ...tries,
+    error !== undefined && !failures.some((failure) => failure.error === error) && errorBlock({ error }),
+    (result !== undefined || entry.status === "done" && entry.kind === "step") &&
+      box("div", "", html("h4", {}, "Result"), valueTree(result, known)),
+    known.control && box("div", "actions", ...buttons),
+  );
+}
+
+/**
+ * @param {number} first
+ * @param {number} end
+ * @param {number} total
+ */
+function drawPages(first, end, total) {
+  const size = Number(currentAddress().query.get("limit") ?? TIMELINE_PAGE);
+  /** @type {(label: string, from: number | undefined) => HTMLElement} */
+  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
+  return box(
+    "nav",
+    "actions pages",
+    ...first > 0 ? [link("First", 0), link("Earlier", Math.max(0, first - size))] : [],
+    ...end < total ? [link("Later", end), link("Latest", undefined)] : [],
+  );
+}

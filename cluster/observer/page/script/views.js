@@ -1,0 +1,185 @@
+// @ts-check
+/**
+ * Shows the view that the URL names, and keeps it and the troubles up to date.
+ * @module
+ */
+
+/** @import { StoredKinds, TroublesDocument } from "../../stored/documents.ts" */
+/** @import { StoredView } from "./parts.js" */
+
+import { actorsView, actorView, findView } from "./actor_views.js";
+import { addressOf, currentAddress } from "./address.js";
+import { drawAttention } from "./attention.js";
+import { projectionsView, queuesView, schedulesView } from "./background_views.js";
+import { byId, setAttribute, setText, show } from "./dom.js";
+import { count } from "./format.js";
+import { present } from "./parts.js";
+import { patchChildren } from "./patch.js";
+import { REPAIRS } from "./repair_dialog.js";
+import { problemOf, readRoute } from "./requests.js";
+import { valueView } from "./value_view.js";
+import { workflowView } from "./workflow_view.js";
+import { workflowsView } from "./workflows_view.js";
+
+/** Each view, with the link of the navigation that it belongs to. @type {Map<string, [StoredView, tab: string]>} */
+const VIEWS = new Map([
+  ["workflows", [workflowsView, "workflows"]],
+  ["workflow", [workflowView, "workflows"]],
+  ["actors", [actorsView, "actors"]],
+  ["actor", [actorView, "actors"]],
+  ["queues", [queuesView, "queues"]],
+  ["schedules", [schedulesView, "schedules"]],
+  ["projections", [projectionsView, "projections"]],
+  ["find", [findView, "none"]],
+  ["value", [valueView, "none"]],
+]);
+
+const REFRESH_MS = 2_000;
+/** A slow read is repeated after this multiple of its time, so that an open tab does not keep the service busy. */
+const REFRESH_FACTOR = 20;
+const REFRESH_MAX_MS = 60_000;
+/** A repair takes a moment to show its effect. */
+const AFTER_REPAIR_MS = 1_200;
+
+/** Repeats a read while the tab is visible. */
+class Refresher {
+  #read;
+  #round = 0;
+  /** @type {number | undefined} */
+  #timer;
+
+  /** @param {(isCurrent: () => boolean) => Promise<void>} read Never rejects. */
+  constructor(read) {
+    this.#read = read;
+  }
+
+  /** Reads now. An earlier read that is still under way is no longer current. @param {number} [nextMs] */
+  async now(nextMs) {
+    const round = ++this.#round;
+    const isCurrent = () => round === this.#round;
+    clearTimeout(this.#timer);
+    const start = performance.now();
+    await this.#read(isCurrent);
+    const pacedMs = Math.min(REFRESH_MAX_MS, Math.max(REFRESH_MS, (performance.now() - start) * REFRESH_FACTOR));
+    if (isCurrent()) this.#timer = setTimeout(() => document.hidden || this.now(), nextMs ?? pacedMs);
+  }
+}
+
+/** The navigation, and all views but the overview. */
+export class Views {
+  #view = new Refresher((isCurrent) => this.#readView(isCurrent));
+  #troubles = new Refresher((isCurrent) => this.#readTroubles(isCurrent));
+  #onChange;
+  #hasStore = false;
+  /** The fragment of the URL whose view is drawn. */
+  #drawn = "";
+  /** The title of that view; empty for the overview. */
+  title = "";
+  /** How many workflows and durable actors are in trouble. */
+  troubled = 0;
+
+  /** @param {() => void} onChange Called when the view, its title or the number of troubles may have changed. */
+  constructor(onChange) {
+    this.#onChange = onChange;
+  }
+
+  get isOverview() {
+    return !VIEWS.has(currentAddress().view);
+  }
+
+  start() {
+    addEventListener("hashchange", () => this.#navigate());
+    document.addEventListener("visibilitychange", () => document.hidden || this.#refresh());
+    REPAIRS.addEventListener("repaired", () => this.#refresh(AFTER_REPAIR_MS));
+    byId("find").addEventListener("submit", (event) => {
+      event.preventDefault();
+      const input = byId("find-key");
+      if (input instanceof HTMLInputElement) location.hash = addressOf("find", { prefix: input.value.trim() });
+    });
+    this.#navigate();
+  }
+
+  /** The system has a store, so there is something to navigate to. */
+  storeFound() {
+    if (this.#hasStore) return;
+    this.#hasStore = true;
+    this.#troubles.now();
+  }
+
+  /** @param {number} [nextMs] */
+  #refresh(nextMs) {
+    this.#view.now(nextMs);
+    if (this.#hasStore) this.#troubles.now(nextMs);
+  }
+
+  #navigate() {
+    const tab = VIEWS.get(currentAddress().view)?.[1] ?? "";
+    document.body.classList.toggle("in-view", !this.isOverview);
+    for (const link of byId("tabs").querySelectorAll("a")) {
+      setAttribute(link, "aria-current", link.hash === addressOf(tab) ? "page" : null);
+    }
+    // Until the new view is there, the buttons of the old one must not be taken for its own.
+    byId("view").classList.add("stale");
+    if (this.isOverview) {
+      this.title = this.#drawn = "";
+      byId("view").replaceChildren();
+    }
+    this.#refresh();
+    this.#onChange();
+  }
+
+  /** @param {() => boolean} isCurrent */
+  async #readView(isCurrent) {
+    const { view, query } = currentAddress();
+    const [draw] = VIEWS.get(view) ?? [];
+    const [node, problem] = [byId("view"), byId("view-problem")];
+    if (draw === undefined) return show(problem, false);
+    try {
+      const { title, parts } = await draw(query, await readRoute("kinds"));
+      if (!isCurrent()) return;
+      patchChildren(node, present(parts).map((part) => typeof part === "string" ? new Text(part) : part));
+      if (this.#drawn !== location.hash) {
+        for (const form of node.querySelectorAll("form")) form.reset();
+        if (title !== this.title || query.has("after")) scrollTo(0, 0);
+      }
+      [this.title, this.#drawn] = [title, location.hash];
+      node.classList.remove("stale");
+      show(problem, false);
+    } catch (error) {
+      if (!isCurrent()) return;
+      // A filter that was refused stays, so that it can be corrected.
+      if (!this.#drawn.startsWith(`#/${view}`) || query.has("key") && this.#drawn !== location.hash) {
+        node.replaceChildren();
+      }
+      node.classList.add("stale");
+      setText(problem, problemOf(error));
+      show(problem, true);
+    }
+    this.#onChange();
+  }
+
+  /** @param {() => boolean} isCurrent */
+  async #readTroubles(isCurrent) {
+    /** @type {[TroublesDocument, StoredKinds] | undefined} */
+    const read = await Promise.all([readRoute("troubles"), readRoute("kinds")]).catch(() => undefined);
+    // The banner says that the connection is lost.
+    if (!isCurrent() || read === undefined) return;
+    const [troubles, known] = read;
+    const { kinds } = known;
+    const has = {
+      workflows: kinds.some(({ type }) => type === "workflow"),
+      actors: kinds.some(({ type }) => type === "actor"),
+      queues: kinds.some(({ hasQueue }) => hasQueue),
+    };
+    for (const [tab, isShown] of Object.entries({ ...has, schedules: has.workflows, projections: has.actors })) {
+      show(byId(`tab-${tab}`), isShown);
+    }
+    show(byId("navigation"), true);
+    this.troubled = troubles.total;
+    setText(byId("troubles-count"), count(troubles.total));
+    show(byId("troubles-count"), troubles.total > 0);
+    show(byId("attention"), troubles.total > 0 || troubles.gaps.length > 0);
+    patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
+    this.#onChange();
+  }
+}

@@ -1,0 +1,149 @@
+// @ts-check
+/**
+ * One workflow: why it does not go on, what can be done about it, and what it has done so far.
+ * @module
+ */
+
+/** @import { StoredKinds, WorkflowDocument } from "../../stored/documents.ts" */
+/** @import { Part, StoredView } from "./parts.js" */
+
+import { addressOf, queryOf } from "./address.js";
+import { html } from "./dom.js";
+import { count, duration, plural } from "./format.js";
+import { box, card, errorBlock, facts, keyed, linkTo, readOnlyNote, viewHead, when } from "./parts.js";
+import { workflowButton } from "./repairs.js";
+import { readRoute } from "./requests.js";
+import { drawTimeline } from "./timeline.js";
+import { valueTree } from "./value_view.js";
+import { statusBadges, tagLinks } from "./workflows_view.js";
+
+/** Pending children whose status is read with each refresh. In a wider fan-out, the overview lists those in trouble. */
+const CHILDREN_ASKED_MAX = 3;
+
+/** @type {StoredView} */
+export async function workflowView(query, known) {
+  /** @type {WorkflowDocument} */
+  const workflow = await readRoute("workflow", query);
+  const { kind, key, input, result, shown, inbox } = workflow;
+  const title = `${kind}/${key}`;
+  const list = html("a", { href: addressOf("workflows", { kind }) }, kind);
+  const values = [
+    card("Input", [], valueTree(input, known)),
+    workflow.status === "done" && card("Result", [], valueTree(result, known)),
+    shown !== undefined && card("Progress", [], valueTree(shown, known)),
+    inbox.length > 0 && card("Inbox", [box("p", "note", "not taken yet")], box("p", "value", inbox.join(", "))),
+  ];
+  const parts = [
+    viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
+    drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    box("div", "panel", drawFacts(workflow, known)),
+    box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
+  ];
+  return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
+}
+
+/** @param {WorkflowDocument} workflow */
+function hasEnded({ status }) {
+  return status === "done" || status === "undone";
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part[]}
+ */
+function actionsOf(workflow, known) {
+  const { kind, key, status, isPaused } = workflow;
+  if (!known.control) return [readOnlyNote(known)];
+  if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  return [
+    workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
+    status !== "undoing" && workflowButton("cancel", { kind, key }),
+    workflowButton("terminate", { kind, key }),
+  ];
+}
+
+/**
+ * Why it does not go on, or has not succeeded, with the repairs for that.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part}
+ */
+function drawReason(workflow, { control }) {
+  const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
+  const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const what = `${status === "undoing" ? "The undo of the step" : "The step"} "${step}"`;
+  /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
+  const reason = (tone, title, ...parts) =>
+    keyed("reason", box("section", `reason ${tone}`, html("h3", {}, title), ...parts));
+  const repairs = control && box(
+    "div",
+    "actions",
+    workflowButton("retry", { kind, key }, { isPrimary: true }),
+    (entry !== undefined || isFailing) && workflowButton("skip", { kind, key }, { step }),
+  );
+  if (isPaused && !isFailing && status !== "held") {
+    return reason("warn", "Paused: nothing goes on until it is resumed.");
+  }
+  if (status === "held") {
+    const title = entry === undefined ? "Held: its code cannot go on." : `Held at the step "${step}".`;
+    const advice = box("p", "soft", "Nothing is lost. It waits until it is retried, or other code is deployed.");
+    return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
+  }
+  if (isFailing) {
+    const title = `${what} has failed ${plural(tries ?? 0, "time")}, and is tried again${
+      isPaused ? " once resumed" : ""
+    }.`;
+    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), repairs);
+  }
+  if (status !== "undoing" && status !== "undone") return false;
+  const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";
+  return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
+}
+
+/**
+ * A workflow that looks well may be stuck because its child is.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Promise<Part>}
+ */
+async function drawChildTrouble({ entries }, { kinds }) {
+  const calls = entries.flatMap(({ kind, status, target }) =>
+    kind === "call" && status === "pending" ? target ?? [] : []
+  );
+  const reads = calls.filter(({ kind }) => kinds.some(({ name }) => name === kind)).slice(0, CHILDREN_ASKED_MAX)
+    .map((child) => readRoute("workflow", queryOf({ ...child, limit: 1 })).catch(() => undefined));
+  /** @type {(WorkflowDocument | undefined)[]} */
+  const children = await Promise.all(reads);
+  const child = children.find((child) => child?.status === "held" || child?.isFailing || child?.isPaused);
+  if (child === undefined) return false;
+  const how = child.status === "held" ? "held" : child.isFailing ? `failing at the step "${child.step}"` : "paused";
+  const title = box("h3", "", "It waits for its child ", linkTo("workflow", child), `, which is ${how}.`);
+  return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
+}
+
+/**
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ */
+function drawFacts(workflow, { at, kinds }) {
+  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, tags = {} } =
+    workflow;
+  const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
+  const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
+  return facts({
+    "Started": when(startedAt, at),
+    "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
+    "Steps done": count(workflow.done),
+    "Next try": retryAt !== undefined && when(retryAt, at),
+    "Waits for": child === undefined ? waits : linkTo("workflow", child),
+    "Waiting since": since !== undefined && when(since, at),
+    "Deadline": until !== undefined && when(until, at),
+    "Version": version !== "0" && version,
+    "Restarts with again()": round > 0 && count(round),
+    "Parent": parent && linkTo("workflow", parent),
+    "Fork of": forkOf !== undefined && linkTo("workflow", { kind, key: forkOf }),
+    "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
+    "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
+  });
+}

@@ -1,0 +1,149 @@
+// @ts-check
+/**
+ * The workflows of a kind, as the store lists them, and the repairs for all that match the filter.
+ * @module
+ */
+
+/** @import { StoredKinds, WorkflowRow, WorkflowsDocument } from "../../stored/documents.ts" */
+/** @import { StoredView } from "./parts.js" */
+
+import { addressOf, addressWith, queryOf } from "./address.js";
+import { FAILING_FILTER } from "./attention.js";
+import { html } from "./dom.js";
+import { count, duration, plural } from "./format.js";
+import {
+  badge,
+  box,
+  card,
+  choiceLinks,
+  errorLines,
+  field,
+  filterForm,
+  kindLinks,
+  linkTo,
+  listing,
+  pager,
+  readOnlyNote,
+  toneOf,
+  viewHead,
+  when,
+} from "./parts.js";
+import { workflowButton } from "./repairs.js";
+import { readRoute } from "./requests.js";
+import { tallyOf } from "./tallies.js";
+
+/**
+ * The choices above the list: their filters, and the repairs that make sense for all of them.
+ * @type {Readonly<Record<string, { filter: string, actions: Parameters<typeof workflowButton>[0][] }>>}
+ */
+const STATUS_CHOICES = {
+  all: { filter: "", actions: ["retry", "pause", "resume", "cancel"] },
+  held: { filter: "status=held", actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
+  running: { filter: "status=running", actions: ["retry", "skip", "pause", "resume", "cancel"] },
+  undoing: { filter: "status=undoing", actions: ["retry", "skip", "terminate"] },
+  done: { filter: "status=done", actions: ["fork", "delete"] },
+  undone: { filter: "status=undone", actions: ["fork", "delete"] },
+};
+
+/** @type {StoredView} */
+export async function workflowsView(given, known) {
+  const kinds = known.kinds.filter(({ type }) => type === "workflow");
+  const kind = given.get("kind") ?? kinds[0]?.name ?? "";
+  const query = queryOf({ kind }, given);
+  const filter = queryOf({ after: undefined, limit: undefined }, query);
+  const rest = queryOf({ status: undefined, isFailing: undefined, isPaused: undefined }, filter);
+  const choices = Object.entries(STATUS_CHOICES).map(([name, choice]) => {
+    const own = new URLSearchParams(`${rest}&${choice.filter}`);
+    return { name, ...choice, own, isChosen: `${[...own].sort()}` === `${[...filter].sort()}` };
+  });
+  // To count by error is to read every row, which is worth it only for the chosen status.
+  const isCounted = !rest.has("error") && !rest.has("cause");
+  /** @type {[WorkflowsDocument, ...(number | undefined)[]]} */
+  const [list, ...counts] = await Promise.all([
+    readRoute("workflows", query),
+    ...choices.map(({ own, isChosen }) => isCounted || isChosen ? tallyOf(own) : undefined),
+  ]);
+  const chosen = choices.find(({ isChosen }) => isChosen);
+  const matches = chosen && counts[choices.indexOf(chosen)];
+  const links = choices.map(({ name, own, isChosen }, i) => {
+    const n = counts[i];
+    const tone = n !== 0 && /^(held|failing|paused)$/.test(name) ? toneOf(name) : "";
+    const parts = [name, n !== undefined && box("span", `tally ${tone}`, count(n))];
+    return { href: addressOf("workflows", {}, own), isChosen, parts };
+  });
+  const adjective = chosen === undefined || chosen.name === "all" ? "" : `${chosen.name} `;
+  const subject = `all ${adjective}workflows of ${kind}${rest.size > 1 || !chosen ? " that match the filter" : ""}`;
+  const actions = known.control && list.workflows.length > 0 && filter.size > 1
+    ? (chosen ?? choices[0])?.actions ?? []
+    : [];
+  const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
+  const note = matches !== undefined && box("p", "note", `${plural(matches, "match", "matches")}, the newest first`);
+  const parts = [
+    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
+    box("div", "narrowing", choiceLinks("Status", links), drawFilters(query, known)),
+    list.isPartial && box("p", "banner calm", "The store is still indexing workflows, so some are missing here."),
+    card(
+      kind,
+      [note, box("div", "actions", ...buttons, readOnlyNote(known))],
+      drawWorkflows(list.workflows, kind, known),
+      pager(query, list.next),
+    ),
+  ];
+  return { title: `Workflows of ${kind}`, parts };
+}
+
+/**
+ * @param {URLSearchParams} query
+ * @param {StoredKinds} known
+ */
+function drawFilters(query, { data }) {
+  /** @type {(label: string, name: string, placeholder: string) => HTMLElement} */
+  const input = (label, name, placeholder) => field(label, { name, placeholder, value: query.get(name) ?? "" });
+  const cause = query.get("cause");
+  const remove = html("a", { href: addressWith({ cause: undefined, after: undefined }) }, "Show all causes");
+  return filterForm(
+    cause !== null && box("p", "cause", box("span", "soft", "Cause: "), html("bdi", {}, cause), " ", remove),
+    data && input("Tag", "tag", "name=value"),
+    input("Error contains", "error", "text"),
+    input("Started since", "since", "2h, 7d or a date"),
+    input("Started before", "until", "2h, 7d or a date"),
+  );
+}
+
+/**
+ * @param {readonly WorkflowRow[]} workflows
+ * @param {string} kind
+ * @param {StoredKinds} known
+ */
+function drawWorkflows(workflows, kind, { at }) {
+  return listing(workflows, { keyOf: ({ key }) => key, empty: "No workflow matches." }, {
+    Key: ({ key }) => linkTo("workflow", { kind, key }, key),
+    Status: statusBadges,
+    Started: ({ startedAt }) => when(startedAt, at),
+    Took: ({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt),
+    Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
+    Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
+    Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
+  });
+}
+
+/** @param {Pick<WorkflowRow, "status" | "isFailing" | "isPaused">} workflow */
+export function statusBadges({ status, isFailing, isPaused }) {
+  const marks = [...isFailing && status !== "held" ? ["failing"] : [], ...isPaused ? ["paused"] : []];
+  return [...status === "running" && marks.length > 0 ? [] : [status], ...marks].map(badge);
+}
+
+/**
+ * Each tag leads to the workflows that have it.
+ * @param {string} kind
+ * @param {WorkflowRow["tags"]} tags
+ */
+export function tagLinks(kind, tags = {}) {
+  return Object.entries(tags).map(([name, value]) => {
+    const tag = `${name}=${value}`;
+    if (value === "[hidden]") return box("span", "tag", tag);
+    return html("a", { class: "tag", dir: "auto", href: addressOf("workflows", { kind, tag }) }, tag);
+  });
+}

@@ -1,0 +1,67 @@
+/**
+ * The routes that read durable actors. They run no handler.
+ * @module
+ */
+
+import { entity } from "../../../src/spi.ts";
+import { EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";
+import type { ActorDocument, Excerpt, KeysDocument } from "./documents.ts";
+import type { Query } from "./query.ts";
+
+/** Keys of each kind that a search in all kinds gives. */
+const FOUND_MAX = 10;
+
+/** Reads `keys.json`: a page of the keys of one kind, or the first few of every kind. */
+export async function listKeys(census: Census, query: Query): Promise<KeysDocument> {
+  const [name, prefix = "", after] = [query.text("kind"), query.text("prefix"), query.text("after")];
+  const read = async (kind: ReachedKind, limit: number) => {
+    const keys = await Array.fromAsync(kind.view.entities.keys(kind, { prefix, after, limit }));
+    return keys.map((key) => ({ kind: kind.name, key }));
+  };
+  if (name === undefined) {
+    return { keys: (await Promise.all((await census.kinds()).map((kind) => read(kind, FOUND_MAX)))).flat() };
+  }
+  const { limit } = query;
+  const keys = await read(await census.kind(name), limit + 1);
+  return { keys: keys.slice(0, limit), next: keys.length > limit ? keys[limit - 1]!.key : undefined };
+}
+
+/** Reads `actor.json`. */
+export async function readActor(kind: ReachedKind, query: Query, shown: Disclosure): Promise<ActorDocument | Excerpt> {
+  const key = query.required("key");
+  const actor = kind.view.entities.inspect(entity<{ type: "any" }>(kind.name), key);
+  const [wanted, { limit }] = [query.text("value"), query];
+  // A state can be large, so its own node cuts it.
+  if (wanted === "state") return await shown.part(wanted, (at) => actor.state(at), query);
+  const state = await actor.state({ maxLength: shown.isOn ? EXCERPT_CHARS : 1 });
+  const { seq, collections, isLoaded, error } = state;
+  const collection = query.text("collection") ?? collections[0]?.name;
+  const hasRows = collection !== undefined && shown.isOn && !shown.hides(collection);
+  const firstSeq = Number(/^event (\d+)$/.exec(wanted ?? "")?.[1] ?? query.integer("from") ?? seq - limit + 1);
+  const [pending, events, rows] = await Promise.all([
+    Array.fromAsync(actor.pending({ limit })),
+    Array.fromAsync(actor.events({ after: Math.max(0, firstSeq - 1), limit })),
+    hasRows ? Array.fromAsync(actor.rows(collection, { after: query.rowKey, limit: limit + 1 })) : undefined,
+  ]);
+  const values = new Map<string, unknown>([
+    ...pending.map(({ id, message }) => [`pending ${id}`, message] as const),
+    ...events.map(({ seq, event }) => [`event ${seq}`, event] as const),
+    ...(rows ?? []).map(({ key, value }) => {
+      return [`row ${JSON.stringify(key)}`, [key].flat().some((part) => shown.hides(part)) ? HIDDEN : value] as const;
+    }),
+  ]);
+  if (wanted !== undefined) return await shown.part(wanted, piecesOf(values.get(wanted)), query);
+  const excerpt = (id: string) => shown.excerpt(id, values.get(id), EXCERPT_ROW_CHARS);
+  return {
+    ...{ kind: kind.name, key, status: state.kind, error, isLoaded, seq, collections },
+    state: state.kind === "none" ? undefined : shown.screen("state", state),
+    pending: pending.map(({ id, source, projection, message, at, tries, error }) => {
+      return { id, source, projection, type: message.type, message: excerpt(`pending ${id}`), at, tries, error };
+    }),
+    events: events.map(({ seq, at, event }) => ({ seq, at, type: event.type, event: excerpt(`event ${seq}`) })),
+    rows: rows?.slice(0, limit).map(({ key }) => ({ key, value: excerpt(`row ${JSON.stringify(key)}`) })),
+    next: rows !== undefined && rows.length > limit ? JSON.stringify(rows[limit - 1]!.key) : undefined,
+  };
+}

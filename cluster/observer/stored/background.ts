@@ -1,0 +1,56 @@
+/**
+ * The routes that read queues and schedules.
+ * @module
+ */
+
+import { workflow } from "../../../src/spi.ts";
+import { EXCERPT_ROW_CHARS } from "../limits.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import type { Disclosure } from "./disclosure.ts";
+import type { QueueRow, ScheduleRow, SchedulesDocument } from "./documents.ts";
+import { type Query, RouteError } from "./query.ts";
+
+/** Reads `queues.json`. */
+export async function listQueues(census: Census, query: Query, shown: Disclosure): Promise<{ queues: QueueRow[] }> {
+  const kinds = (await workflowKinds(census, query)).filter(({ hasQueue }) => hasQueue);
+  const queues = kinds.map(async ({ name: kind, view }): Promise<QueueRow> => {
+    const { limit, groupLimit, rate, running, waiting, oldestMs, runningKeys, groups } = await view.entities.queue({
+      name: kind,
+    });
+    const limits = { limit: finite(limit), groupLimit: finite(groupLimit), rate };
+    const named = shown.isOn && !shown.hidesAny ? groups : undefined;
+    return { kind, ...limits, running, waiting, oldestMs, runningKeys, groups: named };
+  });
+  return { queues: await Promise.all(queues) };
+}
+
+/** Reads `schedules.json`: a page of the schedules of one kind, or the first page of each. */
+export async function listSchedules(census: Census, query: Query, shown: Disclosure): Promise<SchedulesDocument> {
+  const [{ limit }, prefix = "", after] = [query, query.text("prefix"), query.text("after")];
+  if (after !== undefined && query.text("kind") === undefined) throw new RouteError(400, '"after" needs a "kind"');
+  const pages = await Promise.all((await workflowKinds(census, query)).map(async (kind) => {
+    const names = await Array.fromAsync(kind.view.entities.schedules(kind, { prefix, after, limit: limit + 1 }));
+    const rows = await Promise.all(names.slice(0, limit).map((name) => scheduleOf(kind, name, shown)));
+    return { rows: rows.flat(), next: names.length > limit ? [{ kind: kind.name, after: names[limit - 1]! }] : [] };
+  }));
+  return { schedules: pages.flatMap(({ rows }) => rows), next: pages.flatMap(({ next }) => next) };
+}
+
+async function workflowKinds(census: Census, query: Query): Promise<ReachedKind[]> {
+  const name = query.text("kind");
+  if (name !== undefined) return [await census.kind(name, "workflow")];
+  return (await census.kinds()).filter(({ type }) => type === "workflow");
+}
+
+/** None if it has just been deleted. */
+async function scheduleOf({ name: kind, view }: ReachedKind, name: string, shown: Disclosure): Promise<ScheduleRow[]> {
+  const status = await view.entities.schedule(workflow<unknown>(kind), name).status();
+  if (status === undefined) return [];
+  const { cron, timeZone, busy, missed, isPaused, next, last, waiting, skipped } = status;
+  const input = shown.excerpt("input", status.input, EXCERPT_ROW_CHARS);
+  return [{ kind, name, cron, timeZone, busy, missed, isPaused, next, last, waiting, skipped, input }];
+}
+
+function finite(limit: number): number | null {
+  return limit === Infinity ? null : limit;
+}

@@ -1,0 +1,118 @@
+/**
+ * What only a node's memory knows, gathered from all nodes: the kinds that it hosts, its projections, and what keeps
+ * failing for its actors.
+ * @module
+ */
+
+import { type Clock, type DurableStores, type DurableView, keepStart, textOf } from "../../../src/spi.ts";
+import { ERROR_CHARS_MAX, TROUBLES_READ_MAX } from "../limits.ts";
+import type { OtherNodes } from "../other_nodes.ts";
+import type { ActorTrouble, ProjectionRow, StoredKind } from "./documents.ts";
+import { quoted, RouteError } from "./query.ts";
+import { SharedRead } from "./shared_read.ts";
+
+/** The name under which nodes ask each other for a {@linkcode NodeReport}. */
+export const REPORT_ROUTE = "durable";
+
+/** What one node knows. Nodes send it to each other, so its fields keep their meaning. */
+export interface NodeReport {
+  readonly kinds: readonly StoredKind[];
+  readonly projections: readonly Omit<ProjectionRow, "stuck">[];
+  readonly troubles: readonly ActorTrouble[];
+  /** Why there may be more troubles. */
+  readonly gaps: readonly string[];
+}
+
+/** A kind, and the entities through which it is reached. */
+export interface ReachedKind extends StoredKind {
+  readonly view: DurableView;
+}
+
+/** Asks all nodes, and finds kinds by name. */
+export class Census {
+  /** The reports of all nodes as one, without their kinds. */
+  readonly reports: SharedRead<Omit<NodeReport, "kinds">>;
+  readonly #stores: DurableStores;
+  readonly #others: OtherNodes | undefined;
+  /** The kinds of other nodes. They are kept, because their data outlives those nodes. */
+  readonly #elsewhere: Map<string, StoredKind> = new Map();
+  #hasAsked = false;
+
+  constructor(stores: DurableStores, others: OtherNodes | undefined, clock: Clock) {
+    this.#stores = stores;
+    this.#others = others;
+    this.reports = new SharedRead(clock, () => this.#gather());
+  }
+
+  /** The report of this node. */
+  get own(): NodeReport {
+    const { views } = this.#stores;
+    const troubles: ActorTrouble[] = [];
+    for (const { entities } of views) {
+      for (const { entity: kind, projection, messageType, error, ...rest } of entities.troubles()) {
+        if (troubles.length === TROUBLES_READ_MAX) break;
+        troubles.push({ ...rest, kind, name: projection ?? messageType, error: keepStart(error, ERROR_CHARS_MAX) });
+      }
+    }
+    return {
+      kinds: views.flatMap(kindsOf),
+      projections: views.flatMap((view) => view.projections).map(({ name, kind, behindMs }) => {
+        return { name, kind, behindMs: Math.round(behindMs) };
+      }),
+      troubles,
+      gaps: troubles.length < TROUBLES_READ_MAX
+        ? []
+        : [`Only ${TROUBLES_READ_MAX} troubled actors of a node are listed`],
+    };
+  }
+
+  /** All kinds. A node that does not answer delays only the first call. */
+  async kinds(): Promise<ReachedKind[]> {
+    if (!this.#hasAsked) await this.reports.get();
+    const { views } = this.#stores;
+    const here = views.flatMap((view) => kindsOf(view).map((kind) => ({ ...kind, view })));
+    const view = views.find(({ isClustered }) => isClustered);
+    const elsewhere = view === undefined ? [] : [...this.#elsewhere.values()].map((kind) => ({ ...kind, view }));
+    return [...Map.groupBy([...here, ...elsewhere], ({ name }) => name).values()].map(([first]) => first!);
+  }
+
+  /** The kind of this name. Its type must be known, or an actor could get a message that is meant for a workflow. */
+  async kind(name: string, type?: StoredKind["type"]): Promise<ReachedKind> {
+    const find = async () => (await this.kinds()).find((kind) => kind.name === name);
+    const kind = await find() ?? await this.reports.get().then(find);
+    if (kind === undefined) throw new RouteError(404, `No node with an observer hosts the kind ${quoted(name)}`);
+    if (type !== undefined && kind.type !== type) {
+      throw new RouteError(400, `${quoted(name)} is a kind of ${kind.type}, but this needs a kind of ${type}`);
+    }
+    return kind;
+  }
+
+  async #gather(): Promise<Omit<NodeReport, "kinds">> {
+    const others = await Promise.all(
+      this.#others?.askAll(REPORT_ROUTE).map(async ({ id, answer }): Promise<Partial<NodeReport>> => {
+        try {
+          const text = await answer;
+          return text === null
+            ? { gaps: [`${id} shares no observer, so its troubled actors are not listed`] }
+            : JSON.parse(text);
+        } catch (error) {
+          return { gaps: [`${id} does not answer, so its troubled actors are not listed (${textOf(error)})`] };
+        }
+      }) ?? [],
+    );
+    for (const kind of others.flatMap(({ kinds = [] }) => kinds)) this.#elsewhere.set(kind.name, kind);
+    this.#hasAsked = true;
+    const all = [this.own, ...others];
+    return {
+      projections: all.flatMap(({ projections = [] }) => projections),
+      troubles: all.flatMap(({ troubles = [] }) => troubles),
+      gaps: [...new Set(all.flatMap(({ gaps = [] }) => gaps))],
+    };
+  }
+}
+
+function kindsOf({ kinds }: DurableView): StoredKind[] {
+  return kinds.filter(({ isInMemory }) => !isInMemory).map(({ name, held, hasQueue = false }) => {
+    return { name, type: held === undefined ? "actor" : "workflow", hasQueue };
+  });
+}

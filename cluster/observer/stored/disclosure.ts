@@ -1,0 +1,116 @@
+/**
+ * The one way by which stored data leaves the observer: only if that is switched on, without the hidden fields, and cut
+ * to a size that a browser draws at once.
+ * @module
+ */
+
+import { excerptOf } from "../../../src/spi.ts";
+import { EXCERPT_CHARS } from "../limits.ts";
+import type { Excerpt } from "./documents.ts";
+import { type Query, quoted, RouteError } from "./query.ts";
+
+/** What stands in the place of a hidden value. */
+export const HIDDEN = "[hidden]";
+
+/** A piece of a value, before anything is hidden. */
+type Piece = Omit<Excerpt, "id">;
+
+/** Where a piece begins: at item `from` of the part at `path`. */
+interface Place {
+  readonly path: readonly string[];
+  readonly from: number;
+}
+
+/** Reads a piece of a value. */
+export type ReadPiece = (at: Place & { readonly maxLength: number }) => Piece | Promise<Piece>;
+
+/** Reads a value that is at hand. */
+export function piecesOf(whole: unknown): ReadPiece {
+  return ({ path, from, maxLength }) => {
+    const part = path.reduce((value, name) => {
+      return typeof value === "object" && Object.hasOwn(value ?? {}, name) ? (value as never)[name] : undefined;
+    }, whole);
+    return excerptOf(part, path, from, maxLength);
+  };
+}
+
+/** What the observer may show of stored data. */
+export class Disclosure {
+  /** Whether it shows any. */
+  readonly isOn: boolean;
+  /** Whether it hides any field. */
+  readonly hidesAny: boolean;
+  readonly #names: ReadonlySet<string>;
+  readonly #patterns: readonly RegExp[];
+
+  /** @throws {TypeError} Unless `hide` is a list of strings and regular expressions. */
+  constructor(isOn: boolean, hide: readonly (string | RegExp)[]) {
+    if (!Array.isArray(hide) || !hide.every((rule) => typeof rule === "string" || rule instanceof RegExp)) {
+      throw new TypeError('hide must be a list of field names and regular expressions, such as ["card", /token/i]');
+    }
+    this.isOn = isOn;
+    this.hidesAny = hide.length > 0;
+    this.#names = new Set(hide.filter((rule) => typeof rule === "string").map((name) => name.toLowerCase()));
+    this.#patterns = hide.filter((rule) => rule instanceof RegExp);
+  }
+
+  /** Whether the value of a field, tag, step or collection of this name is hidden. */
+  hides(name: unknown): boolean {
+    if (typeof name !== "string") return false;
+    // Unlike `test`, `search` keeps no position between calls.
+    return this.#names.has(name.toLowerCase()) || this.#patterns.some((pattern) => name.search(pattern) >= 0);
+  }
+
+  /** Refuses a request unless it may see what has these names. */
+  demand(...names: readonly unknown[]): void {
+    if (!this.isOn) throw new RouteError(403, "This observer shows no stored data: that needs its option data");
+    const hidden = names.find((name) => this.hides(name));
+    if (hidden !== undefined) {
+      throw new RouteError(403, `${quoted(`${hidden}`)} is hidden by the observer's option hide`);
+    }
+  }
+
+  tags(tags: Readonly<Record<string, string>> = {}): Record<string, string> | undefined {
+    if (!this.isOn) return undefined;
+    return Object.fromEntries(Object.entries(tags).map(([name, value]) => [name, this.hides(name) ? HIDDEN : value]));
+  }
+
+  /** About the first `chars` characters of a value. */
+  excerpt(id: string, value: unknown, chars: number): Excerpt | undefined {
+    return this.isOn ? this.screen(id, excerptOf(value, [], 0, chars)) : undefined;
+  }
+
+  /** The part of a value that a query names with `path` and `offset`. */
+  async part(id: string, read: ReadPiece, query: Query): Promise<Excerpt> {
+    const [{ path }, from = 0] = [query, query.integer("offset")];
+    this.demand(...path);
+    for (const [at, name] of [...path, `${from}`].entries()) {
+      if (name !== "1") continue;
+      // This may be the value of a pair, whose name stands before it.
+      this.demand((await read({ path: [...path.slice(0, at), "0"], from: 0, maxLength: EXCERPT_CHARS })).value);
+    }
+    const excerpt = this.screen(id, await read({ path, from, maxLength: EXCERPT_CHARS }), { path, from });
+    if (excerpt === undefined) throw new RouteError(404, `There is no ${quoted([id, ...path].join(" "))}`);
+    return excerpt;
+  }
+
+  /** Removes what is hidden from a piece. */
+  screen(id: string, { value, omitted }: Piece, { path, from }: Place = { path: [], from: 0 }): Excerpt | undefined {
+    if (!this.isOn || value === undefined) return undefined;
+    if (!this.hidesAny) return { id, value, omitted };
+    const cuts = new Map(omitted.map((cut) => [JSON.stringify(cut.path), cut]));
+    const kept: Piece["omitted"][number][] = [];
+    const copy = (value: unknown, path: readonly string[], first = 0): unknown => {
+      const cut = cuts.get(JSON.stringify(path));
+      if (cut !== undefined) kept.push(cut);
+      if (typeof value !== "object" || value === null) return value;
+      const part = ([name, part]: [string, unknown]) => [name, this.hides(name) ? HIDDEN : copy(part, [...path, name])];
+      if (!Array.isArray(value)) return Object.fromEntries(Object.entries(value).map(part));
+      // Maps and HTTP headers are lists of pairs. A name that was cut short may be a hidden one.
+      const isHiddenPair = value.length === 2 && typeof value[0] === "string" &&
+        (this.hides(value[0]) || cuts.has(JSON.stringify([...path, "0"])));
+      return value.map((item, i) => isHiddenPair && i === 1 ? HIDDEN : copy(item, [...path, `${first + i}`]));
+    };
+    return { id, value: copy(value, path, from), omitted: kept };
+  }
+}

@@ -1,0 +1,236 @@
+/**
+ * The JSON of the routes for stored workflows and actors. Times are in ms since 1970. The page is checked against these
+ * types with the libraries of a browser, so they import nothing.
+ * @module
+ */
+
+/** A stored value, or its beginning. Hidden fields have the value `"[hidden]"`. */
+export interface Excerpt {
+  /** The parameter `value` by which its route gives more of it. */
+  readonly id: string;
+  readonly value: unknown;
+  /** The part at `path` has `total` items, fields or characters, and goes on at `from`. */
+  readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
+}
+
+/** A kind that this node or another hosts. */
+export interface StoredKind {
+  readonly name: string;
+  readonly type: "workflow" | "actor";
+  readonly hasQueue: boolean;
+}
+
+/** `kinds.json`. */
+export interface StoredKinds {
+  readonly at: number;
+  /** The options of the observer. */
+  readonly control: boolean;
+  readonly data: boolean;
+  readonly kinds: readonly StoredKind[];
+}
+
+/** Workflows or actors of one kind that are in trouble for one cause. */
+export interface TroubleGroup {
+  /** `"held"` and `"failing"` are workflows, and `"state"` is an actor that cannot be read. */
+  readonly source: "held" | "failing" | "state" | "timer" | "tell" | "projection";
+  readonly kind: string;
+  /** The step, the type of the message, or the projection, of the first of them. */
+  readonly name?: string | undefined;
+  /** The workflow that has begun the first of them. */
+  readonly parent?: { readonly kind: string; readonly key: string } | undefined;
+  /** The error of the first of them, and what their errors have in common. */
+  readonly error: string;
+  readonly cause: string;
+  readonly count: number;
+  /** The first of them. `id` names a timer, tell or event. */
+  readonly some: readonly { readonly key: string; readonly id?: string | undefined }[];
+}
+
+/** `troubles.json`. */
+export interface TroublesDocument {
+  readonly total: number;
+  readonly groups: readonly TroubleGroup[];
+  /** Why there may be more than is listed, such as a node that does not answer. */
+  readonly gaps: readonly string[];
+}
+
+/** A projection over all nodes, in `projections.json`. */
+export interface ProjectionRow {
+  readonly name: string;
+  readonly kind: string;
+  readonly behindMs: number;
+  readonly stuck: readonly ActorTrouble[];
+}
+
+/** What keeps failing for an actor. */
+export interface ActorTrouble {
+  readonly source: "state" | "timer" | "tell" | "projection";
+  readonly kind: string;
+  readonly key: string;
+  readonly id?: string | undefined;
+  readonly name?: string | undefined;
+  readonly tries: number;
+  readonly error: string;
+}
+
+/** A workflow in `workflows.json`. */
+export interface WorkflowRow {
+  readonly key: string;
+  readonly status: string;
+  readonly isPaused: boolean;
+  readonly isFailing: boolean;
+  readonly version?: string | undefined;
+  readonly startedAt: number;
+  readonly endedAt?: number | undefined;
+  readonly error?: string | undefined;
+  readonly tags?: Readonly<Record<string, string>> | undefined;
+}
+
+/** `workflows.json`. */
+export interface WorkflowsDocument {
+  readonly workflows: readonly WorkflowRow[];
+  /** The parameter `after` for the next page. */
+  readonly next?: string | undefined;
+  /** Whether some are missing, because the store is still indexing those of an import or an earlier release. */
+  readonly isPartial: boolean;
+}
+
+/** An error, and where it was thrown. */
+export interface ThrownError {
+  readonly error: string;
+  readonly stack?: string | undefined;
+}
+
+/** An entry of a workflow's history, as `history()` has it. */
+export interface TimelineEntry {
+  readonly index: number;
+  readonly kind: string;
+  readonly name: string;
+  readonly status: string;
+  readonly startedAt?: number | undefined;
+  readonly endedAt?: number | undefined;
+  readonly undoneAt?: number | undefined;
+  readonly until?: number | undefined;
+  readonly result?: Excerpt | undefined;
+  readonly error?: string | undefined;
+  readonly tries?: number | undefined;
+  readonly failures?:
+    | readonly (ThrownError & { readonly attempt: number; readonly at?: number; readonly isUndo?: boolean })[]
+    | undefined;
+  readonly target?: { readonly kind: string; readonly key: string } | undefined;
+}
+
+/** `workflow.json`: the fields of `status()` and `history()`. */
+export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt"> {
+  readonly kind: string;
+  readonly step?: string | undefined;
+  readonly done: number;
+  readonly tries?: number | undefined;
+  readonly retryAt?: number | undefined;
+  readonly waits?: string | undefined;
+  readonly since?: number | undefined;
+  readonly until?: number | undefined;
+  readonly isTerminated?: boolean | undefined;
+  readonly parent?: { readonly kind: string; readonly key: string } | undefined;
+  readonly startedAt?: number | undefined;
+  readonly round: number;
+  readonly forkOf?: string | undefined;
+  readonly held?: ThrownError | undefined;
+  readonly input?: Excerpt | undefined;
+  readonly result?: Excerpt | undefined;
+  readonly shown?: Excerpt | undefined;
+  readonly inbox: readonly string[];
+  readonly entries: readonly TimelineEntry[];
+  readonly total: number;
+  readonly isForgotten: boolean;
+}
+
+/** `keys.json`. */
+export interface KeysDocument {
+  readonly keys: readonly { readonly kind: string; readonly key: string }[];
+  readonly next?: string | undefined;
+}
+
+/** `actor.json`. */
+export interface ActorDocument {
+  readonly kind: string;
+  readonly key: string;
+  readonly status: "stored" | "held" | "none";
+  readonly error?: string | undefined;
+  readonly isLoaded: boolean;
+  readonly seq: number;
+  readonly state?: Excerpt | undefined;
+  readonly pending: readonly {
+    readonly id: string;
+    readonly source: "timer" | "tell" | "projection";
+    readonly projection?: string | undefined;
+    readonly type: string;
+    readonly message?: Excerpt | undefined;
+    readonly at?: number | undefined;
+    readonly tries: number;
+    readonly error?: string | undefined;
+  }[];
+  readonly events: readonly {
+    readonly seq: number;
+    readonly at: number;
+    readonly type: string;
+    readonly event?: Excerpt | undefined;
+  }[];
+  readonly collections: readonly { readonly name: string; readonly size: number }[];
+  /** A page of the collection that was asked for, or of the first. Absent if it is hidden. */
+  readonly rows?: readonly { readonly key: unknown; readonly value?: Excerpt | undefined }[] | undefined;
+  readonly next?: string | undefined;
+}
+
+/** A queue in `queues.json`. A limit that it does not have is `null`. */
+export interface QueueRow {
+  readonly kind: string;
+  readonly limit: number | null;
+  readonly groupLimit: number | null;
+  readonly rate?: { readonly count: number; readonly per: number } | undefined;
+  readonly running: number;
+  readonly waiting: number;
+  readonly oldestMs: number;
+  readonly runningKeys: readonly string[];
+  /** Their names come from any field of the inputs, so they are absent without `data`, and with `hide`. */
+  readonly groups?:
+    | readonly { readonly name: string; readonly running: number; readonly waiting: number }[]
+    | undefined;
+}
+
+/** A schedule, as its `status()` has it. */
+export interface ScheduleRow {
+  readonly kind: string;
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly busy: string;
+  readonly missed: string;
+  readonly isPaused: boolean;
+  readonly next?: number | undefined;
+  readonly last?:
+    | { readonly key: string; readonly scheduledAt: number; readonly outcome?: string; readonly error?: string }
+    | undefined;
+  readonly waiting: number;
+  readonly skipped: number;
+  readonly input?: Excerpt | undefined;
+}
+
+/** `schedules.json`. */
+export interface SchedulesDocument {
+  readonly schedules: readonly ScheduleRow[];
+  /** The parameters for the next page of each kind that has more. */
+  readonly next: readonly { readonly kind: string; readonly after: string }[];
+}
+
+/** A line of the response to a repair. */
+export interface RepairProgress {
+  readonly total: number;
+  readonly changed: number;
+  /** Those to which it does not apply, or which no longer match the filter. */
+  readonly unchanged: number;
+  readonly failed: number;
+  /** The first failures. */
+  readonly errors: readonly { readonly key: string; readonly error: string }[];
+  readonly isOver: boolean;
+}

@@ -1,0 +1,190 @@
+/**
+ * The route that changes something: for one workflow, delivery or schedule, or for all workflows that match a filter.
+ * @module
+ */
+
+import { entity, workflow, type WorkflowRef } from "../../../src/spi.ts";
+import { MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
+import { errorText } from "../shown_text.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import type { Disclosure } from "./disclosure.ts";
+import type { RepairProgress } from "./documents.ts";
+import { Filter, FILTER_NAMES } from "./filter.ts";
+import { Query, quoted, RouteError } from "./query.ts";
+import { rowOf } from "./workflows.ts";
+
+type Ref = WorkflowRef<unknown, unknown, never>;
+
+/** What an action is given. */
+interface Arguments {
+  readonly kind: ReachedKind;
+  readonly query: Query;
+  readonly result: unknown;
+}
+
+/** A repair of a workflow. */
+interface Action {
+  /** Its parameters. */
+  readonly names: readonly string[];
+  /** Why it may not apply. */
+  readonly unless: string;
+  /** Checks the arguments, and returns what makes the change and says whether that has applied. */
+  prepare(given: Arguments): (ref: Ref) => Promise<boolean>;
+}
+
+const NOT_RUNNING = "it has ended, or has not begun";
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  retry: {
+    names: ["version"],
+    unless: NOT_RUNNING,
+    prepare: ({ query }) => async (ref) => {
+      if (!["running", "undoing", "held"].includes((await ref.status({ timeout: READ_TIMEOUT_MS })).kind)) return false;
+      await ref.retry({ version: query.text("version") });
+      return true;
+    },
+  },
+  skip: {
+    names: ["step", "result"],
+    unless: "it is not at that step",
+    prepare({ query, result }) {
+      const step = query.required("step");
+      return (ref) => ref.skip(step, result);
+    },
+  },
+  cancel: {
+    names: ["reason"],
+    unless: "it has ended, is being undone already, or has not begun",
+    prepare: ({ kind, query }) => async (ref) => {
+      const reason = query.text("reason");
+      const status = await ref.status({ timeout: READ_TIMEOUT_MS });
+      if (status.kind !== "running" && status.kind !== "held" || !await ref.cancel(reason)) return false;
+      // The library reports the other repairs itself, but a cancel is also an ordinary call of programs.
+      const details = reason === undefined ? {} : { reason };
+      kind.view.report({ kind: "repaired", action: "cancel", entity: kind.name, key: ref.key, details });
+      return true;
+    },
+  },
+  terminate: {
+    names: ["reason"],
+    unless: NOT_RUNNING,
+    prepare: ({ query }) => (ref) => ref.terminate(query.text("reason")),
+  },
+  pause: {
+    names: [],
+    unless: "it is paused already, has ended, or has not begun",
+    prepare: () => (ref) => ref.pause(),
+  },
+  resume: { names: [], unless: "it is not paused", prepare: () => (ref) => ref.resume() },
+  fork: {
+    names: ["to", "suffix", "from"],
+    unless: "the new key is taken",
+    prepare({ query }) {
+      const suffix = query.text("suffix");
+      if (query.text("key") === undefined ? query.text("to") !== undefined || !suffix : suffix !== undefined) {
+        throw new RouteError(400, 'A fork takes the new key as "to" with a key, or a "suffix" for it with a filter');
+      }
+      const to = suffix === undefined ? query.required("to") : undefined;
+      return (ref) => ref.fork(to ?? ref.key + suffix, { from: query.text("from") });
+    },
+  },
+  delete: { names: [], unless: "it has not begun", prepare: () => (ref) => ref.delete() },
+};
+
+const ONE_CHANGED: RepairProgress = { total: 1, changed: 1, unchanged: 0, failed: 0, errors: [], isOver: true };
+
+/**
+ * Checks a request, and makes a single change at once. With a filter, the changes are made as the result is read.
+ *
+ * @throws {RouteError} If nothing was changed.
+ */
+export async function repair(
+  body: Readonly<Record<string, unknown>>,
+  census: Census,
+  disclosure: Disclosure,
+): Promise<Iterator<RepairProgress> | AsyncIterator<RepairProgress>> {
+  const { filter, result, ...fields } = body;
+  const head = Query.of({ action: fields["action"] ?? "", kind: fields["kind"] ?? "" }, ["action", "kind"]);
+  const [name, kind] = [head.required("action"), await census.kind(head.required("kind"))];
+  if (kind.type === "actor" || "schedule" in body) {
+    await (kind.type === "actor" ? repairDelivery : repairSchedule)(kind, body);
+    return [ONE_CHANGED].values();
+  }
+  const action = chosen(ACTIONS, name, "a workflow");
+  const names = ["action", "kind", filter === undefined ? "key" : "count", ...action.names];
+  const query = Query.of(result === undefined ? fields : { ...fields, result: "" }, names);
+  const change = action.prepare({ kind, query, result });
+  const refOf = (key: string): Ref => kind.view.entities.at(workflow<unknown, unknown>(kind.name), key);
+  if (filter === undefined) {
+    const key = query.required("key");
+    if (await change(refOf(key))) return [ONE_CHANGED].values();
+    throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${action.unless}`);
+  }
+  const matching = new Filter(kind, Query.of(filter, FILTER_NAMES), disclosure);
+  return changeAll(await confirmedKeys(matching, query.integer("count")), async (key) => {
+    const ref = refOf(key);
+    // A long repair must not cancel a workflow that has recovered meanwhile.
+    return matching.stillMatches(rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }))) && await change(ref);
+  });
+}
+
+/** The entry of a table for an action. */
+function chosen<T>(actions: Readonly<Record<string, T>>, name: string, what: string): T {
+  if (Object.hasOwn(actions, name)) return actions[name]!;
+  throw new RouteError(400, `There is no action ${quoted(name)} for ${what}: use ${Object.keys(actions).join(", ")}`);
+}
+
+async function repairDelivery({ name, view }: ReachedKind, body: unknown): Promise<void> {
+  const query = Query.of(body, ["action", "kind", "key", "id"]);
+  const action = chosen({ retry: "retry", drop: "drop" } as const, query.required("action"), "an actor");
+  const id = query.required("id");
+  if (await view.entities.inspect(entity<{ type: "any" }>(name), query.required("key"))[action](id)) return;
+  throw new RouteError(409, `Cannot ${action} ${quoted(id)}: it is gone, or is a timer that is not due`);
+}
+
+async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown): Promise<void> {
+  const query = Query.of(body, ["action", "kind", "schedule"]);
+  const [action, name] = [query.required("action"), query.required("schedule")];
+  const reasons = { pause: "it is paused already", resume: "it is not paused", trigger: "its last run has not ended" };
+  const unless = chosen(reasons, action, "a schedule");
+  const outcome = await view.entities.schedule(workflow<unknown>(kind), name)[action as keyof typeof reasons]();
+  if (!outcome) throw new RouteError(409, `Cannot ${action} the schedule ${quoted(name)}: ${unless}`);
+  const details = outcome === true ? { schedule: name } : { schedule: name, run: outcome };
+  view.report({ kind: "repaired", action, entity: kind, key: name, details });
+}
+
+/** The keys are read before the first change, so that the repair cannot reach what it starts or holds itself. */
+async function confirmedKeys(filter: Filter, confirmed: number | undefined): Promise<string[]> {
+  const keys = (await filter.list({ limit: MATCHES_MAX + 1 })).map(({ key }) => key);
+  if (keys.length > MATCHES_MAX) {
+    throw new RouteError(400, `Cannot change more than ${MATCHES_MAX} workflows at once: narrow the filter by time`);
+  }
+  if (confirmed !== undefined && keys.length <= confirmed) return keys.reverse();
+  const why = confirmed === undefined ? "" : `, more than the ${confirmed} that were confirmed`;
+  throw new RouteError(
+    409,
+    `Nothing was changed. ${keys.length} workflows match${why}: confirm with "count": ${keys.length}`,
+  );
+}
+
+async function* changeAll(
+  keys: readonly string[],
+  change: (key: string) => Promise<boolean>,
+): AsyncIterator<RepairProgress> {
+  const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0 };
+  const errors: { key: string; error: string }[] = [];
+  for (let i = 0; i < keys.length; i += REPAIRS_AT_ONCE) {
+    yield { ...counts, errors, isOver: false };
+    await Promise.all(
+      keys.slice(i, i + REPAIRS_AT_ONCE).map(async (key) => {
+        try {
+          const outcome = await change(key) ? "changed" : "unchanged";
+          counts[outcome]++;
+        } catch (error) {
+          if (counts.failed++ < REPAIR_ERRORS_MAX) errors.push({ key, error: errorText(error) });
+        }
+      }),
+    );
+  }
+  yield { ...counts, errors, isOver: true };
+}

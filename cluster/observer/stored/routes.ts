@@ -1,0 +1,138 @@
+/**
+ * The JSON routes for stored workflows and actors. Their names end in `.json`, so that none can be mistaken for the
+ * path at which the observer is mounted.
+ * @module
+ */
+
+import { Rejection } from "../../../mod.ts";
+import { type Clock, textOf, unixMs } from "../../../src/spi.ts";
+import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX } from "../limits.ts";
+import { answer, json } from "../responses.ts";
+import type { Route } from "../routes.ts";
+import { listKeys, readActor } from "./actors.ts";
+import { listQueues, listSchedules } from "./background.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import type { Disclosure } from "./disclosure.ts";
+import type { StoredKind, StoredKinds, TroublesDocument } from "./documents.ts";
+import { FILTER_NAMES } from "./filter.ts";
+import { Query, RouteError } from "./query.ts";
+import { repair } from "./repairs.ts";
+import { SharedRead } from "./shared_read.ts";
+import { readProjections, readTroubles } from "./troubles.ts";
+import { within } from "./within.ts";
+import { countWorkflows, listWorkflows, readWorkflow } from "./workflows.ts";
+
+/** The one route that takes a POST. */
+export const REPAIR_ROUTE = "repair.json";
+
+const PAGE_NAMES = ["after", "limit"];
+const PART_NAMES = ["value", "path", "offset"];
+
+/** Options of {@linkcode StoredRoutes}. */
+export interface StoredRoutesOptions {
+  readonly census: Census;
+  readonly disclosure: Disclosure;
+  /** Whether repairs are allowed. */
+  readonly control: boolean;
+  readonly clock: Clock;
+}
+
+/** Answers requests that have passed the access control. */
+export class StoredRoutes {
+  readonly #options: StoredRoutesOptions;
+  readonly #troubles: SharedRead<TroublesDocument>;
+
+  constructor(options: StoredRoutesOptions) {
+    this.#options = options;
+    this.#troubles = new SharedRead(options.clock, () => readTroubles(options.census, options.clock));
+  }
+
+  /** Never rejects. */
+  async answer(request: Request, { segment, url }: Route): Promise<Response> {
+    try {
+      if (segment === REPAIR_ROUTE) return await this.#repair(request);
+      const read = this.#read(segment, url.searchParams);
+      return json(`${JSON.stringify(await within(this.#options.clock, READ_TIMEOUT_MS, read))}\n`);
+    } catch (error) {
+      return json(`${JSON.stringify({ error: textOf(error) })}\n`, statusOf(error));
+    }
+  }
+
+  async #read(segment: string, values: URLSearchParams): Promise<object> {
+    const { census, disclosure, control } = this.#options;
+    const ofKind = async (
+      type: StoredKind["type"],
+      names: readonly string[],
+      read: (kind: ReachedKind, query: Query, shown: Disclosure) => Promise<object>,
+    ) => {
+      const query = new Query(values, ["kind", ...names]);
+      return await read(await census.kind(query.required("kind"), type), query, disclosure);
+    };
+    switch (segment) {
+      case "kinds.json": {
+        const kinds = (await census.kinds()).map(({ name, type, hasQueue }) => ({ name, type, hasQueue }));
+        return { at: unixMs(), control, data: disclosure.isOn, kinds } satisfies StoredKinds;
+      }
+      case "troubles.json":
+        return await this.#troubles.get();
+      case "projections.json":
+        return await readProjections(census);
+      case "queues.json":
+        return await listQueues(census, new Query(values, ["kind"]), disclosure);
+      case "schedules.json":
+        return await listSchedules(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES]), disclosure);
+      case "workflows.json":
+        return await ofKind("workflow", [...FILTER_NAMES, ...PAGE_NAMES], listWorkflows);
+      case "count.json":
+        return await ofKind("workflow", FILTER_NAMES, countWorkflows);
+      case "workflow.json":
+        return await ofKind("workflow", ["key", "from", "limit", ...PART_NAMES], readWorkflow);
+      case "keys.json":
+        return await listKeys(census, new Query(values, ["kind", "prefix", ...PAGE_NAMES]));
+      case "actor.json":
+        return await ofKind("actor", ["key", "from", "collection", ...PAGE_NAMES, ...PART_NAMES], readActor);
+      default:
+        throw new RouteError(404, "Not found");
+    }
+  }
+
+  async #repair(request: Request): Promise<Response> {
+    const { census, disclosure, control } = this.#options;
+    if (!control) throw new RouteError(403, "This observer is read-only: repairs need its option control");
+    // No form can send this type, and a script of another origin needs a permission that the observer never gives.
+    if (!/^application\/json\s*(?:;|$)/i.test(request.headers.get("content-type") ?? "")) {
+      throw new RouteError(415, "A repair must be sent with Content-Type: application/json");
+    }
+    const progress = await repair(await bodyOf(request), census, disclosure);
+    const lines = new ReadableStream<Uint8Array>({
+      // Once the client is gone, nothing pulls, and so the repair stops.
+      pull: async (controller) => {
+        const { done, value } = await progress.next();
+        census.reports.forget();
+        this.#troubles.forget();
+        if (done) controller.close();
+        else controller.enqueue(new TextEncoder().encode(`${JSON.stringify(value)}\n`));
+      },
+    });
+    return answer(200, lines, { "content-type": "application/x-ndjson; charset=utf-8", "x-accel-buffering": "no" });
+  }
+}
+
+async function bodyOf({ body }: Request): Promise<Record<string, unknown>> {
+  const decoder = new TextDecoder();
+  let [text, bytes] = ["", 0];
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length;
+    if (bytes > REPAIR_BYTES_MAX) throw new RouteError(413, `A repair can have at most ${REPAIR_BYTES_MAX} bytes`);
+    text += decoder.decode(chunk, { stream: true });
+  }
+  const value: unknown = JSON.parse(text);
+  if (typeof value === "object" && value !== null && "action" in value && "kind" in value) return value;
+  throw new RouteError(400, 'A repair must be a JSON object with an "action" and a "kind"');
+}
+
+function statusOf(error: unknown): number {
+  if (error instanceof RouteError) return error.status;
+  if (error instanceof Rejection) return 409;
+  return error instanceof TypeError || error instanceof RangeError || error instanceof SyntaxError ? 400 : 503;
+}

@@ -1,0 +1,96 @@
+/**
+ * What is held or failing now, on any node, by cause. Workflows come from the store, so they need not be loaded.
+ * @module
+ */
+
+import { type Clock, ignore, keepStart, type ListOptions, textOf, workflow } from "../../../src/spi.ts";
+import { CAUSES_MAX, ERROR_CHARS_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import type { ProjectionRow, TroubleGroup, TroublesDocument } from "./documents.ts";
+import { readIndex, sharedCauseOf } from "./filter.ts";
+import { within } from "./within.ts";
+
+/** How many of a group are named. */
+const NAMED_MAX = 5;
+
+const TROUBLED = {
+  held: { status: "held" },
+  failing: { status: ["running", "undoing"], isFailing: true },
+} as const satisfies Record<string, ListOptions>;
+
+/** What cannot end by itself comes first. */
+const ORDER: readonly TroubleGroup["source"][] = ["held", "state", "projection", "failing", "tell", "timer"];
+
+/** Reads `troubles.json`. */
+export async function readTroubles(census: Census, clock: Clock): Promise<TroublesDocument> {
+  const { troubles, gaps } = await census.reports.get();
+  const kinds = (await census.kinds()).filter(({ type }) => type === "workflow");
+  const read = (kind: ReachedKind, source: keyof typeof TROUBLED) =>
+    within(clock, SURVEY_TIMEOUT_MS, workflowsOf(kind, source)).catch((error): TroublesDocument => {
+      return { total: 0, groups: [], gaps: [`Cannot read the workflows of ${kind.name}: ${textOf(error)}`] };
+    });
+  const parts = [
+    { total: troubles.length, groups: groupsOf(troubles), gaps },
+    ...await Promise.all(kinds.flatMap((kind) => [read(kind, "held"), read(kind, "failing")])),
+  ];
+  const groups = parts.flatMap(({ groups }) => groups).sort((a, b) =>
+    ORDER.indexOf(a.source) - ORDER.indexOf(b.source) || `${a.kind} ${a.cause}`.localeCompare(`${b.kind} ${b.cause}`)
+  );
+  const more = groups.length > CAUSES_MAX ? [`${groups.length - CAUSES_MAX} more causes are not listed`] : [];
+  return {
+    total: parts.reduce((sum, { total }) => sum + total, 0),
+    groups: await Promise.all(groups.slice(0, CAUSES_MAX).map((group) => withStep(group, kinds))),
+    gaps: [...new Set(parts.flatMap(({ gaps }) => gaps)), ...more],
+  };
+}
+
+/** Reads `projections.json`. */
+export async function readProjections(
+  census: Census,
+): Promise<{ projections: ProjectionRow[]; gaps: readonly string[] }> {
+  const { projections, troubles, gaps } = await census.reports.get();
+  const rows = [...Map.groupBy(projections, ({ name }) => name)].map(([name, shards]) => ({
+    ...shards.reduce((a, b) => a.behindMs >= b.behindMs ? a : b),
+    stuck: troubles.filter((trouble) => trouble.source === "projection" && trouble.name === name),
+  }));
+  return { projections: rows.sort((a, b) => a.name.localeCompare(b.name)), gaps };
+}
+
+async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Promise<TroublesDocument> {
+  const { name, view: { entities } } = kind;
+  const filter = TROUBLED[source];
+  const [rows, isPartial] = await readIndex((options) =>
+    Array.fromAsync(entities.list(kind, { ...filter, ...options, limit: TROUBLES_READ_MAX }))
+  );
+  const total = rows.length < TROUBLES_READ_MAX
+    ? rows.length
+    : await entities.count(kind, { ...filter, partial: true });
+  const gaps = [
+    ...isPartial ? [`The store is still indexing the workflows of ${name}`] : [],
+    ...total > rows.length ? [`Of ${total} ${source} workflows of ${name}, the newest ${rows.length} are listed`] : [],
+  ];
+  return { total, gaps, groups: groupsOf(rows.map(({ key, error = "" }) => ({ source, kind: name, key, error }))) };
+}
+
+function groupsOf(
+  troubles: readonly (Pick<TroubleGroup, "source" | "kind" | "name" | "error"> & TroubleGroup["some"][number])[],
+): TroubleGroup[] {
+  const groups = Map.groupBy(troubles, ({ source, kind, name, error }) => {
+    return JSON.stringify([source, kind, name, sharedCauseOf(error)]);
+  });
+  return [...groups.values()].map((alike) => {
+    const { source, kind, name, error } = alike[0]!;
+    const some = alike.slice(0, NAMED_MAX).map(({ key, id }) => ({ key, id }));
+    const texts = { error: keepStart(error, ERROR_CHARS_MAX), cause: sharedCauseOf(error) };
+    return { source, kind, name, ...texts, count: alike.length, some };
+  });
+}
+
+/** The index does not have the step, so the first workflow of the group is asked. */
+async function withStep(group: TroubleGroup, kinds: readonly ReachedKind[]): Promise<TroubleGroup> {
+  const ref = kinds.find(({ name }) => name === group.kind)?.view.entities.at(workflow(group.kind), group.some[0]!.key);
+  const status = await ref?.status({ timeout: SURVEY_TIMEOUT_MS }).catch(
+    ignore("The group is of use without its step"),
+  );
+  return status ? { ...group, name: status.step, parent: status.parent } : group;
+}

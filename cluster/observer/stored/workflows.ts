@@ -1,0 +1,95 @@
+/**
+ * The routes that read workflows.
+ * @module
+ */
+
+import { keepStart, unixMs, workflow, type WorkflowStatus } from "../../../src/spi.ts";
+import { ERROR_CHARS_MAX, EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
+import type { ReachedKind } from "./census.ts";
+import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";
+import type { Excerpt, WorkflowDocument, WorkflowRow, WorkflowsDocument } from "./documents.ts";
+import { Filter, readIndex } from "./filter.ts";
+import { type Query, quoted, RouteError } from "./query.ts";
+
+/** Reads `workflows.json`. */
+export async function listWorkflows(kind: ReachedKind, query: Query, shown: Disclosure): Promise<WorkflowsDocument> {
+  const filter = new Filter(kind, query, shown);
+  const { limit } = query;
+  const after = query.text("after");
+  const [rows, isPartial] = await readIndex((options) => filter.list({ ...options, after, limit: limit + 1 }));
+  const workflows = rows.slice(0, limit).map((row) => {
+    const { key, status, isPaused, isFailing, version, startedAt, endedAt, error, tags } = row;
+    const texts = { error: error && keepStart(error, ERROR_CHARS_MAX), tags: shown.tags(tags) };
+    return { key, status, isPaused, isFailing, version, startedAt, endedAt, ...texts };
+  });
+  return { workflows, next: rows.length > limit ? rows[limit - 1]!.cursor : undefined, isPartial };
+}
+
+/** Reads `count.json`. A repair can pass `at` as `until`, to leave out the workflows that start later. */
+export async function countWorkflows(
+  kind: ReachedKind,
+  query: Query,
+  shown: Disclosure,
+): Promise<{ count: number; isPartial: boolean; at: number }> {
+  const filter = new Filter(kind, query, shown);
+  const at = unixMs();
+  const [count, isPartial] = await readIndex((options) => filter.count(options));
+  return { count, isPartial, at };
+}
+
+/** The fields of a status that a filter looks at. */
+export function rowOf(
+  { kind, isPaused = false, tries, error }: WorkflowStatus,
+): Pick<WorkflowRow, "status" | "isPaused" | "isFailing" | "error"> {
+  return { status: kind, isPaused, isFailing: tries !== undefined, error };
+}
+
+/** Reads `workflow.json`. */
+export async function readWorkflow(
+  kind: ReachedKind,
+  query: Query,
+  shown: Disclosure,
+): Promise<WorkflowDocument | Excerpt> {
+  const key = query.required("key");
+  const ref = kind.view.entities.at(workflow<unknown, unknown>(kind.name), key);
+  const wanted = query.text("value");
+  const index = /^entry (\d+)$/.exec(wanted ?? "")?.[1];
+  const range = index === undefined
+    ? { from: query.integer("from", -Number.MAX_SAFE_INTEGER) ?? -query.limit, limit: query.limit }
+    : { from: Number(index), limit: 1 };
+  const [status, history] = await Promise.all([ref.status(), ref.history(range)]);
+  if (history === undefined) throw new RouteError(404, `The workflow ${quoted(`${kind.name}/${key}`)} has not begun`);
+  // A result can be a bare value, which only the name of its step describes.
+  const results = history.entries.map(({ index, name, result }): [string, unknown] => {
+    return [`entry ${index}`, result !== undefined && shown.hides(name.replace(/#\d+$/, "")) ? HIDDEN : result];
+  });
+  const values = new Map([["input", history.input], ["result", history.result], ["shown", status.shown], ...results]);
+  if (wanted !== undefined) return await shown.part(wanted, piecesOf(values.get(wanted)), query);
+  const excerpt = (id: string, chars = EXCERPT_CHARS) => shown.excerpt(id, values.get(id), chars);
+  // Fields are named one by one, so that a new one with stored data cannot slip through.
+  const { step, done, tries, retryAt, waits, since, until, isTerminated, parent } = status;
+  const { version, startedAt, endedAt, round, forkOf, held, inbox, total, isForgotten } = history;
+  return {
+    ...{
+      kind: kind.name,
+      key,
+      ...rowOf(status),
+      step,
+      done,
+      tries,
+      retryAt,
+      waits,
+      since,
+      until,
+      isTerminated,
+      parent,
+    },
+    ...{ version, startedAt, endedAt, round, forkOf, held, inbox, total, isForgotten, tags: shown.tags(status.tags) },
+    ...{ input: excerpt("input"), result: excerpt("result"), shown: excerpt("shown") },
+    entries: history.entries.map((entry) => {
+      const { index, kind, name, status, startedAt, endedAt, undoneAt, until, error, tries, failures, target } = entry;
+      const result = excerpt(`entry ${index}`, EXCERPT_ROW_CHARS);
+      return { index, kind, name, status, startedAt, endedAt, undoneAt, until, error, tries, failures, target, result };
+    }),
+  };
+}

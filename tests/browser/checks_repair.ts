@@ -1,0 +1,247 @@
+/**
+ * Finding and repairing what is stored.
+ * @module
+ */
+
+import { assert, assertEquals, assertFalse, assertMatch } from "@std/assert";
+import type { Message } from "@cinema/cinema";
+import { DurableActor, Entities, entity, MemoryStore, workflow } from "@cinema/cinema/durable";
+import type { Locator, Page } from "playwright-core";
+import type { Check } from "./check.ts";
+import { contrastProblems } from "./contrast.ts";
+import { CARD, TroubledShop } from "./troubled_shop.ts";
+import type { World } from "./world.ts";
+
+const TOKEN = "a token for the tests".replaceAll(" ", "-");
+const OPEN = { token: TOKEN, control: true, data: true, hide: ["card"] };
+const MARKUP = '<img src=x onerror="complain(1)">&amp;#?/%';
+/** A pause that people feel. The bound is generous, because machines that test are busy. */
+const STALL_MS = 1_000;
+
+interface Put extends Message {
+  readonly type: "put";
+  readonly value: unknown;
+}
+class Box extends DurableActor<Put, { value: unknown }> {
+  put({ value }: Put): void {
+    this.state.value = value;
+  }
+}
+const Boxes = entity<Put>("box");
+const Jobs = workflow<string, string>("job");
+
+function openShop({ system }: World): Promise<TroubledShop> {
+  return TroubledShop.open(system, new MemoryStore({ forgets: false }), 500);
+}
+
+async function enter(world: World, view = ""): Promise<Page> {
+  await world.page.goto(`${world.url}?token=${TOKEN}#/${view}`);
+  await world.pill("Live");
+  return world.page;
+}
+
+/** Presses a button, and then the one that confirms it. */
+async function repair(where: Page | Locator, button: string, fields: Record<string, string> = {}): Promise<void> {
+  await where.getByRole("button", { name: button, exact: true }).first().click();
+  const dialog = ("page" in where ? where.page() : where).getByRole("dialog");
+  for (const [name, value] of Object.entries(fields)) await dialog.getByLabel(name).fill(value);
+  await dialog.getByRole("button", { name: button }).click();
+  await dialog.waitFor({ state: "detached" });
+}
+
+/** The longest pauses of the browser and of this process, which is the service, while `show` runs. */
+async function stallsOf(page: Page, what: string, show: () => Promise<void>): Promise<void> {
+  const watch = () => {
+    const pauses = Object.assign(globalThis, { longestMs: 0 });
+    let last = performance.now();
+    return setInterval(() => {
+      pauses.longestMs = Math.max(pauses.longestMs, -last + (last = performance.now()));
+    }, 1);
+  };
+  const longest = () => Math.round((globalThis as unknown as { longestMs: number }).longestMs);
+  await page.evaluate(watch);
+  const [timer, start] = [watch(), performance.now()];
+  await show().finally(() => clearInterval(timer));
+  const [tookMs, serviceMs, browserMs] = [
+    Math.round(performance.now() - start),
+    longest(),
+    await page.evaluate(longest),
+  ];
+  console.log(
+    `  ${what}: shown in ${tookMs} ms; longest pause of the service ${serviceMs} ms, of the page ${browserMs} ms`,
+  );
+  assert(serviceMs < STALL_MS && browserMs < STALL_MS, `${what} stalls`);
+}
+
+/** Checks of the views of stored workflows and actors. */
+export const REPAIR_CHECKS: readonly Check[] = [
+  {
+    name: "repair: the five troubles of a shop lead the page, and each is repaired from there",
+    observer: OPEN,
+    async run(world) {
+      await using shop = await openShop(world);
+      const page = await enter(world);
+      const trouble = (text: string) => page.locator("#attention li", { hasText: text });
+      await page.locator("#troubles-count", { hasText: "44" }).waitFor();
+      assertEquals((await shop.problems()).length, 5);
+
+      await trouble("no tax rate").getByRole("button", { name: "Retry all" }).click();
+      await page.getByRole("button", { name: "Retry 40 workflows" }).click();
+      await page.getByText("Finished: 40 changed.").waitFor();
+      await page.getByRole("button", { name: "Close", exact: true }).click();
+      await repair(trouble("Cannot restock"), "Drop tell");
+      await repair(trouble("search index"), "Skip event");
+
+      await trouble("captured already").getByRole("link", { name: "Open" }).click();
+      await page.getByRole("region", { name: "Input" }).getByText("[hidden]").waitFor();
+      assertFalse((await page.content()).includes(CARD));
+      await repair(page, "Skip step", { "Its result": '"ch_7Kq2Lm"' });
+      await page.locator(".view-head .badge", { hasText: "running" }).or(page.getByText("Took")).first().waitFor();
+
+      await page.getByRole("link", { name: "Overview" }).click();
+      await trouble("no such street").getByRole("link", { name: `order/${shop.troubled.undeliverable}` }).click();
+      await page.getByRole("heading", { name: /It waits for its child parcel.* failing/ }).waitFor();
+      await repair(page, "Cancel", { Reason: "No such street" });
+      await page.getByRole("heading", { name: "Its steps were undone." }).waitFor();
+      await page.locator("#troubles-count").waitFor({ state: "hidden" });
+      assertEquals(await shop.problems(), []);
+    },
+  },
+  {
+    name: "repair: every view can be read in both themes and on a phone, and comes back from its URL",
+    observer: OPEN,
+    async run(world) {
+      await using shop = await openShop(world);
+      const views = {
+        "": "#attention li",
+        "workflows?kind=order&status=held": "td >> text=no tax rate",
+        [`workflow?kind=order&key=${shop.troubled.captured}`]: ".entry >> text=charge",
+        "actors?kind=customer&prefix=c-7": "a >> text=c-77",
+        "actor?kind=customer&key=c-77": "button >> text=Skip event",
+        "queues": "text=1 of 20",
+        "schedules": "text=Europe/Berlin",
+        "projections": "#view >> text=search index",
+        "find?prefix=kett": "#view >> text=stock/kettle",
+      };
+      for (const [view, sign] of Object.entries(views)) {
+        const page = await enter(world, view);
+        await page.locator(sign).first().waitFor();
+        assertEquals(page.url(), `${world.url}#/${view}`);
+        for (const theme of ["Light", "Dark"]) {
+          await page.getByRole("radio", { name: theme }).check();
+          assertEquals(await contrastProblems(page), [], `${view} ${theme}`);
+        }
+        await page.setViewportSize({ width: 360, height: 700 });
+        assertEquals(await page.evaluate(() => document.documentElement.scrollWidth), 360, view);
+        await page.setViewportSize({ width: 1280, height: 800 });
+      }
+    },
+  },
+  {
+    name: "repair: a colleague's link asks for the token once, and another site's page can change nothing",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      entities.host(Jobs, async (input, { sleep }) => await sleep(1e9).then(() => input));
+      await entities.at(Jobs, "1").start("input");
+      const { page } = world;
+      const link = `${world.url}#/workflow?kind=job&key=1`;
+      await page.goto(link);
+      await page.getByLabel("token").fill("wrong");
+      await page.keyboard.press("Enter");
+      await page.getByText("That is not the token").waitFor();
+      await page.getByLabel("token").fill(TOKEN);
+      await page.keyboard.press("Enter");
+      await page.getByRole("region", { name: "Timeline" }).waitFor();
+      world.expectStatus(401);
+
+      const headers = { "content-type": "text/html" };
+      const chat = () =>
+        new Response(`<a href="${link}">Look</a><a href="${link.replace("#", `?token=${TOKEN}#`)}">Enter</a>`, {
+          headers,
+        });
+      await using other = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, chat);
+      const tab = await page.context().newPage();
+      // Another port is the same site and gets the cookie; another name is not.
+      for (const [host, label] of [["127.0.0.1", "Look"], ["localhost", "Look"], ["localhost", "Enter"]] as const) {
+        await tab.goto(`http://${host}:${other.addr.port}/`);
+        await tab.evaluate(async (url) => {
+          const body = JSON.stringify({ action: "terminate", kind: "job", key: "1" });
+          const init = {
+            method: "POST",
+            body,
+            credentials: "include",
+            headers: { "content-type": "application/json" },
+          } as const;
+          await Promise.allSettled([fetch(url, init), fetch(url, { ...init, mode: "no-cors" })]);
+        }, `${world.url}repair.json`);
+        await tab.getByRole("link", { name: label }).click();
+        await tab.getByRole("region", { name: "Timeline" }).waitFor();
+        assertEquals(tab.url(), link);
+      }
+      await tab.close();
+      assertEquals((await entities.at(Jobs, "1").status()).kind, "running");
+    },
+  },
+  {
+    name: "repair: stored text stays text, and a refresh keeps what is typed and unfolded",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      entities.host(Boxes, () => new Box({ value: null }));
+      entities.host(Jobs, async (input, { step, tag }) => {
+        tag({ note: input });
+        return await step<string>(input, () => Promise.reject(new Error(input)));
+      });
+      await entities.at(Jobs, MARKUP).start(MARKUP);
+      await entities.at(Boxes, MARKUP).send({ type: "put", value: { [MARKUP]: [MARKUP] } });
+      const page = await enter(world, "workflows");
+      await page.getByLabel("Error contains").fill("half a wo");
+      await world.states(3);
+      assertEquals(await page.getByLabel("Error contains").inputValue(), "half a wo");
+      await page.getByRole("link", { name: `note=${MARKUP}` }).click();
+      await page.waitForURL(/tag=/);
+      await page.locator("#view").getByRole("link", { name: MARKUP, exact: true }).click();
+      await page.locator(".entry > summary").click();
+      await world.states(3);
+      assertEquals(await page.locator(".entry[open] .error > pre").first().innerText(), MARKUP);
+      await repair(page, "Skip step", { "Its result": JSON.stringify(MARKUP) });
+      assertEquals(await entities.at(Jobs, MARKUP).result(), MARKUP);
+      await page.getByRole("searchbox", { name: "Find a workflow" }).fill(MARKUP);
+      await page.keyboard.press("Enter");
+      await page.getByRole("link", { name: `box/${MARKUP}` }).click();
+      await page.getByRole("region", { name: "State" }).getByText(MARKUP).first().waitFor();
+      assertEquals(await page.locator("img").count(), 0);
+    },
+  },
+  {
+    name: "repair: a workflow of 10,000 steps and an actor of 10 MB stall neither the browser nor the service",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore({ forgets: false }) });
+      entities.host(Boxes, () => new Box({ value: null }), { idleTimeout: 1 });
+      entities.host(Jobs, async (input, { step }) => {
+        for (let i = 0; i < 10_000; i++) await step(`copy ${i}`, () => ({ row: i, status: "copied" }));
+        return input;
+      });
+      await entities.at(Jobs, "long").start("input");
+      await entities.at(Jobs, "long").result();
+      const value = Array.from({ length: 100_000 }, (_, id) => ({ id, text: "x".repeat(80) }));
+      await entities.at(Boxes, "large").send({ type: "put", value });
+      const page = await enter(world, "queues");
+      const go = (view: string) => page.evaluate((hash) => location.hash = hash, `#/${view}`);
+      await stallsOf(page, "10,000 steps", async () => {
+        await go("workflow?kind=job&key=long");
+        await page.locator(".entry", { hasText: "copy 9999" }).waitFor();
+      });
+      await page.getByRole("link", { name: "First" }).click();
+      await page.getByText("1 to 50 of 10,000").waitFor();
+      await stallsOf(page, "10 MB, not in memory", async () => {
+        await go("actor?kind=box&key=large");
+        await page.getByText("100K items").click();
+      });
+      await page.getByRole("link", { name: /^99,\d+ more/ }).click();
+      assertMatch(await page.locator("#view .note", { hasText: "from" }).innerText(), /^from \d+$/);
+    },
+  },
+];

@@ -1,0 +1,410 @@
+// The routes that list, read and repair what is stored, and who may use them.
+
+import { assert, assertEquals, assertFalse, assertMatch, assertThrows } from "@std/assert";
+import { ClusterNode } from "../../../cluster/mod.ts";
+import { type Observer, observer } from "../../../cluster/observer/mod.ts";
+import type { TroubleGroup } from "../../../cluster/observer/stored/documents.ts";
+import { Simulation } from "../../../cluster/testing/mod.ts";
+import { ActorSystem, type Message } from "../../../mod.ts";
+import {
+  Collection,
+  DurableActor,
+  type DurableContext,
+  Entities,
+  entity,
+  MemoryStore,
+  workflow,
+} from "../../../src/durable/mod.ts";
+import { ManualClock } from "../../../src/testing/mod.ts";
+import { HERE } from "../../support/observer.ts";
+
+const TOKEN = "0123456789abcdef";
+const OPEN = { token: TOKEN, control: true, data: true };
+const SECRET = "s3cret";
+
+interface Order {
+  way?: string;
+  pin?: string;
+  tags?: Record<string, string>;
+}
+type Add = Message & { type: "add"; item: unknown };
+type Keep = Message & { type: "keep"; name: string; text: string };
+type Pass = Message & { type: "pass"; to: string };
+type CartMessage = Add | Keep | Pass | Message & { type: "fail" };
+const Orders = workflow<Order, unknown>("order");
+const Carts = entity<CartMessage>("cart");
+
+class Lines {
+  items: unknown[] = [];
+  added({ item }: { item: unknown }) {
+    this.items.push(item);
+  }
+}
+class Cart extends DurableActor<CartMessage, Lines> {
+  rows = new Collection<string, unknown>(this, "rows");
+  vault = new Collection<string, string>(this, "vault");
+  add({ item }: Add, ctx: DurableContext<CartMessage>) {
+    this.persist({ type: "added", item });
+    this.rows.set("first", item);
+    ctx.runLater(1e9, { type: "add", item });
+  }
+  keep({ name, text }: Keep) {
+    this.vault.set("first", text);
+    this.rows.set(name, text);
+  }
+  pass({ to }: Pass, ctx: DurableContext<CartMessage>) {
+    ctx.tell(Carts, to, { type: "fail" });
+  }
+  fail() {
+    throw new Error("The cart is broken");
+  }
+}
+
+function host(entities: Entities, world: { isBroken: boolean }) {
+  entities.host(Orders, async (input, { key, step, sleep, tag, show }) => {
+    tag(input.tags ?? {});
+    show(input);
+    await step("reserve", () => input, { undo: () => {} });
+    if (input.pin) await step("pin", () => input.pin);
+    if (input.way === "holds" && world.isBroken) throw new Error(`No rate for order ${key}`);
+    if (input.way === "breaks") throw new Error("A bug");
+    if (input.way === "fails") return await step("charge", () => Promise.reject(new Error("The bank is away")));
+    if (input.way === "sleeps") await sleep(1e9);
+    return input;
+  }, { queue: { limit: 1_000, group: (input) => input.pin ?? "" } });
+  entities.host(Carts, () => new Cart(new Lines()));
+}
+
+type Headers = Record<string, string | undefined>;
+
+function client(page: Observer, run: <T>(promise: Promise<T>) => Promise<T>) {
+  async function send(path: string, init: { method?: string; body?: string; headers?: Headers }) {
+    const given = { authorization: `Bearer ${TOKEN}`, "content-type": "application/json", ...init.headers };
+    const headers = Object.entries(given).filter(([, value]) => value !== undefined);
+    const response = await page(new Request(`http://localhost/ops/${path}`, { ...init, headers }), HERE);
+    const text = await response.text();
+    const isJson = response.headers.get("content-type")!.includes("json");
+    const lines = isJson ? text.trim().split("\n").map((line) => JSON.parse(line)) : [];
+    return { status: response.status, headers: response.headers, text, lines, body: lines.at(-1) };
+  }
+  const ask = (path: string, init: Parameters<typeof send>[1] = {}) => run(send(path, init));
+  return {
+    ask,
+    read: async (path: string) => (await ask(path)).body,
+    post: (body: unknown, headers = {}) => ask("repair.json", { method: "POST", body: JSON.stringify(body), headers }),
+  };
+}
+
+/** Some fields of each row, as one text. */
+function fieldsOf(rows: Record<string, unknown>[], ...names: string[]) {
+  return rows.map((row) => names.map((name) => row[name]).join(" "));
+}
+
+async function shop(options: object = OPEN) {
+  const clock = new ManualClock();
+  const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  const entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
+  const world = { isBroken: true };
+  host(entities, world);
+  const page = observer(system, { clock, ...options });
+  const repairs: string[] = [];
+  const following = (async () => {
+    for await (const event of entities.events) {
+      if (event.kind === "repaired") repairs.push(`${event.action} ${event.entity}/${event.key}`);
+    }
+  })();
+  return {
+    ...client(page, async (promise) => (await Promise.all([promise, clock.advance(10)]))[0]),
+    ...{ clock, entities, world, repairs, page },
+    async start(way: string, ...keys: string[]) {
+      for (const key of keys) await entities.at(Orders, key).start({ way });
+      await clock.advance(1_500);
+    },
+    statusOf: async (key: string) => (await entities.at(Orders, key).status()).kind,
+    async [Symbol.asyncDispose]() {
+      page[Symbol.dispose]();
+      await entities.close();
+      await following;
+      await system.shutdown();
+    },
+  };
+}
+
+const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
+
+Deno.test("control and data each need a token, and must be booleans", async () => {
+  await using system = new ActorSystem();
+  for (const name of ["control", "data"]) {
+    assertThrows(() => observer(system, { [name]: true }), TypeError, `${name} without a token`);
+    assertThrows(() => observer(system, { token: TOKEN, [name]: "false" }), TypeError, "true or false");
+  }
+  assertThrows(() => observer(system, { ...OPEN, hide: "card" as never }), TypeError, "list of field names");
+});
+
+Deno.test("nothing changes without control, without the token, or at the request of another site", async () => {
+  const cancel = { action: "cancel", kind: "order", key: "1" };
+  for (const options of [{}, { token: TOKEN, data: true }]) {
+    await using closed = await shop(options);
+    await closed.start("sleeps", "1");
+    assertEquals([(await closed.post(cancel)).status, await closed.statusOf("1")], [403, "running"]);
+  }
+  await using open = await shop();
+  await open.start("sleeps", "1");
+  const cookie = (await open.ask("session.json")).headers.get("set-cookie")!.split(";")[0];
+  const browser = { authorization: undefined, cookie };
+  const refused = [
+    [401, { authorization: undefined }],
+    [401, { authorization: `Bearer ${TOKEN}x` }],
+    [403, { ...browser, "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate", "sec-fetch-dest": "document" }],
+    [403, { ...browser, "sec-fetch-site": "same-site" }],
+    [403, { ...browser, origin: "http://localhost:3000" }],
+    [403, { ...browser, origin: "null" }],
+    [415, { ...browser, "content-type": "text/plain;application/json" }],
+  ] as const;
+  for (const [status, headers] of refused) {
+    assertEquals((await open.post(cancel, headers)).status, status, `${Object.entries(headers)}`);
+  }
+  const inUrl = { method: "POST", body: JSON.stringify(cancel), headers: { authorization: undefined } };
+  assertEquals((await open.ask(`repair.json?token=${TOKEN}`, inUrl)).status, 401);
+  assertEquals((await open.ask("repair.json?action=cancel&kind=order&key=1")).status, 405);
+  assertEquals([await open.statusOf("1"), open.repairs], ["running", []]);
+  assertEquals((await open.post(cancel, { ...browser, origin: "http://localhost" })).status, 200);
+  assertEquals([await open.statusOf("1"), open.repairs], ["undone", ["cancel order/1"]]);
+});
+
+Deno.test("no route gives stored data away that is switched off or hidden", async () => {
+  const hide = ["Password", /^(pin|vault)$/g];
+  for (
+    const [options, isShown] of [[{}, false], [{ ...OPEN, data: false }, false], [{ ...OPEN, hide }, false], [
+      OPEN,
+      true,
+    ]] as const
+  ) {
+    await using one = await shop(options);
+    const { entities } = one;
+    const item = {
+      plain: "visible",
+      deep: [{ PASSWORD: { a: SECRET } }],
+      pin: SECRET,
+      headers: [["password", SECRET]],
+    };
+    const input = { ...item, tags: { password: SECRET } };
+    await entities.at(Orders, "1").start(input);
+    await entities.at(Orders, "2").start({ ...input, way: "sleeps" });
+    await entities.at(Carts, "ada").send({ type: "add", item });
+    await entities.at(Carts, "ada").send({ type: "keep", name: "password", text: SECRET });
+    await entities.schedule(Orders, "daily").set({ cron: "0 0 * * *", input });
+    await one.clock.advance(1_500);
+    const [order, cart] = ["workflow.json?kind=order&key=1", "actor.json?kind=cart&key=ada"];
+    const routes = [
+      ...[order, cart, `${cart}&collection=vault`, "workflows.json?kind=order", "schedules.json"],
+      ...["input", "result", "shown", "entry 0", "entry 1"].map((value) => `${order}&value=${value}`),
+      ...["state", "event 1", 'row "first"', 'row "password"'].map((value) => `${cart}&value=${value}`),
+      ...['["pin"]', '["deep",0,"PASSWORD","a"]', '["headers",0,1]', '["headers",0]&offset=1'].flatMap((path) => [
+        `${order}&value=input&path=${path}`,
+        `${cart}&value=state&path=["items",0,${path.slice(1)}`,
+      ]),
+    ];
+    for (const route of routes) assertEquals((await one.ask(route)).text.includes(SECRET), isShown, route);
+    for (const route of ["state", "troubles.json", ...isShown ? [] : ["queues.json"]]) {
+      assertFalse((await one.ask(route)).text.includes(SECRET), route);
+    }
+    assertEquals((await one.ask(`count.json?kind=order&tag=password=${SECRET}`)).status, isShown ? 200 : 403);
+    assertEquals((await one.ask(order)).text.includes("visible"), "data" in options && options.data);
+  }
+});
+
+Deno.test("workflows are listed in pages and counted, by status, tag and error", async () => {
+  await using one = await shop();
+  await one.start("ends", "a");
+  await one.start("holds", "b");
+  await one.start("fails", "c");
+  await one.entities.at(Orders, "d").start({ way: "sleeps", tags: { to: "x=y" } });
+  await one.clock.advance(10);
+  const first = await one.read("workflows.json?kind=order&limit=3");
+  const second = await one.read(`workflows.json?kind=order&limit=3&after=${first.next}`);
+  assertEquals([first, second].map(({ workflows }) => fieldsOf(workflows, "key")), [["d", "c", "b"], ["a"]]);
+  assertEquals(second.next, undefined);
+  const filters = { "status=held&status=done": "b a", "isFailing=true": "c", "tag=to=x=y": "d", "error=BANK": "c" };
+  for (const [filter, keys] of Object.entries(filters)) {
+    const { workflows } = await one.read(`workflows.json?kind=order&${filter}`);
+    assertEquals(fieldsOf(workflows, "key").join(" "), keys);
+    assertEquals((await one.read(`count.json?kind=order&${filter}`)).count, workflows.length);
+  }
+});
+
+Deno.test("a wrong request is refused with its reason, and changes nothing", async () => {
+  await using one = await shop();
+  await one.start("sleeps", "1");
+  const reads = {
+    "workflows.json": /400 .*kind.* is missing/,
+    "workflows.json?kind=nothing": /404 .*hosts the kind/,
+    "workflows.json?kind=cart": /400 .*kind of actor/,
+    "workflows.json?kind=order&state=held": /400 .*no parameter .*state/,
+    "workflows.json?kind=order&status=stuck": /400 .*stuck/,
+    "workflows.json?kind=order&limit=0": /400 .*whole number from 1/,
+    "workflows.json?kind=order&since=yesterday": /400 .*ISO date/,
+    "workflow.json?kind=order&key=2": /404 .*has not begun/,
+    "workflow.json?kind=order&key=1&value=input&path=x": /400 .*JSON list/,
+    "actor.json?kind=order&key=1": /400 .*kind of workflow/,
+  };
+  for (const [route, expected] of Object.entries(reads)) {
+    const { status, text } = await one.ask(route);
+    assertMatch(`${status} ${text}`, expected);
+  }
+  const cancel = { action: "cancel", kind: "order" };
+  const posts = [
+    [[], /400 .*JSON object/],
+    [{ ...cancel, action: "toString", key: "1" }, /400 .*no action/],
+    [cancel, /400 .*key.* is missing/],
+    [{ ...cancel, key: "1", filter: {}, count: 1 }, /400 .*no parameter .*key/],
+    [{ ...cancel, filter: { staus: "held" }, count: 1 }, /400 .*no parameter .*staus/],
+    [{ ...cancel, filter: { status: [] }, count: 1 }, /400 .*one or more/],
+    [{ ...cancel, filter: null, count: 1 }, /400 .*JSON object/],
+    [{ ...cancel, kind: "cart", key: "1", id: "x" }, /400 .*no action .*cancel.* for an actor/],
+    [{ ...cancel, action: "resume", key: "1" }, /409 .*not paused/],
+    [{ ...cancel, action: "retry", key: "2" }, /409 .*has not begun/],
+    [{ ...cancel, action: "skip", key: "1", step: "charge" }, /409 .*not at that step/],
+    [{ ...cancel, action: "delete", key: "1" }, /409 /],
+    [{ ...cancel, key: "1", reason: "x".repeat(3e6) }, /413 /],
+  ] as const;
+  for (const [body, expected] of posts) {
+    const { status, text } = await one.post(body);
+    assertMatch(`${status} ${text}`, expected);
+  }
+  assertEquals([await one.statusOf("1"), one.repairs], ["running", []]);
+});
+
+Deno.test("a workflow shows its steps and whole errors, and each repair works and emits one event", async () => {
+  await using one = await shop();
+  await one.entities.schedule(Orders, "daily").set({ cron: "0 0 * * *", input: {} });
+  await one.start("fails", "1");
+  await one.start("holds", "2");
+  await one.start("sleeps", "3");
+  const { entries, isFailing, input } = await one.read("workflow.json?kind=order&key=1");
+  assertEquals([isFailing, input.value], [true, { way: "fails" }]);
+  assertEquals(fieldsOf(entries, "name", "status"), ["reserve done", "charge failing"]);
+  assertMatch(entries[1].failures[0].stack, /stored_test/);
+  one.world.isBroken = false;
+  const repairs = [
+    { action: "skip", key: "1", step: "charge", result: { id: [7] } },
+    { action: "retry", key: "2" },
+    ...["pause", "resume", "terminate"].map((action) => ({ action, key: "3" })),
+    { action: "fork", key: "3", to: "4" },
+    { action: "delete", key: "3" },
+    ...["pause", "resume", "trigger"].map((action) => ({ action, schedule: "daily" })),
+  ];
+  for (const repair of repairs) assertMatch((await one.post({ kind: "order", ...repair })).text, /"changed":1/);
+  assertEquals(await one.entities.at(Orders, "1").result(), { id: [7] });
+  assertEquals(await Promise.all(["2", "3", "4"].map(one.statusOf)), ["done", "none", "running"]);
+  assertEquals(one.repairs, repairs.map((one) => `${one.action} order/${"key" in one ? one.key : "daily"}`));
+  await one.clock.advance(1_500);
+  assertEquals((await one.read("schedules.json")).schedules[0].last.outcome, "done");
+  assertEquals((await one.read("queues.json")).queues[0].runningKeys, ["4"]);
+});
+
+Deno.test("all workflows of one cause are repaired once their number is confirmed, with progress", async () => {
+  await using one = await shop();
+  await one.start("holds", ...keysOf(20));
+  await one.start("breaks", "other");
+  const { groups, total } = await one.read("troubles.json");
+  assertEquals([total, fieldsOf(groups, "count", "source")], [21, ["1 held", "20 held"]]);
+  one.world.isBroken = false;
+  const retry = { action: "retry", kind: "order", filter: { status: "held", cause: groups[1].cause } };
+  for (const count of [undefined, 19]) {
+    assertMatch((await one.post({ ...retry, count })).body.error, /20 workflows match/);
+  }
+  assertEquals(one.repairs, []);
+  const { lines } = await one.post({ ...retry, count: 20 });
+  assertEquals(fieldsOf(lines, "changed", "isOver"), ["0 false", "16 false", "20 true"]);
+  assertEquals(one.repairs.toSorted(), keysOf(20).map((key) => `retry order/${key}`).sort());
+  assertEquals((await one.read("troubles.json")).total, 1);
+  const forks = await one.post({ action: "fork", kind: "order", filter: {}, count: 21, suffix: "b" });
+  assertEquals([forks.body.changed, forks.body.failed, forks.body.errors[0].key], [20, 1, "other"]);
+});
+
+Deno.test("a repair of many leaves those alone that no longer match, and stops when its client is gone", async () => {
+  await using one = await shop();
+  await one.start("holds", ...keysOf(100));
+  const body = JSON.stringify({ action: "terminate", kind: "order", filter: { status: "held" }, count: 100 });
+  const headers = { authorization: `Bearer ${TOKEN}`, "content-type": "application/json" };
+  const send = async () =>
+    (await one.page(new Request("http://localhost/repair.json", { method: "POST", body, headers }))).body!;
+  const reader = (await send()).getReader();
+  await reader.read();
+  await reader.read();
+  await reader.cancel();
+  await one.clock.advance(1_000);
+  assert(one.repairs.length >= 16 && one.repairs.length <= 32, `${one.repairs.length}`);
+  await one.entities.at(Orders, "late").start({ way: "breaks" });
+  await one.clock.advance(10);
+  const lines = await send();
+  await one.entities.at(Orders, "late").cancel();
+  await one.clock.advance(10);
+  const last = JSON.parse((await new Response(lines).text()).trim().split("\n").at(-1)!);
+  assertEquals([last.unchanged, await one.entities.count(Orders, { status: "held" })], [1, 0]);
+  assertEquals((await one.entities.at(Orders, "late").status()).isTerminated, undefined);
+});
+
+Deno.test("a large value comes in parts that add up to it", async () => {
+  await using one = await shop();
+  const item = Array.from({ length: 3_000 }, (_, i) => `item ${i}`);
+  await one.entities.at(Carts, "ada").send({ type: "add", item });
+  const route = "actor.json?kind=cart&key=ada";
+  let { state: { value, omitted } } = await one.read(route);
+  const items = value.items[0];
+  while (omitted.length > 0) {
+    const { path, from } = omitted.at(-1);
+    ({ value, omitted } = await one.read(`${route}&value=state&path=${JSON.stringify(path)}&offset=${from}`));
+    items.push(...value);
+  }
+  // The last item of a part may be cut short itself.
+  assertEquals([items.length, items.at(-1)], [item.length, item.at(-1)]);
+});
+
+Deno.test("a node that hosts nothing shows and repairs the troubles of another, and says whom it cannot ask", async () => {
+  const sim = new Simulation({ seed: 3 });
+  const database = new MemoryStore({ forgets: false });
+  const world = { isBroken: true };
+  const start = (name: string, options: object) =>
+    sim.start(name, async (process) => {
+      const system = new ActorSystem({ ...process, onUnobservedFailure: () => {} });
+      const node = new ClusterNode(name, process.addr, process);
+      await node.join(["a:7000"]);
+      const entities = await Entities.open(system, { store: process.reach(database), node });
+      if (name === "b") {
+        host(entities, world);
+        entities.project("search", Carts, Lines, (events) => {
+          if (events.some(({ event }) => "item" in event && event.item === "poison")) {
+            throw new Error("The index is full");
+          }
+        });
+      }
+      return { entities, page: observer(system, { cluster: node, clock: process.clock, ...options }) };
+    });
+  const a = await start("a", OPEN);
+  const { entities } = await start("b", {});
+  await start("c", { share: false });
+  await sim.advance(2_000);
+  await sim.run(entities.at(Orders, "1").start({ way: "holds" }));
+  await sim.run(entities.at(Carts, "ada").send({ type: "add", item: "poison" }));
+  await sim.run(entities.at(Carts, "ada").send({ type: "pass", to: "bob" }));
+  await sim.advance(2_000);
+  const { read, post } = client(a.page, (promise) => sim.run(promise));
+  const { groups, gaps } = await read("troubles.json");
+  assertEquals(groups.map(({ source, some }: TroubleGroup) => `${source} ${some[0]!.key}`), [
+    "held 1",
+    "projection ada",
+    "tell bob",
+  ]);
+  assertMatch(gaps.join(), /^c shares no observer/);
+  assertEquals((await read("projections.json")).projections[0].stuck[0].key, "ada");
+  assertEquals((await read("actor.json?kind=cart&key=ada")).state.value.items, ["poison"]);
+  assertEquals((await read("keys.json?prefix=ad")).keys, [{ kind: "cart", key: "ada" }]);
+  world.isBroken = false;
+  for (const { source, kind, some: [first] } of groups) {
+    assertEquals((await post({ action: source === "held" ? "retry" : "drop", kind, ...first })).status, 200);
+  }
+  await sim.advance(2_000);
+  assertEquals((await read("troubles.json")).total, 0);
+});
