@@ -173,11 +173,11 @@ class Series {
     this.callbacks.delete(callback);
   }
 
-  observe(): void {
-    if (this.callbacks.size === 0) return;
+  observe(): unknown[] {
+    if (this.callbacks.size === 0) return [];
     this.values.clear();
     const result = { observe: (value: number, attributes?: Attributes) => this.record(value, attributes) };
-    for (const callback of this.callbacks) callback(result);
+    return [...this.callbacks].map((callback) => callback(result));
   }
 }
 
@@ -265,6 +265,13 @@ export class MemoryTelemetry implements Disposable {
     const series = this.#series.get(name);
     if (series === undefined) throw new Error(`There is no metric "${name}"`);
     series.observe();
+    return Object.fromEntries(series.values);
+  }
+
+  /** Like `metric`, for one whose callbacks are asynchronous. */
+  async awaitedMetric(name: string): Promise<Record<string, number[]>> {
+    const series = this.#series.get(name)!;
+    await Promise.all(series.observe());
     return Object.fromEntries(series.values);
   }
 

@@ -47,7 +47,7 @@ export interface Group {
   readonly waiting: number;
   /** How many members make it busy; see {@linkcode isActive}. */
   readonly active: number;
-  /** When its newest member started. */
+  /** When the newest of those started. */
   readonly newestAt: number;
   /** Lower numbers have their turn first. */
   readonly turn: number;
@@ -237,7 +237,7 @@ export class Roster {
 
   /** Adds, changes or removes a member, and brings all counts and lines up to date. */
   #update(before: Member | undefined, after: Member | undefined): void {
-    const { id, group: name, startedAt } = (after ?? before)!;
+    const { id, group: name } = (after ?? before)!;
     const change = (counts: (member: Member) => unknown): number =>
       Number(after !== undefined && !!counts(after)) - Number(before !== undefined && !!counts(before));
     const tally = this.#tally();
@@ -259,7 +259,7 @@ export class Roster {
       running: group.running + change(({ groupSlot }) => isOwn(groupSlot)),
       waiting: group.waiting + waiting,
       active: group.active + change(isActive),
-      newestAt: Math.max(group.newestAt, startedAt),
+      newestAt: Math.max(group.newestAt, after !== undefined && isActive(after) ? after.startedAt : 0),
       turn: goesBack ? ++tally.serial : group.turn,
       rank: group.waiting + waiting === 0 ? undefined : this.#firstRank(name, group, before, after),
     });

@@ -225,3 +225,16 @@ Deno.test("an SDK that throws keeps no change from being stored, and no workflow
   });
   assertEquals([done, otel.errors.length], [8, 1]);
 });
+
+Deno.test("the length and the oldest age of a queue are metrics", async () => {
+  using otel = new MemoryTelemetry();
+  using _telemetry = startTelemetry();
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  entities.host(Orders, (_, { sleep }) => sleep(60_000), { queue: { limit: 1 } });
+  for (const key of ["a", "b", "c"]) await entities.at(Orders, key).start(0);
+  await clock.advance(30_000);
+  assertEquals(await otel.awaitedMetric("cinema.queue.waiting"), { order: [2] });
+  assertEquals(await otel.awaitedMetric("cinema.queue.oldest_age"), { order: [30] });
+});
