@@ -88,3 +88,12 @@ Deno.test("only a history that uses something new has a new event, and then a sn
     await live(code, async (job) => assertEquals((await job.status()).done, 120), { store });
   }
 });
+
+Deno.test("a queue and a timeout each add an event to the start, at which a node of format 1 holds the workflow", async () => {
+  for (const [options, event] of [[{ queue: {} }, "queued"], [{ timeout: 1_000 }, "timed"]] as const) {
+    const store = new MemoryStore();
+    await live((_, { sleep }) => sleep(1_000), (job) => job.start(1), { store, options });
+    const names = (await engineOf(store).eventsAfter("job/a", 0)).map(({ name }) => name);
+    assertEquals(names.slice(0, 2), ["started", event]);
+  }
+});
