@@ -454,8 +454,9 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Lists the workflows of a kind that have started, newest first. It reads the store and loads no workflow, so it works
-   * on any node. They are read in pages, so a workflow that changes meanwhile appears as it was when its page was read.
+   * Lists the workflows of a kind that have started, newest first. It reads the store and loads no workflow, so it
+   * works on any node. They are read in pages, so a workflow that changes meanwhile appears as it was when its page was
+   * read.
    *
    * @throws {TypeError | RangeError} If an option is wrong.
    * @throws {StoreError} With the reason `"unindexed"`, if the `timeout` is over.

@@ -4,7 +4,15 @@ import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
-import { Account, Accounts, Balance, Diaries, Diary, type Note } from "../src/durable/fixtures/actors.ts";
+import {
+  Account,
+  Accounts,
+  assertFormat3,
+  Balance,
+  Diaries,
+  Diary,
+  type Note,
+} from "../src/durable/fixtures/actors.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
@@ -49,5 +57,6 @@ for (const format of RELEASED) {
     entities.host(Diaries, () => new WatchedDiary({ texts: [] }));
     assertEquals(await noted.promise, "rich: 2000");
     assertEquals(await entities.at(Diaries, "it's Ada's 😀").send({ type: "note", text: "" }), 2);
+    if (format >= 3) await assertFormat3(entities);
   });
 }

@@ -8,7 +8,7 @@ import { FORMAT_VERSION, FORMATS, migrationFrom } from "../../../src/durable/sto
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
-import { Account, Accounts, Balance, Diaries, Diary, trip, Trips } from "./fixtures/actors.ts";
+import { Account, Accounts, assertFormat3, Balance, Diaries, Diary, trip, Trips } from "./fixtures/actors.ts";
 
 const isGranted = needs("read");
 
@@ -69,7 +69,8 @@ for (const { name } of fixtures) {
   Deno.test(`Workflows continue from ${name}, and repeat no step`, () =>
     inFolder(async (folder) => {
       if (name.endsWith(".sql")) await build(name, `${folder}/store.db`);
-      await using system = new ActorSystem({ clock: new ManualClock() });
+      const clock = new ManualClock();
+      await using system = new ActorSystem({ clock });
       await using store = await SqliteStore.open(`${folder}/store.db`);
       if (name.endsWith(".jsonl")) await store.import((await Deno.open(new URL(name, FIXTURES))).readable);
       await using entities = await Entities.open(system, { store });
@@ -81,6 +82,7 @@ for (const { name } of fixtures) {
       await entities.at(Trips, "Rome").send({ type: "decide", isWanted: false });
       await assertRejects(() => entities.at(Trips, "Rome").result(), Rejection, "Not wanted");
       assertEquals(effects, ["pay seat to Oslo", "cancel seat to Rome"]);
+      if (parseInt(name.slice("format_".length)) >= 3) await assertFormat3(entities, () => clock.advance(100));
     }));
 }
 

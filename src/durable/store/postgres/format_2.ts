@@ -9,7 +9,7 @@ import { readFunction } from "./read_function.ts";
 import { SHARD_FUNCTION } from "./shard_function.ts";
 
 /** Waiting for a lock holds up every statement behind it, so the migration soon gives up and can be tried again. */
-export const LOCK: string =
+export const LOCK =
   `-- Every commit begins with this table. Locking it first avoids a deadlock with nodes that are running.
 do $lock$ begin
   set local lock_timeout to '1s';

@@ -71,7 +71,9 @@ async function deleteObsolete(
   }
 }
 
-/** Removes the collections that were cleared or deleted. It keeps its place, because the index keeps deleted entries. */
+/**
+ * Removes the collections that were cleared or deleted. It keeps its place, because the index keeps deleted entries.
+ */
 async function deleteDetached(engine: PostgresEngine, signal: AbortSignal | undefined): Promise<void> {
   for (;;) {
     const ids = (await engine.ask(ACTION, sql.DETACHED)).map(([id]) => Number(id));

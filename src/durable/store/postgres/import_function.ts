@@ -14,8 +14,8 @@ export const EXISTS = "ZI002";
 export const LOCKED = "ZI003";
 
 /**
- * The function of format 2 that moves staged import lines into the tables, all or none. No node may be using the store, because it
- * would not see the new data. A node that starts meanwhile loses its shards and takes them again.
+ * The function of format 2 that moves staged import lines into the tables, all or none. No node may be using the store,
+ * because it would not see the new data. A node that starts meanwhile loses its shards and takes them again.
  */
 export const IMPORT_FUNCTION = `-- Puts the lines of an import into their places.
 create or replace function cinema.take_in(this_import text) returns void language plpgsql as $take_in$
@@ -108,7 +108,9 @@ begin
   delete from cinema.incoming where import = this_import;
 end $take_in$;` as string;
 
-/** The function of format 3. It adds the rows of collections; `take_in` then refuses repeated lines and known actors. */
+/**
+ * The function of format 3. It adds the rows of collections; `take_in` then refuses repeated lines and known actors.
+ */
 export const IMPORT_ROWS_FUNCTION = `-- Puts the lines of an import into their places, including those of collections.
 create function cinema.take_in_3(this_import text) returns void language plpgsql as $take_in$
 #variable_conflict use_column

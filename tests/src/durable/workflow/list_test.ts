@@ -81,7 +81,8 @@ test("Pages have each workflow once, and the rarest tag decides how much is read
   await live(code, async (_, __, entities) => {
     assertEquals(await keys(entities), all.toReversed().join(" "));
     const paged: string[] = [];
-    for (let after: string | undefined; paged.length < all.length;) {
+    let after: string | undefined;
+    while (paged.length < all.length) {
       const page = await Array.fromAsync(entities.list(Jobs, { after, limit: 70 }));
       paged.push(...page.map(({ key }) => key));
       after = page.at(-1)!.cursor;
