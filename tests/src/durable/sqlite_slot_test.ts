@@ -1,19 +1,19 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { CommitSlot, serveSlot } from "../../../src/durable/store/sqlite/commit_slot.ts";
+import { serveSlot, Slot } from "../../../src/durable/store/sqlite/slot.ts";
 import { SqliteError, SqliteThread } from "../../../src/durable/store/sqlite/thread.ts";
 import { needs } from "../../support/permissions.ts";
 import { inFolder } from "./engines.ts";
 
 needs("read", "write");
 
-/** Runs a test with a thread whose statement 0 inserts a row, and whose statement 1 deletes one. */
+/** Runs a test with a thread whose statements insert, delete and read a row. */
 function withThread(test: (thread: SqliteThread) => Promise<void>): Promise<void> {
   return inFolder(async (folder) => {
     const thread = SqliteThread.start();
     try {
       await thread.open({ path: `${folder}/store.db`, isReader: false });
       await thread.ask("run", ["pragma journal_mode = wal", "create table t(n integer primary key, text text)"]);
-      const statements = ["insert into t values(?, ?)", "delete from t where n = ?"];
+      const statements = ["insert into t values(?, ?)", "delete from t where n = ?", "select text from t where n = ?"];
       await thread.ask("prepare", { settings: ["pragma synchronous = off"], statements });
       await test(thread);
     } finally {
@@ -30,6 +30,18 @@ Deno.test("commits in quick succession keep their text, whether it fits into the
     const texts = [...kinds, ...kinds, ...kinds];
     for (const [n, text] of texts.entries()) assertEquals(await thread.ask("write", insert(n, text)), undefined);
     assertEquals((await thread.ask("query", "select text from t")).split("\0").slice(0, -1), texts);
+  }));
+
+Deno.test("reads between commits get their text or their error, whether the result fits into the slot or not", () =>
+  withThread(async (thread) => {
+    const read = (statement: number, n: number) => thread.ask("read", JSON.stringify([[[statement, 0, n]]]));
+    const texts = ["", "\ufeffé€😀", "\x01".repeat(8_180), "\x01".repeat(30_000), "x".repeat(200_000), "x"];
+    for (const [n, text] of texts.entries()) {
+      assertEquals(await read(2, n), [[""]]);
+      await thread.ask("write", insert(n, text));
+      assertEquals(await read(2, n), [[`${text}\0`]]);
+      await assertRejects(() => read(0, n), SqliteError);
+    }
   }));
 
 Deno.test("a commit in quick succession that fails or is rolled back says so, and the next one is stored", () =>
@@ -58,10 +70,10 @@ Deno.test("commits and queries run and are answered in their order, by whichever
   }));
 
 Deno.test("the slot takes no commit before the thread waits for one, nor after it has stopped waiting", () => {
-  const slot = new CommitSlot(() => {});
-  assertEquals(slot.offer(1, "early"), false);
+  const slot = new Slot(() => {});
+  assertEquals(slot.offer(1, "write", "early"), false);
   slot.interrupt(1);
-  serveSlot(slot.memory, 1, () => true);
-  assertEquals(slot.offer(2, "late"), false);
+  serveSlot(slot.memory, 1, { perform() {}, reply() {}, fail() {} });
+  assertEquals(slot.offer(2, "write", "late"), false);
   slot.close();
 });

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { SlotMemory } from "./commit_slot.ts";
+import type { SlotMemory } from "./slot.ts";
 
 /** The first request to a thread. */
 export interface OpenRequest {

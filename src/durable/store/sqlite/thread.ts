@@ -5,7 +5,7 @@
  */
 
 import { RUNTIMES } from "../../../internal/requirements.ts";
-import { CommitSlot } from "./commit_slot.ts";
+import { Slot } from "./slot.ts";
 import { PROGRAM } from "./gen/program.ts";
 import { type Channel, isSupported, startThread } from "./platform.ts";
 import type { Failure, OpenRequest, Reply, Requests } from "./requests.ts";
@@ -30,7 +30,7 @@ export class SqliteError extends Error {
 export class SqliteThread {
   readonly #channel: Channel;
   readonly #asked: Map<number, PromiseWithResolvers<unknown>> = new Map();
-  #slot: CommitSlot | undefined;
+  #slot: Slot | undefined;
   #lastId = 0;
   #failure: { readonly cause: unknown } | undefined;
 
@@ -74,7 +74,7 @@ export class SqliteThread {
   /** Opens a file, and returns its full name. */
   async open(request: OpenRequest): Promise<string> {
     await this.#answerTo(0);
-    if (!request.isReader) this.#slot = new CommitSlot((id) => this.#settle([id, undefined]));
+    if (!request.isReader) this.#slot = new Slot((id, result) => this.#settle([id, result]));
     return await this.ask("open", { ...request, slot: this.#slot?.memory });
   }
 
@@ -111,7 +111,7 @@ export class SqliteThread {
   #ask(name: keyof Requests, argument: unknown, transfer: Transferable[] = []): Promise<unknown> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure.cause);
     const id = this.#lastId + 1;
-    if (name !== "write" || this.#asked.size > 0 || !this.#slot?.offer(id, argument as string)) {
+    if (this.#asked.size > 0 || !this.#slot?.offer(id, name, argument)) {
       this.#slot?.interrupt(id);
       this.#channel.postMessage([id, name, argument], transfer);
     }

@@ -7,30 +7,43 @@
 export const PROGRAM: string = `(parent, sqlite) => {
 "use strict";
 const modules = {};
-modules["src/durable/store/sqlite/commit_slot.ts"] = (() => {
+modules["src/durable/store/sqlite/slot.ts"] = (() => {
 const SLOT_BYTES = 131_072;
-class CommitSlot {
+const RESULT_LENGTH_MAX = 8_192;
+const SLOT_REQUESTS = [
+"write",
+"read"
+];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+class Slot {
 memory;
-#encoder = new TextEncoder();
-#onStored;
+#onResult;
 #pendingId;
 #isClosed = false;
-constructor(onStored){
+constructor(onResult){
 const word = ()=>new Int32Array(new SharedArrayBuffer(4));
 const bytes = new Uint8Array(new SharedArrayBuffer(SLOT_BYTES));
 this.memory = {
 state: word(),
+request: word(),
 posted: word(),
-stored: word(),
+answered: word(),
+resultLength: word(),
 bytes
 };
-this.#onStored = onStored;
+this.#onResult = onResult;
 this.#watch();
 }
-offer(id, text) {
-const { state, bytes } = this.memory;
-if (text === "" || text.length > SLOT_BYTES || Atomics.load(state, 0) !== -1) return false;
-const { read, written } = this.#encoder.encodeInto(text, bytes);
+offer(id, name, argument) {
+const { state, request, bytes } = this.memory;
+const [index, text] = [
+SLOT_REQUESTS.indexOf(name),
+argument
+];
+if (index === -1 || text === "" || text.length > SLOT_BYTES || Atomics.load(state, 0) !== -1) return false;
+request[0] = index;
+const { read, written } = encoder.encodeInto(text, bytes);
 if (read < text.length || Atomics.compareExchange(state, 0, -1, written) !== -1) return false;
 this.#pendingId = id;
 Atomics.notify(state, 0);
@@ -42,38 +55,53 @@ Atomics.store(posted, 0, id);
 if (Atomics.compareExchange(state, 0, -1, 0) === -1) Atomics.notify(state, 0);
 }
 poll() {
+const { answered, resultLength, bytes } = this.memory;
 const id = this.#pendingId;
-if (id === undefined || Atomics.load(this.memory.stored, 0) !== (id | 0)) return;
+if (id === undefined || Atomics.load(answered, 0) !== (id | 0)) return;
 this.#pendingId = undefined;
-this.#onStored(id);
+this.#onResult(id, resultLength[0] === 0 ? undefined : JSON.parse(textIn(bytes, resultLength[0])));
 }
 close() {
 this.#isClosed = true;
-Atomics.notify(this.memory.stored, 0);
+Atomics.notify(this.memory.answered, 0);
 }
 async #watch() {
-const { stored } = this.memory;
+const { answered } = this.memory;
 while(!this.#isClosed){
-const seen = Atomics.load(stored, 0);
+const seen = Atomics.load(answered, 0);
 this.poll();
-await Atomics.waitAsync(stored, 0, seen).value;
+await Atomics.waitAsync(answered, 0, seen).value;
 }
 }
 }
-function serveSlot({ state, posted, stored, bytes }, lastId, commit) {
+function serveSlot(memory, lastId, { perform, reply, fail }) {
 const WAIT_MS = 5;
-const decoder = new TextDecoder();
+const { state, request, posted, answered, resultLength, bytes } = memory;
 Atomics.store(state, 0, -1);
 for(let id = lastId + 1;; id++){
 if (Atomics.load(posted, 0) === (lastId | 0)) Atomics.wait(state, 0, -1, WAIT_MS);
 const length = Atomics.exchange(state, 0, 0);
-if (length <= 0 || !commit(id, decoder.decode(bytes.slice(0, length)))) return;
+if (length <= 0) return;
+try {
+const result = perform(SLOT_REQUESTS[request[0]], textIn(bytes, length));
+if (lengthOf(result) > RESULT_LENGTH_MAX) return reply(id, result);
+resultLength[0] = result === undefined ? 0 : encoder.encodeInto(JSON.stringify(result), bytes).written;
+} catch (error) {
+return fail(id, error);
+}
 Atomics.store(state, 0, -1);
-Atomics.store(stored, 0, id);
-Atomics.notify(stored, 0);
+Atomics.store(answered, 0, id);
+Atomics.notify(answered, 0);
 }
 }
-return { CommitSlot, serveSlot };
+function textIn(bytes, length) {
+return decoder.decode(bytes.slice(0, length));
+}
+function lengthOf(result) {
+if (Array.isArray(result)) return result.reduce((sum, part)=>sum + lengthOf(part), 1);
+return typeof result === "string" ? result.length + 1 : 1;
+}
+return { SLOT_REQUESTS, Slot, serveSlot };
 })();
 modules["src/durable/store/sqlite/platform.ts"] = (() => {
 function isSupported() {
@@ -1369,7 +1397,7 @@ return { newImport };
 modules["src/durable/store/sqlite/worker/main.ts"] = (() => {
 const { DatabaseSync } = sqlite;
 const { PAGE_LENGTH } = {"PAGE_LENGTH":1048576};
-const { serveSlot } = modules["src/durable/store/sqlite/commit_slot.ts"];
+const { serveSlot, SLOT_REQUESTS } = modules["src/durable/store/sqlite/slot.ts"];
 const { startThread } = modules["src/durable/store/sqlite/platform.ts"];
 const { copyDatabase } = modules["src/durable/store/sqlite/worker/backup.ts"];
 const { Eraser } = modules["src/durable/store/sqlite/worker/erase.ts"];
@@ -1466,8 +1494,11 @@ const transaction = [
 "rollback"
 ];
 [begin, beginReading, commit, rollback] = transaction.map((sql)=>database.prepare(sql));
-prepared = setup.statements.map((sql)=>prepareRows(database, sql));
+prepared = [];
 paged = [];
+}
+function statementOf(number) {
+return prepared[number] ??= prepareRows(database, setup.statements[number]);
 }
 function checkFilesIfDue() {
 if (gone !== undefined) throw gone;
@@ -1534,7 +1565,7 @@ for (const row of rows)text += \`\${row.join("\\0")}\\0\`;
 return text;
 }
 function read([statement, keys, ...parameters]) {
-if (keys === 0) return textOf(prepared[statement].all(...parameters));
+if (keys === 0) return textOf(statementOf(statement).all(...parameters));
 const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]);
 let [text, length] = [
 "",
@@ -1581,7 +1612,7 @@ let selected = "";
 for(let at = 0, step = 0; at < parts.length; step++){
 const name = parts[at];
 const count = Number(parts[at + 1]);
-const statement = prepared[parseInt(name)];
+const statement = statementOf(parseInt(name));
 const parameters = parts.slice(at + 2, at + 2 + count);
 const mark = name[name.length - 1];
 if (mark === "=") selected = statement.all(...parameters)[0]?.[0] ?? "";
@@ -1595,7 +1626,7 @@ stoppedAt: step
 at += 2 + count;
 }
 commit.run();
-if (slot !== undefined) Atomics.notify(slot.stored, 0);
+if (slot !== undefined) Atomics.notify(slot.answered, 0);
 checkLog();
 return undefined;
 } catch (error) {
@@ -1678,24 +1709,19 @@ result.buffer
 } catch (error) {
 replyWithError(id, error);
 }
-if (name === "write" && slot !== undefined) serveSlot(slot, id, writeFromSlot);
+if (slot !== undefined && SLOT_REQUESTS.includes(name)) serveSlot(slot, id, slotServer);
 if (name === "close" && replyPort !== thread) thread.postMessage([
 id
 ]);
 }
-function writeFromSlot(id, steps) {
-try {
-const stopped = requests.write(steps);
-if (stopped === undefined) return true;
-replyPort.postMessage([
+const slotServer = {
+perform: (name, argument)=>requests[name](argument),
+reply: (id, result)=>replyPort.postMessage([
 id,
-stopped
-]);
-} catch (error) {
-replyWithError(id, error);
-}
-return false;
-}
+result
+]),
+fail: replyWithError
+};
 function replyWithError(id, error) {
 const { message, errcode = -1, name, code } = error;
 replyPort.postMessage([

@@ -6,7 +6,7 @@
 
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { PAGE_LENGTH } from "../../../limits.ts";
-import { serveSlot, type SlotMemory } from "../commit_slot.ts";
+import { serveSlot, SLOT_REQUESTS, type SlotMemory, type SlotServer } from "../slot.ts";
 import { type Channel, type OpenFile, startThread } from "../platform.ts";
 import type { Query, Reply, Requests, Setup } from "../requests.ts";
 import { copyDatabase } from "./backup.ts";
@@ -35,7 +35,8 @@ let file: string;
 let database: DatabaseSync;
 let unlock: (() => void) | undefined;
 let setup: Setup = { settings: [], statements: [] };
-let prepared: Prepared[] = [];
+/** The statements that were used so far, by their number. Preparing all would slow down every start. */
+let prepared: (Prepared | undefined)[] = [];
 /** The statements that were read in pages so far, by their number. */
 let paged: (PagedQuery | undefined)[] = [];
 let [begin, beginReading, commit, rollback]: (StatementSync | undefined)[] = [];
@@ -101,8 +102,12 @@ function prepare(given: Setup): void {
   run(setup.settings);
   const transaction = ["begin immediate", "begin", "commit", "rollback"];
   [begin, beginReading, commit, rollback] = transaction.map((sql) => database.prepare(sql));
-  prepared = setup.statements.map((sql) => prepareRows(database, sql));
+  prepared = [];
   paged = [];
+}
+
+function statementOf(number: number): Prepared {
+  return prepared[number] ??= prepareRows(database, setup.statements[number]!);
 }
 
 /** Called before each write. The check is throttled, because it takes longer than a statement. */
@@ -173,7 +178,7 @@ function textOf(rows: readonly Row[]): string {
 }
 
 function read([statement, keys, ...parameters]: Query): string {
-  if (keys === 0) return textOf(prepared[statement]!.all(...parameters));
+  if (keys === 0) return textOf(statementOf(statement).all(...parameters));
   const query = paged[statement] ??= new PagedQuery(database, setup.statements[statement]!);
   let [text, length] = ["", 0];
   for (let left = parameters.pop() as number;;) {
@@ -216,7 +221,7 @@ const requests: Requests = {
       for (let at = 0, step = 0; at < parts.length; step++) {
         const name = parts[at]!;
         const count = Number(parts[at + 1]);
-        const statement = prepared[parseInt(name)]!;
+        const statement = statementOf(parseInt(name));
         const parameters = parts.slice(at + 2, at + 2 + count);
         const mark = name[name.length - 1];
         if (mark === "=") selected = statement.all(...parameters)[0]?.[0] ?? "";
@@ -229,7 +234,7 @@ const requests: Requests = {
       }
       commit!.run();
       // Wakes the main thread early, which takes longer than `checkLog`. The commit is confirmed only after that.
-      if (slot !== undefined) Atomics.notify(slot.stored, 0);
+      if (slot !== undefined) Atomics.notify(slot.answered, 0);
       checkLog();
       return undefined;
     } catch (error) {
@@ -310,20 +315,15 @@ async function handleMessage({ data }: MessageEvent): Promise<void> {
   } catch (error) {
     replyWithError(id, error);
   }
-  if (name === "write" && slot !== undefined) serveSlot(slot, id, writeFromSlot);
+  if (slot !== undefined && SLOT_REQUESTS.includes(name)) serveSlot(slot, id, slotServer);
   if (name === "close" && replyPort !== thread) thread.postMessage([id]);
 }
 
-function writeFromSlot(id: number, steps: string): boolean {
-  try {
-    const stopped = requests.write(steps);
-    if (stopped === undefined) return true;
-    replyPort.postMessage([id, stopped]);
-  } catch (error) {
-    replyWithError(id, error);
-  }
-  return false;
-}
+const slotServer: SlotServer = {
+  perform: (name, argument) => requests[name as keyof Requests](argument as never),
+  reply: (id, result) => replyPort.postMessage([id, result]),
+  fail: replyWithError,
+};
 
 function replyWithError(id: number, error: unknown): void {
   const { message, errcode = -1, name, code } = error as Error & {
