@@ -7,6 +7,7 @@ import type { SendOptions } from "../../addr.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
 import { backoffMs } from "../../internal/backoff.ts";
 import { Delay } from "../../internal/delay.ts";
+import { textOf } from "../../internal/error_text.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { queueInRootContext } from "../../internal/root_context.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
@@ -178,9 +179,16 @@ export class Leases implements FeedOwner {
   }
 
   async #ask<R>(stream: string, operation: FeedOperation): Promise<R> {
-    const reply = await this.#host.operate(stream, operation, { timeout: FOLLOW_RENEW_MS });
-    if (reply !== undefined) return reply as R;
-    throw new Error("Its node runs an older release");
+    let cause: unknown;
+    try {
+      const reply = await this.#host.operate(stream, operation, { timeout: FOLLOW_RENEW_MS });
+      if (reply !== undefined) return reply as R;
+    } catch (error) {
+      // A node of format 1 takes every operation for one on a workflow.
+      if (!/(is no|as a) workflow/.test(textOf(error))) throw error;
+      cause = error;
+    }
+    throw new Error("Its node runs an older release, which cannot be followed: upgrade that node", { cause });
   }
 
   /** Pauses after a failure. Failures that outlast a lease are reported once. */

@@ -27,6 +27,8 @@ interface Machine {
 export class Network {
   /** Ms that a message takes at most. */
   latencyMs = 2;
+  /** Sees each request, and may answer in the place of its receiver. */
+  intercept: ((request: PeerRequest) => PeerResponse | undefined) | undefined;
   /** What becomes of each push. */
   pushFate: (push: Push) => "sent" | "lost" | "full" = () => "sent";
   readonly #clock: Clock;
@@ -174,7 +176,7 @@ export class Network {
       await travel(`${from.id} ${to}`);
       if (sent.type === "owns" && this.#unversioned.has(to)) await over.promise;
       const call = { timeout, signal: signal ?? new AbortController().signal, accepted: () => {}, isAsk };
-      const answer = JSON.stringify(await listener.receive(sent, call));
+      const answer = JSON.stringify(this.intercept?.(sent) ?? await listener.receive(sent, call));
       await travel(`${to} ${from.id}`);
       return JSON.parse(answer) as PeerResponse;
     };

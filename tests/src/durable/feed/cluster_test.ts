@@ -1,0 +1,177 @@
+import {
+  assert,
+  assertEquals,
+  assertGreater,
+  assertLessOrEqual,
+  assertRejects,
+  assertStringIncludes,
+} from "@std/assert";
+import { Actor, MessageRefusedError } from "../../../../mod.ts";
+import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
+import { DurableActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { Nodes } from "../sharding/nodes.ts";
+import { ReplicatedStore } from "../sharding/replicated_store.ts";
+import { hostRooms, join, Log, numbers, Rooms, say, Tab } from "./rooms.ts";
+import { story } from "./story.ts";
+
+/** One node that has the rooms, and one that only follows them. */
+async function pair(nodes: Nodes, host = hostRooms): Promise<[owner: Entities, front: Entities]> {
+  const started: [Entities, Entities] = [await nodes.start("owner", host), await nodes.start("front", () => {})];
+  await nodes.clock.advance(100);
+  return started;
+}
+
+const fewShards = () => new Nodes(new MemoryStore({ shards: 2 }));
+
+Deno.test("on a simulated cluster with faults, each reader gets what was stored once and in order, or a reset", async () => {
+  assertGreater((await story(1, false)).events, 100);
+  assertGreater((await story(2, true)).resets, 0);
+});
+
+Deno.test("a lost push is made up for by the next one or by the renewal, and a full connection is tried again", async () => {
+  await using nodes = fewShards();
+  const { clock, network } = nodes;
+  const [owner, front] = await pair(nodes);
+  const tab = new Tab(front, "a");
+  await clock.advance(100);
+  for (const [index, fate] of (["sent", "lost", "sent", "full"] as const).entries()) {
+    network.pushFate = () => fate;
+    await nodes.run(say(owner, "a", `${index + 1}`));
+    await clock.advance(30);
+  }
+  assertEquals(tab.seen, numbers(1, 3));
+  network.pushFate = () => "sent";
+  await clock.advance(100);
+  assertEquals(tab.seen, numbers(1, 4));
+  network.pushFate = () => "lost";
+  await nodes.run(say(owner, "a", "5"));
+  await clock.advance(5_100);
+  assertEquals(tab.seen, numbers(1, 5));
+});
+
+Deno.test("readers go on at once after a shutdown or a kill, and nobody seems to have left", async () => {
+  for (const fault of ["shutdown", "kill"]) {
+    await using nodes = fewShards();
+    const { clock, network } = nodes;
+    const [owner, front] = await pair(nodes);
+    const other = await nodes.start("other", () => {});
+    const [tab, ada, bob] = [new Tab(front, "a"), join(front, "a", "ada"), join(other, "a", "bob")];
+    await nodes.run(say(front, "a", "1"));
+    await nodes.start("next", hostRooms);
+    await clock.advance(300);
+    ada.changes.length = bob.changes.length = 0;
+    if (fault === "shutdown") await nodes.run(owner.close());
+    else (nodes.stop("owner"), network.kill("owner"));
+    await nodes.run(say(front, "a", "2"));
+    await clock.advance(300);
+    assertEquals(tab.seen, ["1", "2"]);
+    await clock.advance(2_000);
+    assertEquals([ada.names(), ada.changes, bob.changes], [["ada", "bob"], [], []]);
+  }
+});
+
+Deno.test("those who were present go with their node: at once if it closes or dies, with its lease if it is silent", async () => {
+  for (const [fault, ms] of [["close", 300], ["ended", 300], ["silent", 20_500]] as const) {
+    await using nodes = fewShards();
+    const [owner, front] = await pair(nodes);
+    const [ada] = [join(owner, "a", "ada"), join(front, "a", "bob")];
+    await nodes.clock.advance(300);
+    assertEquals(ada.names(), ["ada", "bob"]);
+    if (fault === "close") await nodes.run(front.close());
+    else nodes.network.kill("front", fault);
+    await nodes.clock.advance(ms);
+    assertEquals(ada.names(), ["ada"]);
+  }
+});
+
+Deno.test("a change of presence travels alone, and one that is lost is made up for", async () => {
+  await using nodes = fewShards();
+  const { clock, network } = nodes;
+  const [owner, front] = await pair(nodes);
+  const [ada] = numbers(1, 50).map((name) => join(owner, "a", name));
+  const bob = join(front, "a", undefined);
+  await clock.advance(300);
+  const pushed: unknown[] = [];
+  network.pushFate = (push) => (pushed.push(push.type === "updates" && push.updates[0]!.presence?.set), "lost");
+  ada!.set("typing");
+  await clock.advance(5_300);
+  assertEquals(pushed, [[[ada!.id, "typing"]]]);
+  assertEquals(bob.changes.at(-1), { isWhole: false, set: [[ada!.id, "typing"]], gone: [], count: 50 });
+});
+
+Deno.test("a failover that has lost commits resets the readers who saw them, and only those", async () => {
+  const clock = new ManualClock(1_000);
+  const replicated = new ReplicatedStore(clock, 2);
+  await using nodes = new Nodes(replicated.store, clock);
+  const [owner, front] = await pair(nodes);
+  const tabs = ["rewritten", "shortened", "kept"].map((key) => new Tab(front, key));
+  for (const key of ["rewritten", "shortened", "kept"]) await nodes.run(say(owner, key, "1"));
+  replicated.fallBehind();
+  for (const key of ["rewritten", "shortened"]) await nodes.run(say(owner, key, "lost"));
+  await clock.advance(100);
+  replicated.failOver();
+  await nodes.run(say(owner, "rewritten", "2", "3"));
+  await clock.advance(6_000);
+  assertEquals(tabs.map(({ seen }) => seen), [["1", "lost", "reset", "1", "2", "3"], ["1", "lost", "reset", "1"], [
+    "1",
+  ]]);
+});
+
+Deno.test("leases are renewed with one request for each shard, and none when nothing is followed", async () => {
+  await using nodes = fewShards();
+  const { clock, network } = nodes;
+  const [, front] = await pair(nodes);
+  const tabs = numbers(1, 200).map((key) => new Tab(front, key));
+  await clock.advance(1_000);
+  let requests = 0;
+  network.intercept = (request) => void (request.type === "operate" && requests++);
+  await clock.advance(10_000);
+  assertEquals(requests, 4);
+  await Promise.all(tabs.map((tab) => tab.close()));
+  await clock.advance(60_000);
+  assertLessOrEqual(requests, 8);
+});
+
+Deno.test("a reader waits for a node of an older release to be replaced, which is reported once", async () => {
+  await using nodes = fewShards();
+  const { clock, network } = nodes;
+  const [owner, front] = await pair(nodes);
+  const text = 'Cannot use /room/a as a workflow: "room" is hosted as a kind of actor';
+  const refusal = { kind: "error", name: "ActorFailedError", text, outcome: "handled" } as const;
+  network.intercept = ({ type }) => type === "operate" ? refusal : undefined;
+  await nodes.run(say(owner, "a", "1"));
+  const tab = new Tab(front, "a");
+  await clock.advance(60_000);
+  const reports = nodes.events.get("front")!.filter((event) => event.kind === "follow-failed");
+  assertEquals([tab.seen, reports.length], [[], 1]);
+  assertStringIncludes(`${reports[0]!.error}`, "older release");
+  network.intercept = undefined;
+  await clock.advance(1_100);
+  assertEquals(tab.seen, ["1"]);
+});
+
+Deno.test("the owner refuses a kind without events, a query that writes, and an event that no frame can carry", async () => {
+  await using nodes = fewShards();
+  const [Plain, Loose] = [entity<{ type: "x" }>("plain"), entity<{ type: "x" }>("loose")];
+  const [owner, front] = await pair(nodes, (entities) => {
+    hostRooms(entities);
+    entities.host(Plain, () =>
+      new (class extends DurableActor<{ type: "x" }, { n: number }> {
+        x(): void {}
+      })({ n: 0 }));
+    entities.hostInMemory(Loose, () =>
+      new (class extends Actor<{ type: "x" }> {
+        x(): void {}
+      })());
+  });
+  const read = (kind: typeof Plain) => nodes.run(front.follow(kind, "a", Log).getReader().read());
+  await assertRejects(() => read(Plain), TypeError, 'Cannot follow "plain": its state has no events');
+  await assertRejects(() => read(Loose), TypeError, "hosted in memory");
+  const writing = { type: "say", texts: ["never"] };
+  await assertRejects(() => nodes.run(feedsOf(front).query(Rooms, "a", writing)), MessageRefusedError);
+  const tab = new Tab(front, "a");
+  await nodes.run(say(owner, "a", "1", "x".repeat(300_000), '"'.repeat(4_000_000)));
+  assert(`${await nodes.run(tab.ended)}`.includes("the limit is 15000000"));
+  assertEquals(tab.seen.map(({ length }) => length), [1, 300_000]);
+});

@@ -1,0 +1,84 @@
+// What followers get from a real database when its history changes beneath them.
+
+import { assertEquals, assertRejects } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, type Store } from "../../../../src/durable/mod.ts";
+import { Answers, Page } from "./answers.ts";
+import { hostRooms, numbers, Rooms, say, Tab } from "./rooms.ts";
+
+/** A store with the method that both databases have. */
+export interface Database extends Store {
+  compact(): Promise<unknown>;
+}
+
+/** Runs a process on a store. */
+export async function serve<T>(store: Store, act: (entities: Entities) => Promise<T>): Promise<T> {
+  await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  hostRooms(entities);
+  entities.host(
+    Answers,
+    (text, { step }) => step("ask", async ({ output }) => (await ReadableStream.from([...text]).pipeTo(output), text)),
+  );
+  return await act(entities);
+}
+
+/** By the name of their test. */
+export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>> = {
+  "a long history is read in pages, and a compaction resets only the readers who have missed events": (store) =>
+    serve(store, async (entities) => {
+      await say(entities, "a", ...numbers(1, 1_000));
+      await say(entities, "a", ...numbers(1_001, 2_000));
+      await say(entities, "a", "x".repeat(1_100_000), "2002");
+      const live = new Tab(entities, "a");
+      assertEquals((await live.until("2002")).length, 2_002);
+      assertEquals(await new Tab(entities, "a", { after: live.cursors[2_000] }).until("2002"), ["2002"]);
+      await say(entities, "a", "2003");
+      await live.until("2003");
+      await store.compact();
+      await say(entities, "a", "2004");
+      assertEquals((await live.until("2004")).includes("reset"), false);
+      const tabs = [{ after: live.cursors[5] }, {}, { last: 500 }].map((options) => new Tab(entities, "a", options));
+      const seen = await Promise.all(tabs.map((tab) => tab.until("2004")));
+      // The snapshot is that of event 2,000.
+      const kept = live.seen.slice(2_000);
+      assertEquals(seen, [["reset", ...kept], ["reset", ...kept], kept]);
+    }),
+
+  "events that are numbered anew after a deletion are not taken for the old ones": async (store) => {
+    const after = await serve(store, async (entities) => {
+      await say(entities, "a", "1", "2");
+      const tab = new Tab(entities, "a");
+      await tab.until("2");
+      await entities.at(Rooms, "a").send({ type: "close" });
+      await tab.until("~deleted");
+      await store.compact();
+      // A handler that fails has its actor loaded again, now without a trace of its earlier events.
+      await assertRejects(() => say(entities, "a", null as never));
+      await say(entities, "a", "new 1", "new 2", "new 3", "new 4");
+      await tab.until("new 4");
+      assertEquals(tab.shown, ["new 1", "new 2", "new 3", "new 4"]);
+      return tab.cursors[1];
+    });
+    await serve(store, async (entities) => {
+      assertEquals(await new Tab(entities, "a", { after }).until("new 4"), [
+        "reset",
+        "new 1",
+        "new 2",
+        "new 3",
+        "new 4",
+      ]);
+    });
+  },
+
+  "the output of a workflow is read after a restart": async (store) => {
+    await serve(store, async (entities) => {
+      await entities.at(Answers, "a").start("\0 \ud800 🎬");
+      await entities.at(Answers, "a").result();
+    });
+    await serve(store, async (entities) => {
+      const page = new Page(entities, "a");
+      assertEquals([await page.ended, page.texts, page.end], [undefined, { ask: "\0 \ud800 🎬" }, "\0 \ud800 🎬"]);
+    });
+  },
+};
