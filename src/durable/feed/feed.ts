@@ -7,7 +7,7 @@ import { queueInRootContext } from "../../internal/root_context.ts";
 import { kindOf } from "../store/turn.ts";
 import { type Cache, Segment } from "./cache.ts";
 import type { Presence } from "./presence.ts";
-import type { Interest, Page, Read, Status, Update } from "./protocol.ts";
+import { digestOf, type Interest, type Page, type Read, type Status, type Update } from "./protocol.ts";
 import type { CachedPage, Reader, ReaderFeed, Sink } from "./reader.ts";
 
 /** Learns that an actor may have changed. */
@@ -52,6 +52,11 @@ export class Feed implements ReaderFeed {
   /** Whether it has no subscriptions. */
   get isIdle(): boolean {
     return this.readers.size === 0 && this.watchers.size === 0 && this.presence === undefined;
+  }
+
+  /** Its part of the next renewal. */
+  get digest(): number {
+    return digestOf(this.run, this.#changes, this.presence?.version);
   }
 
   /** Its part of the next lease. */

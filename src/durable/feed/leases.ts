@@ -54,7 +54,7 @@ export class Leases implements FeedOwner {
   readonly #pauses: Set<Delay> = new Set();
   readonly #leasing: Streak = { failures: 0, since: 0 };
   readonly #reading: Streak = { failures: 0, since: 0 };
-  #confirms = false;
+  #isRenewalDue = false;
   #isBusy = false;
   #soon: ClockTimer | undefined;
   #isClosed = false;
@@ -97,10 +97,9 @@ export class Leases implements FeedOwner {
     });
   }
 
-  /** Renews all leases, and has the owner check that it still is one. */
+  /** Renews all leases, and makes up for pushes that were lost. */
   renewAll(): void {
-    for (const feed of this.feeds.values()) this.#due.add(feed);
-    this.#confirms = true;
+    this.#isRenewalDue = true;
     this.#start();
   }
 
@@ -138,11 +137,25 @@ export class Leases implements FeedOwner {
 
   async #run(): Promise<void> {
     try {
-      while (!this.#isClosed && this.#due.size + this.#dropped.size > 0) await this.#lease();
+      while (!this.#isClosed && (this.#isRenewalDue || this.#due.size + this.#dropped.size > 0)) {
+        if (this.#isRenewalDue) await this.#renewAll();
+        if (!this.#isClosed && this.#due.size + this.#dropped.size > 0) await this.#lease();
+      }
     } finally {
       this.#isBusy = false;
     }
     if (this.feeds.size === 0) this.#emptied();
+  }
+
+  async #renewAll(): Promise<void> {
+    this.#isRenewalDue = false;
+    const [stream] = this.feeds.keys();
+    if (stream === undefined) return;
+    let digest = 0;
+    for (const feed of this.feeds.values()) digest += feed.digest;
+    const isRenewed = await this.#ask<boolean>(stream, { name: "feed.renew", node: this.#host.self(), digest })
+      .catch(ignore("The leases are taken one by one, which is retried and reported"));
+    if (!isRenewed) { for (const feed of this.feeds.values()) this.#due.add(feed); }
   }
 
   async #lease(): Promise<void> {
@@ -160,13 +173,10 @@ export class Leases implements FeedOwner {
     const dropped = this.#dropped.values().take(LEASE_KEYS_MAX).toArray();
     for (const stream of dropped) this.#dropped.delete(stream);
     const stream = feeds[0]?.stream ?? dropped[0]!;
-    const confirms = this.#confirms;
-    this.#confirms = false;
     let granted: Granted;
     try {
-      granted = await this.#ask(stream, { name: "feed.lease", node: this.#host.self(), wanted, dropped, confirms });
+      granted = await this.#ask(stream, { name: "feed.lease", node: this.#host.self(), wanted, dropped });
     } catch (error) {
-      this.#confirms ||= confirms;
       for (const feed of feeds) this.renew(feed);
       if (this.#due.size > 0) await this.#backOff(this.#leasing, stream, error);
       return;

@@ -45,6 +45,11 @@ export class Presence {
     this.#clock = clock;
   }
 
+  /** The version of the owner's list that it has. */
+  get version(): number {
+    return this.#all.version;
+  }
+
   /** Sets an entry of this node, or removes it. */
   set(id: string, text: string | undefined): void {
     if (text === undefined) this.#own.delete(id);

@@ -13,7 +13,7 @@ export interface Row extends Position {
 }
 
 /** A request to the owner of a shard. It is routed like an operation on a workflow, which older nodes refuse. */
-export type FeedOperation = Lease | Read | Query;
+export type FeedOperation = Lease | Renewal | Read | Query;
 
 /** Takes, renews and gives up leases on actors of one shard. The reply is a {@linkcode Granted}. */
 export interface Lease {
@@ -23,8 +23,17 @@ export interface Lease {
   readonly wanted: readonly Interest[];
   /** The streams that nobody follows any more. */
   readonly dropped: readonly string[];
-  /** Whether the owner must ask the store that it still is the owner. An idle shard would not notice otherwise. */
-  readonly confirms: boolean;
+}
+
+/**
+ * Renews all leases of a node on a shard without naming them. The reply is `false` if the node has missed something, or
+ * holds other leases than the owner thinks; it then sends a {@linkcode Lease} for each actor.
+ */
+export interface Renewal {
+  readonly name: "feed.renew";
+  readonly node: string;
+  /** The sum of the {@linkcode digestOf} of all its actors. */
+  readonly digest: number;
 }
 
 /** What a node wants to know of an actor, besides that it has changed. */
@@ -118,6 +127,13 @@ export interface Query {
 /** Whether an operation is for the feeds of a shard. */
 export function isFeedOperation(operation: { readonly name: string }): operation is FeedOperation {
   return operation.name.startsWith("feed.");
+}
+
+/** Stands for what a node knows of an actor. Both counts only grow, so differences cannot cancel each other out. */
+export function digestOf(run: string, changes: number, presenceVersion = 0): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < run.length; at++) hash = Math.imul(hash ^ run.charCodeAt(at), 0x01000193);
+  return (hash >>> 0) + changes + presenceVersion;
 }
 
 /** The characters that a row takes in a cache or a message. */

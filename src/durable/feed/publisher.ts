@@ -15,7 +15,19 @@ import { FOLLOW_LEASE_MS, FOLLOW_RENEW_MS, LEASE_LENGTH_MAX, PRESENCE_GAP_MS } f
 import type { Peers } from "../sharding/peers.ts";
 import { kindOf, type Turn } from "../store/turn.ts";
 import { EventLog, type EventSource } from "./event_log.ts";
-import type { FeedOperation, Granted, Interest, Lease, Page, Push, Read, Status, Update } from "./protocol.ts";
+import {
+  digestOf,
+  type FeedOperation,
+  type Granted,
+  type Interest,
+  type Lease,
+  type Page,
+  type Push,
+  type Read,
+  type Renewal,
+  type Status,
+  type Update,
+} from "./protocol.ts";
 import { Pushes } from "./pushes.ts";
 import { lengthOfChange, Roster } from "./roster.ts";
 
@@ -61,6 +73,7 @@ export class Publisher {
   peers: Pick<Peers, "self" | "push" | "hasEnded"> | undefined;
   readonly #clock: Clock;
   readonly #followed: Map<string, Followed> = new Map();
+  readonly #bySource: Map<Source, Set<Followed>> = new Map();
   readonly #pushes: Map<string, Pushes> = new Map();
   #id: string | undefined;
   #runs = 0;
@@ -82,6 +95,8 @@ export class Publisher {
     switch (operation.name) {
       case "feed.lease":
         return await this.#grant(source, stream, operation);
+      case "feed.renew":
+        return await this.#renew(source, stream, operation);
       case "feed.read":
         return await this.#read(source, stream, operation);
       case "feed.query":
@@ -110,7 +125,7 @@ export class Publisher {
 
   /** Ends the leases on a shard that has closed, or whose data was replaced. */
   moved(source: Source): void {
-    for (const followed of this.#followed.values()) if (followed.source === source) this.#end(followed);
+    for (const followed of this.#bySource.get(source) ?? []) this.#end(followed);
   }
 
   /** Handles a message from another node. */
@@ -135,7 +150,7 @@ export class Publisher {
     }
   }
 
-  async #grant(source: Source, first: string, { node, wanted, dropped, confirms }: Lease): Promise<Granted> {
+  async #grant(source: Source, first: string, { node, wanted, dropped }: Lease): Promise<Granted> {
     if (actorsOf(source).isClosed) throw closedError(first, "its shard is closing");
     for (const stream of dropped) this.#drop(this.#followed.get(stream), node);
     const until = this.#clock.now() + FOLLOW_LEASE_MS;
@@ -148,7 +163,6 @@ export class Publisher {
       if (loading) waits.push(loading);
       return { interest, followed, isKnown };
     });
-    if (confirms) waits.push(confirm(source, first));
     if (waits.length > 0) await Promise.all(waits);
     // Rows that are on their way spare the node a read if they come before their head.
     this.#pushes.get(node)?.flush();
@@ -164,6 +178,22 @@ export class Publisher {
       return { run, changes, head: log?.head, refusal, presence, lacksEntries: isKnown ? undefined : true };
     });
     return { owner: this.self, statuses };
+  }
+
+  async #renew(source: Source, stream: string, { node, digest }: Renewal): Promise<boolean> {
+    const holders: Holder[] = [];
+    let sum = 0;
+    for (const followed of this.#bySource.get(source) ?? []) {
+      const holder = followed.holders.get(node);
+      if (holder === undefined) continue;
+      holders.push(holder);
+      sum += digestOf(followed.run, followed.changes, holder.present && followed.present!.version);
+    }
+    const until = this.#clock.now() + FOLLOW_LEASE_MS;
+    if (sum === digest) { for (const holder of holders) holder.until = until; }
+    // An idle shard would not notice otherwise that another node has taken it.
+    await confirm(source, stream);
+    return sum === digest;
   }
 
   async #read(source: Source, stream: string, read: Read): Promise<Page> {
@@ -183,6 +213,7 @@ export class Publisher {
       const none = { log: undefined, refusal: undefined, present: undefined, pause: undefined };
       followed = { stream, source, holders: new Map(), run: this.#newRun(), changes: 0, ...none };
       this.#followed.set(stream, followed);
+      this.#bySource.set(source, (this.#bySource.get(source) ?? new Set<Followed>()).add(followed));
       this.#sweep ??= this.#clock.schedule(FOLLOW_RENEW_MS, () => this.#expire());
     }
     if (wantsEvents && followed.log === undefined) {
@@ -263,6 +294,8 @@ export class Publisher {
     for (const node of followed.holders.keys()) this.#push(node, followed, { isMoved: true });
     followed.pause?.cancel();
     this.#followed.delete(followed.stream);
+    const others = this.#bySource.get(followed.source)!;
+    if (others.delete(followed) && others.size === 0) this.#bySource.delete(followed.source);
     if (this.#followed.size > 0) return;
     this.#sweep?.cancel();
     this.#sweep = undefined;

@@ -19,8 +19,8 @@ export const OUTPUTS: BuiltIn = {
   host: () => new HostedKind(OUTPUTS.name, () => new Output() as never, { isBuiltIn: true }),
 };
 
-/** The right of one try to write. Its journal issues it, so a process that has lost the workflow gets none. */
-export interface Ticket {
+/** The fencing token of one try. Its journal issues it, so a process that has lost the workflow gets none. */
+export interface WriteToken {
   /** Tells the workflows apart that have had this key. It begins with a time, which orders them. */
   readonly id: string;
   /** A later try has a higher one. */
@@ -30,7 +30,7 @@ export interface Ticket {
 /** Appends the chunks of a try from number `from` on. Sending it again does no harm. */
 export interface Write extends Message<Written> {
   readonly type: "write";
-  readonly ticket: Ticket;
+  readonly token: WriteToken;
   readonly step: string;
   readonly from: number;
   readonly chunks: readonly unknown[];
@@ -77,7 +77,7 @@ class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, Out
     super(new OutputState() as never);
   }
 
-  write({ ticket: { id, number }, step, from, chunks }: Write, ctx: TurnContext): Written {
+  write({ token: { id, number }, step, from, chunks }: Write, ctx: TurnContext): Written {
     const { id: current, tries, hasEnded } = this.state;
     if (current !== null && current !== id) {
       if (Number.parseInt(id) < Number.parseInt(current)) return "superseded";

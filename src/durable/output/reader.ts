@@ -55,7 +55,7 @@ export type OutputItem<R> =
 
 /** What the journal of a workflow says of its output. */
 export interface OutputStatus {
-  /** The id of its tickets, once a step has asked for one. */
+  /** The id of its tokens, once a step has asked for one. */
   readonly id?: string | undefined;
   /** Only once the workflow is over. */
   readonly outcome?: StepResult | undefined;
@@ -72,6 +72,9 @@ export interface OutputsHost {
 }
 
 const START = encodeCursor({ seq: 0, at: NO_EVENT });
+
+/** The requests to journals that have not been sent yet, by entities and stream. */
+const UNSENT: WeakMap<OutputsHost, Map<string, Promise<OutputStatus | undefined>>> = new WeakMap();
 
 /**
  * The output of a workflow from a cursor on.
@@ -213,8 +216,17 @@ class OutputReader {
     return undefined;
   }
 
-  /** Undefined if it cannot be had now. */
-  async #status(): Promise<OutputStatus | undefined> {
+  /** Undefined if it cannot be had now. The readers that one change wakes share a request. */
+  #status(): Promise<OutputStatus | undefined> {
+    const unsent = UNSENT.get(this.#host) ?? new Map<string, Promise<OutputStatus | undefined>>();
+    UNSENT.set(this.#host, unsent);
+    let status = unsent.get(this.#stream);
+    status ??= this.#host.clock.yield().then(() => (unsent.delete(this.#stream), this.#askStatus()));
+    unsent.set(this.#stream, status);
+    return status;
+  }
+
+  async #askStatus(): Promise<OutputStatus | undefined> {
     const { home, needOutputs } = this.#host;
     try {
       const options = { timeout: FOLLOW_RENEW_MS };

@@ -15,7 +15,7 @@ import { streamOf } from "../store/turn.ts";
 import { describe, HeldError } from "../workflow/errors.ts";
 import type { JournalMessage } from "../workflow/requests.ts";
 import { checkSize } from "../workflow/values.ts";
-import { checkOutputKey, OUTPUTS, type Ticket, type Write, type Written } from "./actor.ts";
+import { checkOutputKey, OUTPUTS, type Write, type WriteToken, type Written } from "./actor.ts";
 
 /** The workflow whose step writes. */
 export interface OutputHome {
@@ -40,7 +40,7 @@ export class OutputWriter {
   readonly #home: OutputHome;
   readonly #owner: OutputOwner;
   #controller!: WritableStreamDefaultController;
-  #ticket: Ticket | undefined;
+  #token: WriteToken | undefined;
   /** The JSON of the chunks that wait, and their characters. */
   #chunks: string[] = [];
   #length = 0;
@@ -113,14 +113,14 @@ export class OutputWriter {
 
   async #flush(): Promise<void> {
     try {
-      const ticket = this.#ticket ??= await this.#takeTicket();
+      const token = this.#token ??= await this.#takeToken();
       do {
         const chunks: unknown[] = JSON.parse(`[${this.#chunks}]`);
         this.#chunks = [];
         this.#length = 0;
         this.#makeRoom();
         const sentAt = this.#home.clock.now();
-        await this.#store({ type: "write", ticket, step: this.#owner.step, from: this.#written, chunks });
+        await this.#store({ type: "write", token, step: this.#owner.step, from: this.#written, chunks });
         this.#written += chunks.length;
         const leftMs = sentAt + OUTPUT_FLUSH_MS - this.#home.clock.now();
         if (leftMs > 0 && !this.#isFinishing && this.#room === undefined) await this.#wait(leftMs);
@@ -131,16 +131,16 @@ export class OutputWriter {
     this.#flushing = undefined;
   }
 
-  async #takeTicket(): Promise<Ticket> {
+  async #takeToken(): Promise<WriteToken> {
     const { shard, stream } = this.#home;
     shard.builtIns.need(OUTPUTS);
     const marked = this.#owner.mark();
     // Not by the routes, which would lead a process that has lost the workflow to its new owner.
-    const request: JournalMessage = { type: "issueTicket" };
-    const ticket = await shard.actors.send(stream, request, { timeout: Infinity }) as Ticket | undefined;
+    const request: JournalMessage = { type: "issueToken" };
+    const token = await shard.actors.send(stream, request, { timeout: Infinity }) as WriteToken | undefined;
     await marked;
-    if (ticket === undefined) throw new Error("Cannot write the output: the workflow has ended");
-    return ticket;
+    if (token === undefined) throw new Error("Cannot write the output: the workflow has ended");
+    return token;
   }
 
   /** Repeats a write that has failed, because another try of the step would cost far more. */

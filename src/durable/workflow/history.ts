@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
-import type { Ticket } from "../output/actor.ts";
+import type { WriteToken } from "../output/actor.ts";
 import type { Arrival } from "./calls.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
 import type { ForkCopy, ForkOrigin } from "./fork.ts";
@@ -158,8 +158,8 @@ export class History {
   declare queue: QueueState | undefined;
   /** The `timeout` of its kind, once that runs. */
   declare timeoutMs: number | undefined;
-  /** The last ticket for writing its output. It outlasts `again`. */
-  declare output: Ticket | undefined;
+  /** The last fencing token for its output. It outlasts `again`. */
+  declare output: WriteToken | undefined;
 
   started({ input, version, trace, now, parent, ancestors, scheduledAt }: Beginning & Origin): void {
     this.isStarted = true;
@@ -328,9 +328,9 @@ export class History {
     this.origin = origin;
     unset(this, "copy");
   }
-  ticketIssued({ ticket }: { ticket: Ticket }): void {
+  tokenIssued({ token }: { token: WriteToken }): void {
     this.isExtended = true;
-    this.output = ticket;
+    this.output = token;
   }
   unwatched({ id }: { id: string }): void {
     delete this.watchers![id];

@@ -9,9 +9,9 @@ import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { Admission } from "../queue/admission.ts";
-import type { Ticket } from "../output/actor.ts";
+import type { WriteToken } from "../output/actor.ts";
 import type { OutputStatus } from "../output/reader.ts";
-import { deleteOutput, issueTicket } from "../output/tickets.ts";
+import { deleteOutput, issueToken } from "../output/tokens.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import { acceptCall, findCycle, release, withdraw } from "./callers.ts";
 import {
@@ -412,8 +412,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return this.look();
   }
 
-  issueTicket(_: Request.IssueTicket, ctx: TurnContext): Ticket | undefined {
-    return issueTicket(this.#turn(ctx));
+  issueToken(_: Request.IssueToken, ctx: TurnContext): WriteToken | undefined {
+    return issueToken(this.#turn(ctx));
   }
 
   giveUp({ name }: Request.GiveUp): void {

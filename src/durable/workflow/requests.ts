@@ -4,7 +4,7 @@
  */
 
 import type { AnyMessage, Message } from "../../message.ts";
-import type { Ticket } from "../output/actor.ts";
+import type { WriteToken } from "../output/actor.ts";
 import type { OutputStatus } from "../output/reader.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { Withdrawn } from "./calls.ts";
@@ -262,8 +262,8 @@ export interface Undo extends Message {
   readonly spent: readonly AnsweredId[];
 }
 /** A try begins to write output. The reply is undefined if the workflow is over. */
-export interface IssueTicket extends Message<Ticket | undefined> {
-  readonly type: "issueTicket";
+export interface IssueToken extends Message<WriteToken | undefined> {
+  readonly type: "issueToken";
 }
 /** Asks what a reader of the output must know. The reply is undefined if the workflow has not begun. */
 export interface FindOutput extends Message<OutputStatus | undefined> {
@@ -304,7 +304,7 @@ export type JournalMessage =
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (TakeSlot | Dismiss | Enqueue | TimeOut)
-  | (IssueTicket | FindOutput)
+  | (IssueToken | FindOutput)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

@@ -1,14 +1,9 @@
-import {
-  assert,
-  assertEquals,
-  assertGreater,
-  assertLessOrEqual,
-  assertRejects,
-  assertStringIncludes,
-} from "@std/assert";
-import { Actor, MessageRefusedError } from "../../../../mod.ts";
+import { assert, assertEquals, assertGreater, assertRejects, assertStringIncludes } from "@std/assert";
+import { ClusterNode } from "../../../../cluster/mod.ts";
+import { Simulation } from "../../../../cluster/testing/mod.ts";
+import { Actor, ActorSystem, MessageRefusedError } from "../../../../mod.ts";
 import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
-import { DurableActor, type Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
+import { DurableActor, Entities, entity, MemoryStore } from "../../../../src/durable/mod.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { ReplicatedStore } from "../sharding/replicated_store.ts";
@@ -71,6 +66,31 @@ Deno.test("readers go on at once after a shutdown or a kill, and nobody seems to
   }
 });
 
+Deno.test("the readers on an idle owner that has lost the store find the next owner", async () => {
+  const [sim, store] = [new Simulation(), new MemoryStore({ shards: 1 })];
+  const start = (host: string, seeds: string[]) =>
+    sim.start(host, async (process) => {
+      const system = new ActorSystem({ ...process, onUnobservedFailure: () => {} });
+      const node = new ClusterNode(host, process.addr, process);
+      await node.join(seeds);
+      const entities = await Entities.open(system, { store: process.reach(store), node });
+      hostRooms(entities);
+      return entities;
+    });
+  const hosts = { a: await start("a", []), b: await start("b", ["a:7000"]) };
+  const tabs = [new Tab(hosts.a, "a"), new Tab(hosts.b, "a")];
+  await sim.advance(10_000);
+  for (const [cut, other] of [["a", "b"], ["b", "a"]] as const) {
+    const fault = sim.partition([cut], ["store"]);
+    await sim.advance(20_000);
+    await sim.run(say(hosts[other], "a", other));
+    await sim.advance(10_000);
+    assertEquals(tabs.map(({ seen }) => seen.at(-1)), [other, other]);
+    fault.heal();
+    await sim.advance(5_000);
+  }
+});
+
 Deno.test("those who were present go with their node: at once if it closes or dies, with its lease if it is silent", async () => {
   for (const [fault, ms] of [["close", 300], ["ended", 300], ["silent", 20_500]] as const) {
     await using nodes = fewShards();
@@ -124,13 +144,20 @@ Deno.test("leases are renewed with one request for each shard, and none when not
   const [, front] = await pair(nodes);
   const tabs = numbers(1, 200).map((key) => new Tab(front, key));
   await clock.advance(1_000);
-  let requests = 0;
-  network.intercept = (request) => void (request.type === "operate" && requests++);
-  await clock.advance(10_000);
-  assertEquals(requests, 4);
+  const requests: string[] = [];
+  network.intercept = (request) => void (request.type === "operate" && requests.push(request.operation.name));
+  const ada = join(front, "1", "ada");
+  await nodes.run(say(front, "1", "hello"));
+  await clock.advance(1_000);
+  requests.length = 0;
+  await clock.advance(30_000);
+  assertEquals(requests, Array(12).fill("feed.renew"));
   await Promise.all(tabs.map((tab) => tab.close()));
+  ada.close();
+  await clock.advance(1_000);
+  requests.length = 0;
   await clock.advance(60_000);
-  assertLessOrEqual(requests, 8);
+  assertEquals(requests, []);
 });
 
 Deno.test("a reader waits for a node of an older release to be replaced, which is reported once", async () => {

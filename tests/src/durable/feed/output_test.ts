@@ -1,6 +1,7 @@
 import { assertEquals, assertLessOrEqual, assertStringIncludes, assertThrows } from "@std/assert";
 import { ActorSystem, type Clock, Rejection } from "../../../../mod.ts";
 import { Entities, MemoryStore, type WorkflowCode } from "../../../../src/durable/mod.ts";
+import { type Identify, OUTPUTS, type Write } from "../../../../src/durable/output/actor.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { Answers, Page } from "./answers.ts";
@@ -130,6 +131,43 @@ Deno.test("a try that has timed out writes no more, and its source is cancelled"
   await app.answer.start("");
   await app.clock.advance(20_000);
   assertEquals([page.texts, page.end, cancels], [{ ask: "new" }, "done", 1]);
+});
+
+Deno.test("a write that comes twice, or long after its try, changes nothing", async () => {
+  await using app = await open((_, { step }) =>
+    step("ask", async ({ output, attempt }) => {
+      await model(app.clock, attempt === 1 ? "old!" : "new", 100).pipeTo(output);
+      return "done";
+    })
+  );
+  const page = new Page(app.entities, "a");
+  await app.answer.start("");
+  await app.clock.advance(1_650);
+  assertEquals(page.texts, { ask: "ne" });
+  const output = app.entities.at<Write | Identify>(OUTPUTS, "answer/a");
+  const id = (await output.send({ type: "identify" }))!;
+  const write = (number: number, from: number, chunk: string) =>
+    output.send({ type: "write", token: { id, number }, step: "ask", from, chunks: [chunk] });
+  assertEquals([await write(1, 0, "o"), await write(2, 1, "e"), await write(2, 9, "?")], [
+    "superseded",
+    "stored",
+    "lost",
+  ]);
+  await app.clock.advance(1_000);
+  assertEquals([await write(2, 3, "late"), page.texts], ["superseded", { ask: "new" }]);
+});
+
+Deno.test("a step that writes looks like any other to an operator, and a terminated one ends its stream", async () => {
+  await using app = await open((text, { step }) =>
+    step("ask", async ({ output }) => (await model(app.clock, text).pipeTo(output), ""))
+  );
+  const page = new Page(app.entities, "a");
+  await app.answer.start("x".repeat(100));
+  await app.clock.advance(200);
+  assertEquals(await app.answer.status(), { kind: "running", done: 0, step: "ask" });
+  await app.answer.terminate("Enough");
+  await app.clock.advance(1_000);
+  assertEquals([await page.ended, page.end], [undefined, { message: "Enough", detail: undefined }]);
 });
 
 Deno.test("a workflow that writes nothing stores no output, and its readers get its end", async () => {

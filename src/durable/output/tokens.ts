@@ -8,18 +8,18 @@ import { shortId } from "../feed/publisher.ts";
 import { streamOf } from "../store/turn.ts";
 import type { JournalTurn } from "../workflow/calls.ts";
 import type { History } from "../workflow/history.ts";
-import { type Expire, OUTPUTS, type Ticket } from "./actor.ts";
+import { type Expire, OUTPUTS, type WriteToken } from "./actor.ts";
 
-/** Issues the next ticket, unless the workflow is over. With the first one, the output begins to watch for the end. */
-export function issueTicket({ ctx, self, history, persist }: JournalTurn): Ticket | undefined {
+/** Issues the next token, unless the workflow is over. With the first one, the output begins to watch for the end. */
+export function issueToken({ ctx, self, history, persist }: JournalTurn): WriteToken | undefined {
   if (!history.isStarted || history.isOver) return undefined;
   const { id = `${Math.floor(ctx.now)}-${shortId()}`, number = 0 } = history.output ?? {};
   if (number === 0) {
     persist({ type: "watched", watcher: { kind: OUTPUTS.name, key: streamOf(self.kind, self.key), note: id } });
   }
-  const ticket = { id, number: number + 1 };
-  persist({ type: "ticketIssued", ticket });
-  return ticket;
+  const token = { id, number: number + 1 };
+  persist({ type: "tokenIssued", token });
+  return token;
 }
 
 /** Has the output of a workflow of this kind deleted, if it has one. */
