@@ -15,7 +15,7 @@ import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { durableStoresOf } from "../../../src/durable/inspection.ts";
 import { QUEUE_KIND } from "../../../src/durable/queue/messages.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
-import { Program } from "../../support/program.ts";
+import { toLines } from "../../support/to_lines.ts";
 import { CHILDREN, GROUP_LIMIT, LIMIT, Trees } from "./trees.ts";
 
 const url = Deno.args.at(-1)!;
@@ -23,16 +23,19 @@ const TREES = Deno.args.length > 1 ? Number(Deno.args[0]) : 5_000;
 const TENANTS = 8;
 const KILLS = 8;
 const LONGEST_MS = 900_000;
-const RUN = ["--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
+const RUN = ["run", "--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 
 const schema = `trees_${Date.now()}`;
 const sql = postgres(url, { onnotice: () => {} });
 const work = sql(`${schema}.work`);
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-const deadline = setTimeout(() => {
-  console.error(`The trees are not done after ${LONGEST_MS} ms`);
+const deadline = setTimeout(() => fail(`The trees are not done after ${LONGEST_MS} ms`), LONGEST_MS);
+
+/** The nodes end with this process. */
+function fail(why: string): never {
+  console.error(why);
   Deno.exit(1);
-}, LONGEST_MS);
+}
 
 /** The most workflows that have worked at one time: in all, or for one tenant. */
 async function mostAtOnce(byTenant: boolean): Promise<number> {
@@ -42,7 +45,15 @@ async function mostAtOnce(byTenant: boolean): Promise<number> {
   return row!["most"];
 }
 
-const nodes = new Map<string, Program>();
+const nodes = new Map<string, Deno.ChildProcess>();
+
+async function kill(id: string): Promise<void> {
+  const child = nodes.get(id)!;
+  nodes.delete(id);
+  child.kill("SIGKILL");
+  await child.status;
+}
+
 try {
   await using system = new ActorSystem({ askTimeout: 60_000 });
   await using store = await PostgresStore.open(sql, { schema });
@@ -53,8 +64,11 @@ try {
   let started = 0;
   const startNode = async (): Promise<void> => {
     const id = `node-${++started}`;
-    nodes.set(id, new Program(...RUN, "tests/postgres/trees/node.ts", url, schema, id, node.addr));
-    await nodes.get(id)!.until("ready");
+    const args = [...RUN, "tests/postgres/trees/node.ts", url, schema, id, node.addr];
+    const child = new Deno.Command(Deno.execPath(), { args, stdin: "piped", stdout: "piped" }).spawn();
+    nodes.set(id, child);
+    child.status.then(({ code }) => nodes.has(id) && fail(`${id} has exited with ${code}`));
+    for await (const line of toLines(child.stdout)) if (line === "ready") return;
   };
   const queueOwner = async (): Promise<string | undefined> => {
     const { owners } = (await durableStoresOf(system).shardOwners()).find(({ kind }) => kind === QUEUE_KIND)!;
@@ -80,8 +94,7 @@ try {
     const owner = await queueOwner();
     const id = [...nodes.keys()].find((id) => (id === owner) === (kills % 2 === 0)) ?? [...nodes.keys()][0]!;
     console.log(`${done} of ${total} workflows: kill -9 ${id}${id === owner ? ", which has the queue" : ""}`);
-    await nodes.get(id)![Symbol.asyncDispose]();
-    nodes.delete(id);
+    await kill(id);
     kills++;
     await startNode();
   }
@@ -102,7 +115,7 @@ try {
   );
 } finally {
   clearTimeout(deadline);
-  await Promise.all(nodes.values().map((node) => node[Symbol.asyncDispose]()));
+  await Promise.all([...nodes.keys()].map(kill));
   await sql`drop schema if exists ${sql(schema)} cascade`;
   await sql.end();
 }
