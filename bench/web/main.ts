@@ -84,7 +84,7 @@ async function fanOut(): Promise<void> {
   await using bare = await Side.start("bare");
   await using ours = await Side.start("gateway");
   const audiences = [new Audience(bare), new Audience(ours)];
-  const memory: number[] = [];
+  const [memory, withGarbage]: [number[], number[]] = [[], []];
   for (const audience of audiences) {
     await audience.addWriters();
     await audience.addReader();
@@ -92,6 +92,7 @@ async function fanOut(): Promise<void> {
     const before = await audience.side.usage("?gc");
     for (let readers = 1; readers < READERS; readers++) await audience.addReader();
     await audience.time(1, READERS);
+    withGarbage.push(((await audience.side.usage()).rssBytes - before.rssBytes) / 2 ** 20);
     memory.push(((await audience.side.usage("?gc")).rssBytes - before.rssBytes) / 2 ** 20);
   }
   await compare(audiences, 1, 30);
@@ -101,6 +102,7 @@ async function fanOut(): Promise<void> {
   printRow("the server's CPU for it", "ms", oneCpu);
   printRow("100 messages at once", "ms", hundred);
   printRow("memory for the sockets", "MiB", memory);
+  printRow("the same before garbage is collected", "MiB", withGarbage);
 }
 
 async function idleKeys(): Promise<void> {

@@ -71,7 +71,9 @@ function openBare(): Handler {
 }
 
 function usage(isCollected: boolean): Response {
-  if (isCollected) (globalThis as { gc?: () => void }).gc?.();
+  // This kind of collection also gives free pages back, as V8 does by itself in an idle process.
+  const thorough = { type: "major", execution: "sync", flavor: "last-resort" };
+  if (isCollected) (globalThis as { gc?: (options: object) => void }).gc?.(thorough);
   const { user, system } = process.cpuUsage();
   return Response.json({ rssBytes: Deno.memoryUsage().rss, cpuMs: (user + system) / 1_000 });
 }
