@@ -8,6 +8,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes,
 import { RUNTIMES } from "../../src/internal/requirements.ts";
 import { checkTag, makePackage } from "../gate/release.ts";
 import { ROOT } from "../tidy/source_tree.ts";
+import { testGateway } from "./gateway.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
 import { HOME, Project, type Runtime } from "./project.ts";
 import { Registry } from "./registries.ts";
@@ -155,6 +156,11 @@ for (const runtime of isShort ? [NODE] : ALL) {
     if (isShort) return;
     assertEquals(await here.run("rejections.ts never"), "1 reported");
     await assertRejects(() => here.run("rejections.ts awaited"), Error, "Not enough money");
+  });
+
+  long(`${label}: the chat of the manual is served through a gateway`, async () => {
+    await archive();
+    await testGateway(await follow(await Project.create(runtime, FIRST_FILES), `${runtime.name}, from the archive`));
   });
 
   long(`${label}: actors run in threads`, async () => {
