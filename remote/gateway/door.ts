@@ -3,10 +3,10 @@
  * @module
  */
 
-import { type AnyMessage, Rejection } from "../../mod.ts";
+import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
 import type { Entities, Entity, Workflow } from "../../src/durable/mod.ts";
 import { checkKey, type EntitiesInternals, isKeyConflict, KeyedRef } from "../../src/durable/spi.ts";
-import type { Clock } from "../../src/spi.ts";
+import { type Clock, ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failureOf, refusal, unavailable } from "./failure.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
@@ -127,7 +127,9 @@ export class Door {
         const text = "A retry has made another message: the function in accept() must give the same fields each time";
         this.report(actionOf(call), new TypeError(text), call);
       }
-      const { status, failure } = this.failure(error, call);
+      // A workflow may take its time to reply.
+      const isPatient = call.op === "ask" && error instanceof AskTimeoutError;
+      const { status, failure } = isPatient ? failureOf(error, ignore("Nothing is wrong")) : this.failure(error, call);
       throw new ClientFailure(status, isSent && status === 422 ? { ...failure, isAnswer: true } : failure);
     }
   }

@@ -53,15 +53,16 @@ export class HttpExchange extends Connection {
 
   beat(): void {
     // A proxy would close a silent stream, and only a write shows that the client has gone.
-    if (!this.#isFull()) this.#write(":\n\n");
+    if (!this.#isFull() && !this.#isDismissed) this.#write(":\n\n");
   }
 
   dismiss(): void {
     this.#isDismissed = true;
-    const out = this.#out;
-    if (out === undefined) return;
+    this.#source?.close();
+    // It keeps its place for as long as it has bytes that the client has not read.
+    if (this.#out?.desiredSize !== UNSENT_BYTES_MAX) return;
+    this.#out.close();
     this.#stop();
-    out.close();
   }
 
   /** What a request asks for. The last two parts of its path are the kind and the key. */
@@ -128,7 +129,7 @@ export class HttpExchange extends Connection {
     });
     const body = new ReadableStream<Uint8Array>({
       start: (out) => void (this.#out = out),
-      pull: () => source.wake(),
+      pull: () => this.#isDismissed ? this.dismiss() : source.wake(),
       cancel: () => this.#stop(),
     }, new ByteLengthQueuingStrategy({ highWaterMark: UNSENT_BYTES_MAX }));
     // Some runtimes send the headers only with the first bytes. nginx would hold the events back.

@@ -17,7 +17,7 @@ export const show = (user: string, text: string) => see(user + " " + text);
 export const showUsers = (names: string[]) => names.length > 0 && see(names.join());`,
 };
 
-const TYPES = { "Deno": "", "Node.js": "ws@8.23.4 @types/ws @types/node", "Bun": "@types/bun" };
+const TYPES = { "Deno": "@types/node", "Node.js": "ws@8.23.4 @types/ws @types/node", "Bun": "@types/bun" };
 
 /** Serves the chat in a project that has the package, and uses it as a page and over plain HTTP. */
 export async function testGateway(project: Project): Promise<void> {
@@ -35,7 +35,7 @@ export async function testGateway(project: Project): Promise<void> {
   const main = `import "./${server}";\nsetTimeout(() => console.log("serving"), 100);`;
   await project.write({ ...Object.fromEntries(files), ...YOURS, "main.ts": main });
   await project.sh(`${name === "Bun" ? "bun add" : "npm install"} zod@4.6.7 typescript @types/react ${TYPES[name]}`);
-  const flags = `--noEmit --strict --skipLibCheck --module nodenext --target esnext --allowImportingTsExtensions`;
+  const flags = `--noEmit --strict --skipLibCheck --module preserve --target esnext --allowImportingTsExtensions`;
   const tsc = `npx tsc --ignoreConfig ${flags} --types ${name === "Bun" ? "bun" : "node"} use_items.ts`;
   await project.sh(`${name === "Deno" ? "deno check" : tsc} page.ts ${server}`);
 

@@ -12,6 +12,8 @@ import type { Target } from "./wire.ts";
 /** What a client shows at one key, for as long as it has subscriptions there. */
 interface Place {
   subscriptions: number;
+  /** Aborts when the last of them has ended. */
+  readonly left: AbortController;
   /** The last value that the gateway has accepted. A new socket begins with it. */
   accepted?: unknown;
   wanted?: unknown;
@@ -34,7 +36,7 @@ export class Presences {
   /** Is present until the returned function is called, and passes each list to `put`. */
   join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void {
     const name = nameOf(target);
-    const place = this.#places.get(name) ?? { subscriptions: 0 };
+    const place = this.#places.get(name) ?? { subscriptions: 0, left: new AbortController() };
     this.#places.set(name, place);
     place.subscriptions++;
     const entries = new Map<string, unknown>();
@@ -43,7 +45,9 @@ export class Presences {
       if (hasLeft) return;
       hasLeft = true;
       subscription.cancel();
-      if (--place.subscriptions === 0) this.#places.delete(name);
+      if (--place.subscriptions > 0) return;
+      this.#places.delete(name);
+      place.left.abort();
     };
     const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
     const subscription = subscribe(this.#link, leaving, {
@@ -67,10 +71,15 @@ export class Presences {
     }
     place.wanted = copyOf(value);
     const send = async () => {
-      const { wanted } = place;
+      const { wanted, left: { signal } } = place;
       [place.current, place.next] = [place.next!, undefined];
-      await this.#calls.make({ ...target, op: "setPresence", value: wanted }, { ordered: false });
-      place.accepted = wanted;
+      try {
+        await this.#calls.make({ ...target, op: "setPresence", value: wanted }, { ordered: false, signal });
+        place.accepted = wanted;
+      } catch (error) {
+        // Whoever has left has nothing to show, which is no failure.
+        if (!signal.aborted) throw error;
+      }
     };
     await (place.next ??= Promise.resolve(place.current).then(send, send));
   }

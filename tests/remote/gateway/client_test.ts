@@ -249,7 +249,7 @@ Deno.test("presence spans nodes, shows the latest value, outlives a socket, and 
   bob.wires[0]!.cut();
   await site.clock.advance(2_000);
   assertEquals([lists.at(-1).values.sort(), lists.at(-1).total], [["ada", "bob 499"], 2]);
-  await reader.cancel();
+  await Promise.all([room.setPresence("leaving"), reader.cancel()]);
   await site.clock.advance(2_000);
   assertEquals(lists.at(-1), { values: ["ada"], total: 1 });
 });

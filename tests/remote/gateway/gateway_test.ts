@@ -190,6 +190,16 @@ Deno.test("server-sent events resume from their id, keep text as text, and end w
   assertEquals((await site.http("GET", "room/r")).status, 401);
 });
 
+Deno.test("an event stream that has ended keeps its place until it is read", async () => {
+  await using site = await Site.open({ limits: { sockets: 1 } });
+  await site.http("PUT", "answer/a", '"reject"');
+  const unread = await site.http("GET", "answer/a");
+  await site.clock.advance(1_000);
+  assertEquals(await new Wire(site.api).status, 503);
+  assertStringIncludes(await unread.text(), '"ended"');
+  assertEquals(await new Wire(site.api).status, 101);
+});
+
 Deno.test("close answers the open calls, and disconnect also reaches a user who is just signing in", async () => {
   const slowly = <T>(value: T) => new Promise<T>((resolve) => site.clock.schedule(100, () => resolve(value)));
   await using site: Site = await Site.open({
@@ -210,8 +220,8 @@ Deno.test("close answers the open calls, and disconnect also reaches a user who 
 });
 
 Deno.test("mistakes in the options are refused at once, and those of authenticate are reported", async () => {
-  const users = [{ id: 7 }, { id: "ada", expiresAt: "soon" }];
-  await using site = new Site();
+  const users = [{ id: 7 }, { id: "ada", expiresAt: 1_800_000_060 }, { id: "ada", expiresAt: "soon" }];
+  await using site = new Site(1_800_000_000_000);
   await site.start("a", { authenticate: () => users.shift() as unknown as GatewayUser });
   const valid = { origins: [], authenticate: () => undefined, kinds: listKinds };
   const allow = () => true;
@@ -232,5 +242,8 @@ Deno.test("mistakes in the options are refused at once, and those of authenticat
     ] as [object, string][]
   ) assertThrows(() => gateway(site.entities, { ...valid, ...options }), Error, says);
   for (const _ of [...users]) await (await site.http("POST", "room/r", '{"type":"count"}')).text();
-  assertMatch(`${site.reports.map(({ error }) => error)}`, /must have an id[^]*expiresAt/);
+  assertMatch(
+    `${site.reports.map(({ error }) => error)}`,
+    /must have an id[^]*1800000060 as expiresAt[^]*soon as expiresAt/,
+  );
 });

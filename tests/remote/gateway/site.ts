@@ -10,8 +10,8 @@ import {
   type GatewayOptions,
   type GatewayUser,
 } from "../../../remote/gateway/mod.ts";
-import { type DurableEvent, type Entities, MemoryStore, type Store } from "../../../src/durable/mod.ts";
-import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { type DurableEvent, type Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { Nodes } from "../../src/durable/sharding/nodes.ts";
 import { host, listKinds } from "./kinds.ts";
 import { Wire } from "./wire.ts";
@@ -40,8 +40,8 @@ export class Site implements AsyncDisposable {
   readonly #random = new SeededRandom(3);
   readonly #ends: (() => unknown)[] = [];
 
-  constructor(store: Store = new MemoryStore()) {
-    this.nodes = new Nodes(store);
+  constructor(startMs = 1_000) {
+    this.nodes = new Nodes(new MemoryStore(), new ManualClock(startMs));
     this.clock = this.nodes.clock;
   }
 
@@ -105,10 +105,11 @@ export class Site implements AsyncDisposable {
   /** Moves the time until a promise has settled. */
   async run<T>(promise: Promise<T>): Promise<T> {
     let isOver = false;
+    const endsAt = this.clock.now() + 600_000;
     promise.then(() => isOver = true, () => isOver = true);
     await this.clock.settle();
     for (let stepMs = 1; !isOver; stepMs = Math.min(2 * stepMs, 2_000)) {
-      if (this.clock.now() > 3_600_000) throw new Error("It never ends");
+      if (this.clock.now() > endsAt) throw new Error("It never ends");
       await this.clock.advance(stepMs);
     }
     return await promise;
