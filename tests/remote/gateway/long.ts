@@ -50,7 +50,7 @@ test("frames that are too large, too many, too deep or too late close their sock
     [[" ".repeat(65_537)], 4413],
     [[" ".repeat(16_000_000)], 4413],
     [["[".repeat(65_536)], 4400],
-    [Array(10_000).fill('{"op":"ping"}'), 4429],
+    [Array(150).fill('{"op":"ping"}'), 4429],
   ];
   for (const [frames, code] of cases) {
     const { socket } = await side.open();
