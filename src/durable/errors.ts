@@ -126,7 +126,8 @@ export class ActorHeldError extends MessageError {
  * Why a store cannot be used:
  *
  * - `"locked"`: another process has it open, or uses its actors;
- * - `"version"`: it was written by a version of Cinema that this one cannot read;
+ * - `"version"`: it was written by a version of Cinema that this one cannot read, or a node of an earlier
+ *   version keeps collections from being written;
  * - `"foreign"`: it belongs to another program;
  * - `"damaged"`: the file is cut off or damaged;
  * - `"read-only"`: it cannot be written;

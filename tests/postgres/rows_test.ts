@@ -26,6 +26,7 @@ Deno.test("Large rows are read in pages, and housekeeping removes all detached r
     const span = { low: "", high: END, isReverse: true, limit: PAGE_ROWS };
     const page = await writer.engine.rowsIn("k/a", "large", span, PAGE_LENGTH);
     assertEquals(page.map(({ key, text }) => [key, text === large]), [[encodeKey(5), true], [encodeKey(4), true]]);
+    assertEquals(await writer.engine.rowsAt("k/a", "large", [4, 5, 6].map(encodeKey), PAGE_LENGTH), page.toReversed());
     await writer.write(turn("k/a", { isDeleted: true }));
     await Promise.all([writer.engine.tidy(0), writer.engine.tidy(0)]);
     const count = async (table: string) => (await run(`select from "${schema}".${table}`) as unknown[]).length;

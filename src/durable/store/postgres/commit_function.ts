@@ -205,7 +205,8 @@ const PUT_COLLECTIONS = `if deleted_stream is not null then
               -- Once there is a collection, such a node can neither renew its lease nor take a shard.
               select name into old_node from cinema.node where format < 3 and heard_at > now() - ${LEASE} order by name;
               if found then
-                raise exception 'the node % runs a release of Cinema without collections. Upgrade or stop every such node before an actor writes to a collection',
+                raise exception 'the node % runs a release of Cinema without collections. '
+                  'Upgrade or stop every such node before an actor writes to a collection',
                   old_node using errcode = '${OLD_NODE}';
               end if;
               insert into cinema.collection(stream, name) values (one.stream, one.name) returning id into this;
@@ -222,7 +223,8 @@ const PUT_COLLECTIONS = `if deleted_stream is not null then
             end if;
             if one.removed_after < one.removed_to then
               delete from cinema.item where ctid = any (array(select (select ctid from cinema.item
-                where collection = this and key = r.key) from unnest(removed_key[one.removed_after + 1:one.removed_to]) as r(key)));
+                where collection = this and key = r.key)
+                from unnest(removed_key[one.removed_after + 1:one.removed_to]) as r(key)));
               get diagnostics changed = row_count;
               growth := growth - changed;
             end if;

@@ -119,14 +119,16 @@ declare
 begin
   -- Who gives the import up waits here, and finds no line where this has succeeded.
   perform from cinema.incoming where import = this_import order by line limit 1 for update;
-  select min(line) as line, stream into wrong from cinema.incoming where import = this_import and part in ('row', 'state')
+  select min(line) as line, stream into wrong from cinema.incoming
+    where import = this_import and part in ('row', 'state')
     group by stream having bool_or(part = 'row') and not bool_or(part = 'state' and text <> '') order by 1 limit 1;
   if found then
     raise exception 'Line %: % has rows, but no state', wrong.line, wrong.stream using errcode = '${INVALID}';
   end if;
   insert into cinema.collection(stream, name, size) select stream, split_part(name, '/', 1), count(*)
     from cinema.incoming where import = this_import and part = 'row' group by 1, 2 on conflict do nothing;
-  insert into cinema.item select (select id from cinema.collection where stream = i.stream and name = split_part(i.name, '/', 1)),
+  insert into cinema.item
+    select (select id from cinema.collection where stream = i.stream and name = split_part(i.name, '/', 1)),
       substr(name, strpos(name, '/') + 1), version, text
     from cinema.incoming as i where import = this_import and part = 'row' on conflict do nothing;
   perform cinema.take_in(this_import);

@@ -273,7 +273,8 @@ function findRuns(index: "run" | "tag"): Read {
     query: `select json_build_array(t.stream, t.status, t.version, t.started_at, t.ended_at, t.tags), t.error
       from (select found.* from unnest(r.statuses) as s(wanted), lateral (${newestRuns(index, "s.wanted")}) as found
         order by started_at desc, stream desc limit r.count) as place,
-      lateral (select * from cinema.run where stream between place.stream and place.stream order by stream limit 1) as t`,
+      lateral (select * from cinema.run where stream between place.stream and place.stream
+        order by stream limit 1) as t`,
   };
 }
 

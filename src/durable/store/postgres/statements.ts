@@ -92,8 +92,8 @@ export const DELETE_OBSOLETE: string = statement(
 );
 /** Some collections that were cleared or deleted, in the order of their ids. */
 export const DETACHED: string = statement(
-  `select id from (select id from cinema.collection where stream is null order by stream, name limit ${PAGE_ROWS}) as found
-  order by id`,
+  `select id from (select id from cinema.collection where stream is null order by stream, name limit ${PAGE_ROWS})
+  as found order by id`,
 );
 /** Removes a page of the items of the collections $1; of collection $2, after key $3. Returns the last item. */
 export const DELETE_DETACHED_ITEMS: string = statement(

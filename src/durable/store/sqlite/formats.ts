@@ -79,7 +79,8 @@ const FORMAT_3: readonly string[] = [
   `create table tag(kind text not null, tag text not null, status text not null, started_at integer not null,
     stream text not null, primary key (kind, tag, status, started_at, stream)) without rowid`,
   `create trigger run_added after insert on run when new.tags <> '[]' begin ${ADD_TAGS} end`,
-  `create trigger run_changed after update on run when old.tags <> new.tags or new.tags <> '[]' and old.status <> new.status
+  `create trigger run_changed after update on run
+    when old.tags <> new.tags or new.tags <> '[]' and old.status <> new.status
     begin ${DELETE_TAGS} ${ADD_TAGS} end`,
   `create trigger run_deleted after delete on run when old.tags <> '[]' begin ${DELETE_TAGS} end`,
 ];

@@ -78,7 +78,8 @@ export function newImport(database: DatabaseSync): Import {
     refuse(`select min(line) as line, stream || ' has events or a snapshot, but its "state" line is missing' as why
         from incoming as this where part in ('event', 'snapshot') group by stream having ${stateSeq} is null
       union all select min(line), stream || ' has rows, but no state' from incoming as this where part = 'row'
-        group by stream having not exists(select 1 from incoming where stream = this.stream and part = 'state' and text <> '')
+        group by stream
+        having not exists(select 1 from incoming where stream = this.stream and part = 'state' and text <> '')
       union all select this.line, iif(earlier.line is null,
           'event ' || (this.seq - 1) || ' of ' || this.stream || ' is missing',
           'lines were sorted: event ' || this.seq || ' of ' || this.stream || ' comes before event ' || earlier.seq)
