@@ -1,6 +1,6 @@
 /**
- * Display names for actors whose class and number would say nothing, such as a durable actor's kind and key. They are
- * stored in the spawn options, so that other actors need no extra fields.
+ * Internal spawn options, so that other actors need no extra fields. Most are display names for actors whose class and
+ * number would say nothing, such as a durable actor's kind and key.
  * @module
  */
 

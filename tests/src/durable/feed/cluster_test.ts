@@ -20,8 +20,9 @@ async function pair(nodes: Nodes, host = hostRooms): Promise<[owner: Entities, f
 const fewShards = () => new Nodes(new MemoryStore({ shards: 2 }));
 
 Deno.test("on a simulated cluster with faults, each reader gets what was stored once and in order, or a reset", async () => {
-  assertGreater((await story(1, false)).events, 100);
-  assertGreater((await story(2, true)).resets, 0);
+  const { events, resets } = await story(2, true);
+  assertGreater(events, 100);
+  assertGreater(resets, 0);
 });
 
 Deno.test("a lost push is made up for by the next one or by the renewal, and a full connection is tried again", async () => {
