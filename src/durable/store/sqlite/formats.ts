@@ -69,10 +69,6 @@ const FORMAT_3: readonly string[] = [
   "create unique index collection_of on collection(stream, name)",
   "create table item(collection integer not null, key text not null, version integer not null, text text not null)",
   "create unique index item_of on item(collection, key)",
-  `create trigger item_added after insert on item
-    begin update collection set size = size + 1 where id = new.collection; end`,
-  `create trigger item_deleted after delete on item
-    begin update collection set size = size - 1 where id = old.collection; end`,
 
   // A JSON array of texts. The table `tag` is an index of them, in the order of `run_status`.
   "alter table run add column tags text not null default '[]'",

@@ -91,6 +91,9 @@ const SQL = {
   detach: "update collection set stream = null where stream = ? and name = ?",
   addCollection: "insert into collection(stream, name) values(?, ?) on conflict do nothing",
   collectionId: "select id from collection where stream = ? and name = ?",
+  // Comes before the keys ?3 are written, ?2 of them with a value. Triggers would double the time of a large commit.
+  resize: `update collection set size = size + ?2 - (select count(*) from json_each(?3) as written
+    cross join item on collection = ?1 and item.key = written.value) where id = ?1`,
   putItem: `insert into item values(?, ?, ?, ?) on conflict(collection, key) do update
     set version = excluded.version, text = excluded.text`,
   deleteItem: "delete from item where collection = ? and key = ?",

@@ -76,8 +76,9 @@ export function addWrites(transaction: Transaction, stream: string, writes: Writ
 function addRows(transaction: Transaction, stream: string, name: string, { isCleared, rows }: RowWrites): void {
   if (isCleared) transaction.add("detach", stream, name);
   if (rows.size === 0) return;
-  if (rows.values().some((row) => row !== null)) transaction.add("addCollection", stream, name);
-  transaction.select("collectionId", stream, name);
+  const values = rows.values().reduce((count, row) => count + Number(row !== null), 0);
+  if (values > 0) transaction.add("addCollection", stream, name);
+  transaction.select("collectionId", stream, name).addForSelected("resize", values, JSON.stringify([...rows.keys()]));
   for (const [key, row] of rows) {
     if (row === null) transaction.addForSelected("deleteItem", key);
     else transaction.addForSelected("putItem", key, row.version, row.text);

@@ -1380,7 +1380,8 @@ and not exists(select 1 from release where kind = this.stream and id = this.name
 and not exists(select 1 from event) on conflict do nothing\`, "insert into state select stream, seq, version, text, more from incoming where part = 'state'", "insert into snapshot select stream, seq, version, text, more from incoming where part = 'snapshot'", "insert into answered select stream, name, more, text, at, until from incoming where part = 'answered'", "insert into timer select stream, name, at, text, version, tries from incoming where part = 'timer'", \`insert into collection(stream, name) select stream, substr(name, 1, instr(name, '/') - 1) from incoming
 where part = 'row' on conflict do nothing\`, \`insert into item select id, substr(this.name, instr(this.name, '/') + 1), version, text from incoming as this
 cross join collection on collection.stream = this.stream
-and collection.name = substr(this.name, 1, instr(this.name, '/') - 1) where part = 'row'\`, \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
+and collection.name = substr(this.name, 1, instr(this.name, '/') - 1) where part = 'row'\`, \`update collection set size = (select count(*) from item where item.collection = collection.id)
+where stream in (select stream from incoming where part = 'state')\`, \`insert into event select \${from} + n, stream, seq, version, more, text, at from incoming
 where part = 'event' order by line\`, \`insert into tell select \${next}, n, stream, text, version, tries, at from incoming where part = 'tell'\`, \`insert or replace into obsolete select stream, seq from incoming as this where part = 'state' and seq > 0
 and exists(select 1 from event where event.stream = this.stream and event.seq <= this.seq)\`, \`insert or ignore into unindexed select substr(stream, 1, instr(stream, '/') - 1) from incoming
 where part = 'state'\`, "insert into epoch select epoch, position from shard", "drop table incoming");

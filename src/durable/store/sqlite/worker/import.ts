@@ -134,6 +134,8 @@ export function newImport(database: DatabaseSync): Import {
           `insert into item select id, substr(this.name, instr(this.name, '/') + 1), version, text from incoming as this
             cross join collection on collection.stream = this.stream
               and collection.name = substr(this.name, 1, instr(this.name, '/') - 1) where part = 'row'`,
+          `update collection set size = (select count(*) from item where item.collection = collection.id)
+            where stream in (select stream from incoming where part = 'state')`,
           `insert into event select ${from} + n, stream, seq, version, more, text, at from incoming
             where part = 'event' order by line`,
           `insert into tell select ${next}, n, stream, text, version, tries, at from incoming where part = 'tell'`,
