@@ -272,7 +272,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   // ----------------------------------------------------------------------------------------- its queue and timeout
 
-  enqueue(_: Request.Enqueue, ctx: TurnContext): Error | undefined {
+  enterQueue(_: Request.EnterQueue, ctx: TurnContext): Error | undefined {
     let error: Error | undefined;
     if (this.#history.queue === "outside") this.#change(ctx, () => error = this.#host.admission.enter(this, ctx));
     return error;

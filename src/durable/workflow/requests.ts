@@ -182,8 +182,8 @@ export interface Dismiss extends Message {
   readonly reason: string;
 }
 /** From its run: tries again to get a workflow into its queue. The reply says why that has failed. */
-export interface Enqueue extends Message<Error | undefined> {
-  readonly type: "enqueue";
+export interface EnterQueue extends Message<Error | undefined> {
+  readonly type: "enterQueue";
 }
 /** The `timeout` of its kind has passed. */
 export interface TimeOut extends Message {
@@ -303,7 +303,7 @@ export type JournalMessage =
   | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
-  | (TakeSlot | Dismiss | Enqueue | TimeOut)
+  | (TakeSlot | Dismiss | EnterQueue | TimeOut)
   | (IssueToken | FindOutput)
   | (FileReply | Wake | Resume | Index | Forget);
 

@@ -258,7 +258,7 @@ export class Run implements StepRunnerOwner {
     const { isStarted, isOver, end } = this.#summary;
     this.#host.progressed(this.#key, this.#summary);
     if (!isStarted || isOver) return this.#hasUnread;
-    if (isQueued(this.#summary)) return this.#summary.queue === "outside" ? await this.#enqueue() : this.#hasUnread;
+    if (isQueued(this.#summary)) return this.#summary.queue === "outside" ? await this.#enterQueue() : this.#hasUnread;
     const runsCode = !this.#hasCodeEnded && !this.#isPaused;
     if (!runsCode && this.#steps.hasEnded) return await this.#settle();
     if (runsCode && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
@@ -277,8 +277,8 @@ export class Run implements StepRunnerOwner {
   }
 
   /** Has the functions of the queue called again, which have failed before. */
-  async #enqueue(): Promise<true> {
-    const error = await this.record<Error | undefined>({ type: "enqueue" });
+  async #enterQueue(): Promise<true> {
+    const error = await this.record<Error | undefined>({ type: "enterQueue" });
     if (error !== undefined) throw error;
     return this.#hasUnread = true;
   }

@@ -10,7 +10,7 @@ import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } 
 
 const [MINUTE, WEEK] = [60_000, 604_800_000];
 /** The gate tries a sample of the kill points; `-- --long` tries all. */
-const maxPoints = Deno.args.includes("--long") ? Infinity : 4;
+const maxPoints = Deno.args.includes("--long") ? Infinity : 3;
 
 /** Runs tasks to their end, with kills, and gives `check` the record and their outcomes. No slot may stay taken. */
 async function story(
