@@ -93,10 +93,10 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await repair(trouble("search index"), "Skip event");
 
       await trouble("captured already").getByRole("link", { name: "Open" }).click();
-      await page.getByRole("region", { name: "Input" }).getByText("[hidden]").waitFor();
+      await page.getByRole("region", { name: "Input" }).getByText('"[hidden]"', { exact: true }).waitFor();
       assertFalse((await page.content()).includes(CARD));
       await repair(page, "Skip step", { "Its result": '"ch_7Kq2Lm"' });
-      await page.locator(".view-head .badge", { hasText: "running" }).or(page.getByText("Took")).first().waitFor();
+      await page.locator(".view-head .badge", { hasText: "done" }).waitFor();
 
       await page.getByRole("link", { name: "Overview" }).click();
       await trouble("no such street").getByRole("link", { name: `order/${shop.troubled.undeliverable}` }).click();
@@ -238,6 +238,7 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByText("1 to 50 of 10,000").waitFor();
       await stallsOf(page, "10 MB, not in memory", async () => {
         await go("actor?kind=box&key=large");
+        await page.getByText("not in memory").waitFor();
         await page.getByText("100K items").click();
       });
       await page.getByRole("link", { name: /^99,\d+ more/ }).click();
