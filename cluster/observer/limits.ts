@@ -84,6 +84,9 @@ export const TOKEN_CHARS_MAX = 1_000;
 /** Characters of the URL of a request. */
 export const URL_CHARS_MAX = 4_096;
 
+/** The same for a route that takes keys: two or three of them, with nine characters for each of theirs. */
+export const STORED_URL_CHARS_MAX = 32_768;
+
 /** Causes of failures that are counted, and as many of dead letters: more than a person reads. */
 export const CAUSES_MAX = 50;
 
@@ -131,6 +134,9 @@ export const REPAIR_BYTES_MAX: number = 2 * 1024 * 1024;
 
 /** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
 export const TROUBLES_READ_MAX = 1_000;
+
+/** Causes that are listed for one sort of trouble of a kind. Errors that name a customer would have one each. */
+export const CAUSES_OF_KIND_MAX = 5;
 
 /** Characters of a cause, which has to fit into a URL. */
 export const CAUSE_CHARS_MAX = 200;

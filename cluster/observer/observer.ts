@@ -13,7 +13,7 @@ import { DurableStoresView } from "./durable_view.ts";
 import { ASSETS } from "./gen/assets.ts";
 import { History } from "./history.ts";
 import { LagMeter } from "./lag_meter.ts";
-import { RETRY_AFTER_S, URL_CHARS_MAX } from "./limits.ts";
+import { RETRY_AFTER_S, STORED_URL_CHARS_MAX, URL_CHARS_MAX } from "./limits.ts";
 import { OtherNodes } from "./other_nodes.ts";
 import { PROMETHEUS_TYPE, PrometheusText } from "./prometheus.ts";
 import { answer, json, redirect, text } from "./responses.ts";
@@ -24,7 +24,7 @@ import { nameText } from "./shown_text.ts";
 import type { ObserverEnd } from "./state.ts";
 import { Census, REPORT_ROUTE } from "./stored/census.ts";
 import { Disclosure } from "./stored/disclosure.ts";
-import { REPAIR_ROUTE, StoredRoutes } from "./stored/routes.ts";
+import { isStoredRoute, REPAIR_ROUTE, StoredRoutes } from "./stored/routes.ts";
 import { Troubles } from "./troubles.ts";
 
 /** Options of {@linkcode observer}. */
@@ -86,7 +86,7 @@ export interface ObserverOptions {
 export interface Observer extends Disposable {
   /** Serves the page or its data. `info` is the second argument that `Deno.serve` passes to its handler. */
   (request: Request, info?: ObserverRequestInfo): Promise<Response>;
-  /** Ends all event streams, and stops recording. */
+  /** Ends all event streams and repairs, and stops recording. */
   [Symbol.dispose](): void;
 }
 
@@ -216,7 +216,8 @@ class ObserverServer {
       return text(405, "Only GET and HEAD are allowed", { allow: "GET, HEAD" });
     }
     if (route === undefined) return text(400, "The request's URL is invalid");
-    if (request.url.length > URL_CHARS_MAX) return text(414, "The URL is too long");
+    const urlCharsMax = isStoredRoute(route.segment) ? STORED_URL_CHARS_MAX : URL_CHARS_MAX;
+    if (request.url.length > urlCharsMax) return text(414, "The URL is too long");
     const response = await this.#access.refusal(request, route, info) ?? await this.#show(request, route);
     if (method !== "HEAD" || response.body === null) return response;
     return new Response(null, response);
@@ -230,6 +231,7 @@ class ObserverServer {
     this.#broadcast.end(endOf(why));
     if (why === "system") return;
     this.#listening[Symbol.dispose]();
+    this.#stored[Symbol.dispose]();
     this.#durable[Symbol.dispose]();
     this.#shards?.[Symbol.dispose]();
     this.#otherNodes?.[Symbol.dispose]();
@@ -239,7 +241,7 @@ class ObserverServer {
   #show(request: Request, route: Route): Response | Promise<Response> {
     const { segment, url } = route;
     if (this.#ended === "observer") return text(503, "The observer has ended");
-    if (segment.endsWith(".json")) return this.#stored.answer(request, route);
+    if (isStoredRoute(segment)) return this.#stored.answer(request, route);
     if (isJsonRoute(segment)) {
       const node = url.searchParams.get("node");
       if (node === null || node === this.#nodeId) return json(this.#jsonOf(segment));

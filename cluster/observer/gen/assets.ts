@@ -2276,6 +2276,7 @@ body:not(.in-view) .view {
 .listing td {
   border-top: 1px solid var(--line);
   color: var(--ink);
+  vertical-align: baseline;
   white-space: normal;
   overflow-wrap: break-word;
 }
@@ -2432,7 +2433,7 @@ body:not(.in-view) .view {
     border: 0;
   }
 
-  .listing td:has(.lines, .error, .folded, .actions) {
+  .view .listing tr > td[data-title]:has(.lines, .error, .folded, .actions) {
     width: 100%;
     max-width: none;
   }
@@ -2456,6 +2457,10 @@ body:not(.in-view) .view {
 
   .view {
     padding-inline: 0.75rem;
+  }
+
+  .in-view .top-controls {
+    width: auto;
   }
 }
 
@@ -4191,7 +4196,7 @@ class Details {
     new Icon("close").node,
   );
   #className = html("span", { class: "class-name" }, "");
-  #stored = html("a", {}, "");
+  #stored = html("a", {}, "Stored state");
   #troubles = html("p", { class: "details-troubles" }, "");
   #figures = html("dl", { class: "details-figures" });
   /** @type {Map<string, HTMLElement>} */
@@ -6296,7 +6301,13 @@ class RepairDialog {
     this.#fields.append(...present(fields));
     const title = html("h2", { id: "repair-title" }, \`\${verb} \`, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
-    this.#form.append(title, html("p", {}, effect), this.#fields, this.#status, buttons);
+    this.#form.append(
+      title,
+      html("p", {}, repair.filter === undefined ? effect : \`For each of them: \${effect}\`),
+      this.#fields,
+      this.#status,
+      buttons,
+    );
     this.#dialog.append(this.#form);
   }
 
@@ -6305,6 +6316,7 @@ class RepairDialog {
       event.preventDefault();
       this.#run();
     });
+    addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
     this.#dialog.addEventListener("close", () => {
       this.#stop.abort();
       this.#dialog.remove();
@@ -6477,22 +6489,25 @@ function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
   const repair = WORKFLOW_REPAIRS[action];
   const key = "key" in target ? target.key : undefined;
   const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
-  const subject = action === "skip" ? \`of \${which.subject}\` : which.subject;
+  const verb = action === "skip" && key === undefined ? "Skip a step of" : repair.verb;
+  const subject = action === "skip" && key !== undefined ? \`of \${which.subject}\` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
+    if (action === "delete") location.hash = addressOf("workflows", { kind });
   };
   const open = () =>
     confirmRepair({
       ...repair,
       ...which,
+      verb,
       subject,
       done,
       body: { action, kind, key },
       fields: fieldsOf(action, key, step),
     });
   return actionButton(
-    label ?? (key === undefined ? \`\${repair.verb} all\` : repair.verb),
+    label ?? (key === undefined ? \`\${verb} all\` : verb),
     open,
     isPrimary ? "primary" : "",
   );
@@ -6831,9 +6846,11 @@ const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
  * @param {StoredKinds} known
  */
 function drawAttention({ total, groups, gaps }, known) {
-  const note = box("p", "note", \`\${count(total)} in trouble, \${plural(groups.length, "cause")}\`);
+  const note = box("p", "note", \`\${count(total)} in trouble\`);
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
-  const rows = groups.map((group) => keyed(\`\${group.source} \${group.kind} \${group.cause}\`, drawGroup(group, known)));
+  const rows = groups.map((group) =>
+    keyed(\`\${group.source} \${group.kind} \${group.name} \${group.cause}\`, drawGroup(group, known))
+  );
   const notes = [...gaps.map((gap) => box("p", "soft", \`\${gap}.\`)), total > 0 && readOnlyNote(known)];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
 }
@@ -6842,14 +6859,16 @@ function drawAttention({ total, groups, gaps }, known) {
  * @param {TroubleGroup} group
  * @param {StoredKinds} known
  */
-function drawGroup(group, { control }) {
+function drawGroup(group, { control, data }) {
   const { source, kind, name = "", error, cause, some, parent } = group;
   const { key = "", id } = some[0] ?? {};
   const isWorkflow = source === "held" || source === "failing";
   const view = isWorkflow ? "workflow" : "actor";
   const filter = queryOf({ kind, cause }, new URLSearchParams(source === "held" ? "status=held" : FAILING_FILTER));
   const isMany = group.count > 1;
-  const href = isMany && isWorkflow ? addressOf("workflows", {}, filter) : addressOf(view, { kind, key });
+  const href = isMany && isWorkflow && (control || data)
+    ? addressOf("workflows", {}, filter)
+    : addressOf(view, { kind, key });
   const who = isMany ? \`\${count(group.count)} × \${kind}\` : \`\${kind}/\${key}\`;
   const what = {
     held: name === "" ? "held" : \`held, last step "\${name}"\`,
@@ -6865,7 +6884,9 @@ function drawGroup(group, { control }) {
   const target = isMany
     ? { kind, filter, subject: \`all workflows of \${kind} that are \${source} for this cause\` }
     : { kind, key };
-  const buttons = isWorkflow
+  const buttons = cause === undefined
+    ? []
+    : isWorkflow
     ? [workflowButton("retry", target)]
     : !isMany && id !== undefined
     ? deliveryButtons({ kind, key, id, source, name })
@@ -6877,7 +6898,13 @@ function drawGroup(group, { control }) {
     box(
       "div",
       "who",
-      box("p", "", html("a", { href, dir: "auto" }, who), " ", box("span", "soft", what)),
+      box(
+        "p",
+        "",
+        html("a", { href, dir: "auto" }, who),
+        " ",
+        box("span", "soft", cause === undefined ? "with other errors, such as this" : what),
+      ),
       others,
       origin,
     ),
@@ -6948,6 +6975,7 @@ async function schedulesView(query, known) {
       );
       return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
     },
+    "Input": known.data && (({ input }) => valueLine(input)),
     "Skipped": ({ skipped }) => count(skipped),
     "Repair": known.control &&
       (({ kind, name, isPaused }) =>
@@ -7305,7 +7333,8 @@ function drawWorkflows(workflows, kind, { at }) {
     Key: ({ key }) => linkTo("workflow", { kind, key }, key),
     Status: statusBadges,
     Started: ({ startedAt }) => when(startedAt, at),
-    Took: ({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt),
+    Took: workflows.some(({ endedAt }) => endedAt !== undefined) &&
+      (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
     Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
@@ -7393,7 +7422,7 @@ function actionsOf(workflow, known) {
 function drawReason(workflow, { control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
-  const what = \`\${status === "undoing" ? "The undo of the step" : "The step"} "\${step}"\`;
+  const what = \`\${entry?.status === "undoing" ? "The undo of the step" : "The step"} "\${step}"\`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
     keyed("reason", box("section", \`reason \${tone}\`, html("h3", {}, title), ...parts));
@@ -7415,7 +7444,13 @@ function drawReason(workflow, { control }) {
     const title = \`\${what} has failed \${plural(tries ?? 0, "time")}, and is tried again\${
       isPaused ? " once resumed" : ""
     }.\`;
-    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), repairs);
+    const blocks = status === "undoing" && entry?.status === "failing" &&
+      box(
+        "p",
+        "soft",
+        "Nothing is undone before this step has ended, because it may have had an effect. If you skip it, it counts as done, and is undone too.",
+      );
+    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
   const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";
@@ -7629,6 +7664,7 @@ class Views {
     for (const [tab, isShown] of Object.entries({ ...has, schedules: has.workflows, projections: has.actors })) {
       show(byId(\`tab-\${tab}\`), isShown);
     }
+    show(byId("find"), known.data || known.control);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
     setText(byId("troubles-count"), count(troubles.total));

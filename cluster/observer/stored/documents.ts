@@ -38,9 +38,9 @@ export interface TroubleGroup {
   readonly name?: string | undefined;
   /** The workflow that has begun the first of them. */
   readonly parent?: { readonly kind: string; readonly key: string } | undefined;
-  /** The error of the first of them, and what their errors have in common. */
+  /** The error of the first of them, and what their errors have in common: nothing, if rare causes were merged. */
   readonly error: string;
-  readonly cause: string;
+  readonly cause?: string | undefined;
   readonly count: number;
   /** The first of them. `id` names a timer, tell or event. */
   readonly some: readonly { readonly key: string; readonly id?: string | undefined }[];

@@ -25,6 +25,11 @@ import { countWorkflows, listWorkflows, readWorkflow } from "./workflows.ts";
 /** The one route that takes a POST. */
 export const REPAIR_ROUTE = "repair.json";
 
+/** Whether the last segment of a path is meant for these routes. */
+export function isStoredRoute(segment: string): boolean {
+  return segment.endsWith(".json");
+}
+
 const PAGE_NAMES = ["after", "limit"];
 const PART_NAMES = ["value", "path", "offset"];
 
@@ -38,9 +43,10 @@ export interface StoredRoutesOptions {
 }
 
 /** Answers requests that have passed the access control. */
-export class StoredRoutes {
+export class StoredRoutes implements Disposable {
   readonly #options: StoredRoutesOptions;
   readonly #troubles: SharedRead<TroublesDocument>;
+  #hasEnded = false;
 
   constructor(options: StoredRoutesOptions) {
     this.#options = options;
@@ -58,6 +64,11 @@ export class StoredRoutes {
     }
   }
 
+  /** Stops the repairs that are under way, for which the HTTP server would wait. */
+  [Symbol.dispose](): void {
+    this.#hasEnded = true;
+  }
+
   async #read(segment: string, values: URLSearchParams): Promise<object> {
     const { census, disclosure, control } = this.#options;
     const ofKind = async (
@@ -68,6 +79,10 @@ export class StoredRoutes {
       const query = new Query(values, ["kind", ...names]);
       return await read(await census.kind(query.required("kind"), type), query, disclosure);
     };
+    // Keys can be secrets, such as those of sessions, and these two routes give all of them.
+    if ((segment === "workflows.json" || segment === "keys.json") && !control && !disclosure.isOn) {
+      throw new RouteError(403, "This observer does not list its store: that needs its option data or control");
+    }
     switch (segment) {
       case "kinds.json": {
         const kinds = (await census.kinds()).map(({ name, type, hasQueue }) => ({ name, type, hasQueue }));
@@ -107,6 +122,7 @@ export class StoredRoutes {
     const lines = new ReadableStream<Uint8Array>({
       // Once the client is gone, nothing pulls, and so the repair stops.
       pull: async (controller) => {
+        if (this.#hasEnded) return controller.close();
         const { done, value } = await progress.next();
         census.reports.forget();
         this.#troubles.forget();

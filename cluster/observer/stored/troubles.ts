@@ -4,11 +4,14 @@
  */
 
 import { type Clock, ignore, keepStart, type ListOptions, textOf, workflow } from "../../../src/spi.ts";
-import { CAUSES_MAX, ERROR_CHARS_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
+import { CAUSES_MAX, CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { ProjectionRow, TroubleGroup, TroublesDocument } from "./documents.ts";
 import { readIndex, sharedCauseOf } from "./filter.ts";
 import { within } from "./within.ts";
+
+/** A workflow or an actor in trouble. */
+type Troubled = Pick<TroubleGroup, "source" | "kind" | "name" | "error"> & TroubleGroup["some"][number];
 
 /** How many of a group are named. */
 const NAMED_MAX = 5;
@@ -34,7 +37,8 @@ export async function readTroubles(census: Census, clock: Clock): Promise<Troubl
     ...await Promise.all(kinds.flatMap((kind) => [read(kind, "held"), read(kind, "failing")])),
   ];
   const groups = parts.flatMap(({ groups }) => groups).sort((a, b) =>
-    ORDER.indexOf(a.source) - ORDER.indexOf(b.source) || `${a.kind} ${a.cause}`.localeCompare(`${b.kind} ${b.cause}`)
+    ORDER.indexOf(a.source) - ORDER.indexOf(b.source) || a.kind.localeCompare(b.kind) ||
+    (a.cause === undefined ? 1 : b.cause === undefined ? -1 : a.cause.localeCompare(b.cause))
   );
   const more = groups.length > CAUSES_MAX ? [`${groups.length - CAUSES_MAX} more causes are not listed`] : [];
   return {
@@ -72,18 +76,20 @@ async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Pr
   return { total, gaps, groups: groupsOf(rows.map(({ key, error = "" }) => ({ source, kind: name, key, error }))) };
 }
 
-function groupsOf(
-  troubles: readonly (Pick<TroubleGroup, "source" | "kind" | "name" | "error"> & TroubleGroup["some"][number])[],
-): TroubleGroup[] {
-  const groups = Map.groupBy(troubles, ({ source, kind, name, error }) => {
-    return JSON.stringify([source, kind, name, sharedCauseOf(error)]);
+function groupsOf(troubles: readonly Troubled[]): TroubleGroup[] {
+  return [...Map.groupBy(troubles, ({ source, kind }) => `${source} ${kind}`).values()].flatMap((ofKind) => {
+    const byCause = Map.groupBy(ofKind, ({ name, error }) => JSON.stringify([name, sharedCauseOf(error)]));
+    const causes = [...byCause.values()].sort((a, b) => b.length - a.length);
+    const rare = causes.length > CAUSES_OF_KIND_MAX ? causes.splice(CAUSES_OF_KIND_MAX - 1).flat() : undefined;
+    const groups = causes.map((alike) => groupOf(alike, sharedCauseOf(alike[0]!.error)));
+    return rare === undefined ? groups : [...groups, groupOf(rare, undefined)];
   });
-  return [...groups.values()].map((alike) => {
-    const { source, kind, name, error } = alike[0]!;
-    const some = alike.slice(0, NAMED_MAX).map(({ key, id }) => ({ key, id }));
-    const texts = { error: keepStart(error, ERROR_CHARS_MAX), cause: sharedCauseOf(error) };
-    return { source, kind, name, ...texts, count: alike.length, some };
-  });
+}
+
+function groupOf(troubles: readonly Troubled[], cause: string | undefined): TroubleGroup {
+  const { source, kind, name, error } = troubles[0]!;
+  const some = troubles.slice(0, NAMED_MAX).map(({ key, id }) => ({ key, id }));
+  return { source, kind, name, error: keepStart(error, ERROR_CHARS_MAX), cause, count: troubles.length, some };
 }
 
 /** The index does not have the step, so the first workflow of the group is asked. */

@@ -210,6 +210,9 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
       assertFalse((await one.ask(route)).text.includes(SECRET), route);
     }
     assertEquals((await one.ask(`count.json?kind=order&tag=password=${SECRET}`)).status, isShown ? 200 : 403);
+    for (const list of ["keys.json", "workflows.json?kind=order"]) {
+      assertEquals((await one.ask(list)).status, "token" in options ? 200 : 403);
+    }
     assertEquals((await one.ask(order)).text.includes("visible"), "data" in options && options.data);
   }
 });
@@ -321,6 +324,15 @@ Deno.test("all workflows of one cause are repaired once their number is confirme
   assertEquals((await one.read("troubles.json")).total, 1);
   const forks = await one.post({ action: "fork", kind: "order", filter: {}, count: 21, suffix: "b" });
   assertEquals([forks.body.changed, forks.body.failed, forks.body.errors[0].key], [20, 1, "other"]);
+});
+
+Deno.test("errors that all differ do not push other troubles off the page", async () => {
+  await using one = await shop();
+  await one.start("holds", ..."abcdefgh", "鍵".repeat(1_000));
+  await one.start("fails", "last");
+  const { groups } = await one.read("troubles.json");
+  assertEquals(fieldsOf(groups, "count", "source"), [...Array(4).fill("1 held"), "5 held", "1 failing"]);
+  assertEquals((await one.read(`workflow.json?kind=order&key=${"鍵".repeat(1_000)}`)).status, "held");
 });
 
 Deno.test("a repair of many leaves those alone that no longer match, and stops when its client is gone", async () => {

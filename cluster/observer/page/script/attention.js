@@ -8,7 +8,7 @@
 
 import { addressOf, queryOf } from "./address.js";
 import { html } from "./dom.js";
-import { count, plural } from "./format.js";
+import { count } from "./format.js";
 import { badge, box, errorLines, keyed, linkTo, present, readOnlyNote } from "./parts.js";
 import { deliveryButtons, workflowButton } from "./repairs.js";
 
@@ -21,9 +21,11 @@ export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
  * @param {StoredKinds} known
  */
 export function drawAttention({ total, groups, gaps }, known) {
-  const note = box("p", "note", `${count(total)} in trouble, ${plural(groups.length, "cause")}`);
+  const note = box("p", "note", `${count(total)} in trouble`);
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
-  const rows = groups.map((group) => keyed(`${group.source} ${group.kind} ${group.cause}`, drawGroup(group, known)));
+  const rows = groups.map((group) =>
+    keyed(`${group.source} ${group.kind} ${group.name} ${group.cause}`, drawGroup(group, known))
+  );
   const notes = [...gaps.map((gap) => box("p", "soft", `${gap}.`)), total > 0 && readOnlyNote(known)];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
 }
@@ -32,14 +34,16 @@ export function drawAttention({ total, groups, gaps }, known) {
  * @param {TroubleGroup} group
  * @param {StoredKinds} known
  */
-function drawGroup(group, { control }) {
+function drawGroup(group, { control, data }) {
   const { source, kind, name = "", error, cause, some, parent } = group;
   const { key = "", id } = some[0] ?? {};
   const isWorkflow = source === "held" || source === "failing";
   const view = isWorkflow ? "workflow" : "actor";
   const filter = queryOf({ kind, cause }, new URLSearchParams(source === "held" ? "status=held" : FAILING_FILTER));
   const isMany = group.count > 1;
-  const href = isMany && isWorkflow ? addressOf("workflows", {}, filter) : addressOf(view, { kind, key });
+  const href = isMany && isWorkflow && (control || data)
+    ? addressOf("workflows", {}, filter)
+    : addressOf(view, { kind, key });
   const who = isMany ? `${count(group.count)} × ${kind}` : `${kind}/${key}`;
   const what = {
     held: name === "" ? "held" : `held, last step "${name}"`,
@@ -55,7 +59,9 @@ function drawGroup(group, { control }) {
   const target = isMany
     ? { kind, filter, subject: `all workflows of ${kind} that are ${source} for this cause` }
     : { kind, key };
-  const buttons = isWorkflow
+  const buttons = cause === undefined
+    ? []
+    : isWorkflow
     ? [workflowButton("retry", target)]
     : !isMany && id !== undefined
     ? deliveryButtons({ kind, key, id, source, name })
@@ -67,7 +73,13 @@ function drawGroup(group, { control }) {
     box(
       "div",
       "who",
-      box("p", "", html("a", { href, dir: "auto" }, who), " ", box("span", "soft", what)),
+      box(
+        "p",
+        "",
+        html("a", { href, dir: "auto" }, who),
+        " ",
+        box("span", "soft", cause === undefined ? "with other errors, such as this" : what),
+      ),
       others,
       origin,
     ),

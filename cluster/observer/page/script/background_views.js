@@ -27,6 +27,7 @@ import {
 } from "./parts.js";
 import { deliveryButtons, scheduleButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
+import { valueLine } from "./value_view.js";
 
 /** @type {StoredView} */
 export async function queuesView(query) {
@@ -78,6 +79,7 @@ export async function schedulesView(query, known) {
       );
       return [link, " ", badge(last.outcome ?? "running"), errorLines(last.error)];
     },
+    "Input": known.data && (({ input }) => valueLine(input)),
     "Skipped": ({ skipped }) => count(skipped),
     "Repair": known.control &&
       (({ kind, name, isPaused }) =>

@@ -58,7 +58,13 @@ class RepairDialog {
     this.#fields.append(...present(fields));
     const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
-    this.#form.append(title, html("p", {}, effect), this.#fields, this.#status, buttons);
+    this.#form.append(
+      title,
+      html("p", {}, repair.filter === undefined ? effect : `For each of them: ${effect}`),
+      this.#fields,
+      this.#status,
+      buttons,
+    );
     this.#dialog.append(this.#form);
   }
 
@@ -67,6 +73,7 @@ class RepairDialog {
       event.preventDefault();
       this.#run();
     });
+    addEventListener("hashchange", () => this.#isRunning || this.#dialog.close(), { signal: this.#stop.signal });
     this.#dialog.addEventListener("close", () => {
       this.#stop.abort();
       this.#dialog.remove();

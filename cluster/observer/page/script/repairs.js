@@ -68,22 +68,25 @@ export function workflowButton(action, target, { step = "", label, isPrimary } =
   const repair = WORKFLOW_REPAIRS[action];
   const key = "key" in target ? target.key : undefined;
   const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
-  const subject = action === "skip" ? `of ${which.subject}` : which.subject;
+  const verb = action === "skip" && key === undefined ? "Skip a step of" : repair.verb;
+  const subject = action === "skip" && key !== undefined ? `of ${which.subject}` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
+    if (action === "delete") location.hash = addressOf("workflows", { kind });
   };
   const open = () =>
     confirmRepair({
       ...repair,
       ...which,
+      verb,
       subject,
       done,
       body: { action, kind, key },
       fields: fieldsOf(action, key, step),
     });
   return actionButton(
-    label ?? (key === undefined ? `${repair.verb} all` : repair.verb),
+    label ?? (key === undefined ? `${verb} all` : verb),
     open,
     isPrimary ? "primary" : "",
   );

@@ -174,6 +174,7 @@ export class Views {
     for (const [tab, isShown] of Object.entries({ ...has, schedules: has.workflows, projections: has.actors })) {
       show(byId(`tab-${tab}`), isShown);
     }
+    show(byId("find"), known.data || known.control);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
     setText(byId("troubles-count"), count(troubles.total));

@@ -72,7 +72,7 @@ function actionsOf(workflow, known) {
 function drawReason(workflow, { control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
-  const what = `${status === "undoing" ? "The undo of the step" : "The step"} "${step}"`;
+  const what = `${entry?.status === "undoing" ? "The undo of the step" : "The step"} "${step}"`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
     keyed("reason", box("section", `reason ${tone}`, html("h3", {}, title), ...parts));
@@ -94,7 +94,13 @@ function drawReason(workflow, { control }) {
     const title = `${what} has failed ${plural(tries ?? 0, "time")}, and is tried again${
       isPaused ? " once resumed" : ""
     }.`;
-    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), repairs);
+    const blocks = status === "undoing" && entry?.status === "failing" &&
+      box(
+        "p",
+        "soft",
+        "Nothing is undone before this step has ended, because it may have had an effect. If you skip it, it counts as done, and is undone too.",
+      );
+    return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
   const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";

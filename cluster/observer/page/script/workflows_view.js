@@ -122,7 +122,8 @@ function drawWorkflows(workflows, kind, { at }) {
     Key: ({ key }) => linkTo("workflow", { kind, key }, key),
     Status: statusBadges,
     Started: ({ startedAt }) => when(startedAt, at),
-    Took: ({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt),
+    Took: workflows.some(({ endedAt }) => endedAt !== undefined) &&
+      (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
     Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
