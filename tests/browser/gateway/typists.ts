@@ -44,6 +44,7 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
     await pause(isShort ? 1_000 : 8_000);
     for (const before = await count(); await count() === before;) await pause(100);
     const id = await owner();
+    if (!isShort) console.log(`${fault} of node ${id}, at ${await count()} lines`);
     if (fault === "freeze") await fleet.freeze(id, 16_000);
     else await fleet[fault](id).then(() => isShort ? undefined : fleet.start(`${id}2`));
   }
@@ -51,17 +52,18 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
 
   const typed = await Promise.all(tabs.map((tab) => tab.evaluate(stopTyping)));
   const total = typed.reduce((sum, count) => sum + count);
-  for (const tab of tabs) {
-    await tab.locator("#count", { hasText: `${total} lines` }).or(tab.locator("#problem:not(:empty)")).first()
-      .waitFor();
-    assertEquals(await tab.locator("#problem").textContent(), "");
+  // Waits for the end, and says what each tab has if that does not come.
+  const expected = tabs.map(() => `connected, ${total} lines, ${total} shown, `);
+  const look = () => Promise.all(tabs.map((tab) => tab.evaluate(stateOfTab)));
+  for (const endsAt = Date.now() + 40_000; Date.now() < endsAt && `${await look()}` !== `${expected}`;) {
+    await pause(200);
   }
+  assertEquals(await look(), expected, `${await count()} lines are stored`);
   const rows = "select json_agg(text::json order by seq) from cinema.event where stream = 'room/lobby'";
   const stored = (await database.value(rows) as { user: string; text: string }[]).map((it) => `${it.user} ${it.text}`);
   for (const [index, tab] of tabs.entries()) {
     const own = stored.filter((line) => line.startsWith(`tab${index} `));
     assertEquals(own, Array.from({ length: typed[index]! }, (_, n) => `tab${index} ${n + 1}`));
-    await tab.locator("#lines li").nth(total - 1).waitFor();
     assertEquals(await tab.locator("#lines li").allTextContents(), stored);
     // The entries of a dead node go with its lease.
     const isComplete = (tabs: number) => document.getElementById("present")!.textContent.split(",").length === tabs;
@@ -69,15 +71,26 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
   }
   assert(sockets > TABS, "No tab has lost its socket");
   for (const tab of tabs) await tab.close();
-  return `${total} lines were stored once and in order, and ${TABS} tabs show exactly those, over ${sockets} sockets`;
+  const gaps = "select at - lag(at) over (order by seq) as ms from cinema.event where stream = 'room/lobby'";
+  const longest = await database.value(
+    `select (array_agg(ms order by ms desc nulls last))[1:4]::text from (${gaps}) g`,
+  );
+  return `${total} lines were stored once and in order, and ${TABS} tabs show exactly those, over ${sockets} sockets. ` +
+    `The room's longest pauses in ms: ${longest}`;
 }
 
-/** Runs in a tab. It does not wait for the lines before. */
+/** Runs in a tab. Like a person, it types ahead, but not without end: a busy machine would never catch up. */
 function startTyping(): void {
   const form = document.querySelector<HTMLFormElement>("#say")!;
+  const me = document.getElementById("me")!.textContent;
+  let shown = 0;
+  new MutationObserver((changes) => {
+    for (const { addedNodes } of changes) if (addedNodes[0]?.firstChild?.textContent === me) shown++;
+  }).observe(document.getElementById("lines")!, { childList: true });
   const typing: Typing = {
     typed: 0,
     timer: setInterval(() => {
+      if (typing.typed - shown >= 10) return;
       form.querySelector("input")!.value = `${++typing.typed}`;
       form.requestSubmit();
     }, 200),
@@ -90,4 +103,10 @@ function stopTyping(): number {
   const { typing } = globalThis as unknown as { typing: Typing };
   clearInterval(typing.timer);
   return typing.typed;
+}
+
+/** Runs in a tab. */
+function stateOfTab(): string {
+  const [status, count, problem] = ["status", "count", "problem"].map((id) => document.getElementById(id)!.textContent);
+  return `${status}, ${count}, ${document.querySelectorAll("#lines li").length} shown, ${problem}`;
 }

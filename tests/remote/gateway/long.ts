@@ -50,13 +50,18 @@ test("frames that are too large, too many, too deep or too late close their sock
     [[" ".repeat(65_537)], 4413],
     [[" ".repeat(16_000_000)], 4413],
     [["[".repeat(65_536)], 4400],
-    [Array(150).fill('{"op":"ping"}'), 4429],
   ];
   for (const [frames, code] of cases) {
     const { socket } = await side.open();
     for (const frame of frames) socket.send(frame);
     assertEquals(await codeOf(socket), code);
   }
+  // Its code may be lost, because a connection that is closed with unread bytes is reset.
+  let pongs = 0;
+  const flood = await side.open(() => pongs++);
+  for (let frames = 0; frames < 10_000; frames++) flood.write({ op: "ping" });
+  await codeOf(flood.socket);
+  assertLess(pongs, 1_000);
   assertEquals(await late, 4408);
 });
 
