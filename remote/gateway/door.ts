@@ -121,7 +121,7 @@ export class Door {
     try {
       const send = await this.within(timeout, this.#prepare(user, call));
       isSent = true;
-      return JSON.stringify(await send({ timeout: Math.max(0, endsAt - this.clock.now()) }));
+      return JSON.stringify(await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) }));
     } catch (error) {
       if (call.isRepeat && isKeyConflict(error)) {
         const text = "A retry has made another message: the function in accept() must give the same fields each time";

@@ -90,10 +90,10 @@ function startTyping(): void {
   const typing: Typing = {
     typed: 0,
     timer: setInterval(() => {
-      if (typing.typed - shown >= 10) return;
+      if (typing.typed - shown >= 3) return;
       form.querySelector("input")!.value = `${++typing.typed}`;
       form.requestSubmit();
-    }, 200),
+    }, 100),
   };
   Object.assign(globalThis, { typing });
 }

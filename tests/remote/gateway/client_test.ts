@@ -87,6 +87,21 @@ Deno.test("what a page sends is handled once and in order through lost answers, 
   assertEquals(page.wires.map(({ code }) => code), [1000, 1006, 4503, undefined]);
 });
 
+Deno.test("a call does not overtake one that is retried, unless it is not ordered", async () => {
+  let checks = 0;
+  await using site = await Site.open({
+    kinds: ({ expose, accept }) => ({
+      room: expose(Rooms, {
+        allow: () => checks++ > 0 || Promise.reject(new Error("The database is away")),
+        send: { say: accept(schema<{ text: string }>(() => true), ({ text }) => ({ text, user: "" })) },
+      }),
+    }),
+  });
+  const room = site.page("ada").at("room", "r");
+  const calls = [room.send(say("retried")), room.send(say("next")), room.send(say("hasty"), { ordered: false })];
+  assertEquals(await site.run(Promise.all(calls)), [2, 3, 1]);
+});
+
 Deno.test("a call to an in-memory actor is not repeated, also where the gateway's node does not host it", async () => {
   await using site = await Site.open();
   await site.start("b", {}, () => {});
