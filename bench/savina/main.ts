@@ -1,9 +1,11 @@
 /**
  * Twenty programs in which actors wake each other, after the Savina suite (Imam and Sarkar, AGERE 2014), as one table.
  * Each folder here has them for one contender. In each round every contender runs a program in a new process, and its
- * result is checked.
+ * result is checked. `cinema/` awaits every send. `tuned/` has those programs that can be made faster by returning a
+ * send from a handler that is not `async`.
  *
  *     deno task bench:savina                      # everything; Erlang takes part where it is installed
+ *     deno task bench:savina --quick              # only Cinema beside the floor, in three rounds instead of five
  *     deno task bench:savina sieve big cinema     # two programs, and only Cinema beside the floor
  *     deno task bench:savina --smoke              # only shows that all of them work
  *
@@ -16,27 +18,31 @@ import { EXPECTED, type Name, SIZES, SMOKE_SIZES } from "./suite.ts";
 
 const HERE = import.meta.dirname!;
 const NAMES = Object.keys(SIZES) as Name[];
-const CONTENDERS = ["cinema", "nact", "effect", "erlang"];
+const OWN = ["cinema", "tuned"];
+const PEERS = ["nact", "effect", "erlang"];
+const TITLES: Record<string, string> = { cinema: "Cinema", effect: "Effect", erlang: "Erlang" };
+const TUNED = [...Deno.readDirSync(`${HERE}/tuned`)].map(({ name }) => name.replace(".ts", ""));
+const isQuick = Deno.args.includes("--quick");
 const isSmoke = Deno.args.includes("--smoke");
-const ROUNDS = 5;
+const ROUNDS = isQuick ? 3 : 5;
 /** A peer takes part in no further round of a program when its runs add up to this many ms. */
 const PEER_MS_MAX = 1_000;
 const WARMUPS = isSmoke ? 0 : 2;
 
-const known = [...NAMES, ...CONTENDERS, "--smoke"];
+const known = [...NAMES, ...OWN, ...PEERS, "--quick", "--smoke"];
 for (const arg of Deno.args) {
   if (!known.includes(arg)) throw new TypeError(`Cannot run "${arg}": it must be one of ${known.join(", ")}`);
 }
 
 const beams = await Deno.makeTempDir();
 try {
-  const contenders = ["floor", ...chosen(CONTENDERS)];
+  const contenders = ["floor", ...chosen(isQuick ? OWN : [...OWN, ...PEERS])];
   if (contenders.includes("erlang") && !await compileErlang()) {
     console.error("Erlang is left out: erlc is not installed");
     contenders.pop();
   }
   if (!isSmoke) await compare(contenders, chosen(NAMES));
-  else for (const contender of contenders) await measure(contender, chosen(NAMES));
+  else for (const each of contenders) await measure(each, chosen(NAMES).filter((name) => has(each, name)));
 } finally {
   await Deno.remove(beams, { recursive: true });
 }
@@ -47,28 +53,36 @@ function chosen<T extends string>(all: readonly T[]): readonly T[] {
   return named.length > 0 ? named : all;
 }
 
+/** Whether a contender has a version of its own of a program. */
+function has(contender: string, name: Name): boolean {
+  return contender !== "tuned" || TUNED.includes(name);
+}
+
 /** Prints the time of the first contender, and how many times as long the others take in the same round. */
 async function compare(contenders: readonly string[], names: readonly Name[]): Promise<void> {
-  const rows: { name: string; floorMs: number; ratios: number[] }[] = [];
+  const others = contenders.slice(1);
+  const rows: { name: Name; floorMs: number; ratios: number[] }[] = [];
   for (const name of names) {
     console.error(`${rows.length + 1} of ${names.length}: ${name}`);
-    const times = contenders.map((): number[] => []);
+    // Where there is nothing to tune, the plain program counts for both.
+    const folders = contenders.map((contender) => has(contender, name) ? contender : "cinema");
+    const times = new Map(folders.map((folder): [string, number[]] => [folder, []]));
     for (let round = 0; round < ROUNDS; round++) {
-      for (const [n, contender] of contenders.entries()) {
-        const isPeer = contender !== "floor" && contender !== "cinema";
-        if (!isPeer || sum(times[n]!) < PEER_MS_MAX) times[n]!.push(...await measure(contender, [name]));
+      for (const [folder, own] of times) {
+        if (!PEERS.includes(folder) || sum(own) < PEER_MS_MAX) own.push(...await measure(folder, [name]));
       }
     }
-    const floor = times.shift()!;
-    const ratios = times.map((own) => median(own.map((ms, round) => ms / floor[round]!)));
-    rows.push({ name: name.replaceAll("_", " "), floorMs: median(floor), ratios });
+    const floor = times.get("floor")!;
+    const ratios = folders.slice(1).map((folder) => median(times.get(folder)!.map((ms, round) => ms / floor[round]!)));
+    rows.push({ name, floorMs: median(floor), ratios });
   }
-  const means = contenders.slice(1).map((_, n) =>
-    Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length)
-  );
+  const means = others.map((_, n) => Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length));
   const show = (ratio: number) => ratio.toFixed(ratio < 10 ? 2 : 0);
-  console.log(table(contenders, [
-    ...rows.map(({ name, floorMs, ratios }) => ({ name, cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map(show)] })),
+  console.log(table(contenders.map((each) => TITLES[each] ?? each), [
+    ...rows.map(({ name, floorMs, ratios }) => ({
+      name: name.replaceAll("_", " "),
+      cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map((ratio, n) => has(others[n]!, name) ? show(ratio) : "")],
+    })),
     { name: "geometric mean", cells: ["", ...means.map(show)] },
   ]));
 }

@@ -19,9 +19,9 @@ interface Read extends Message<number> {
 
 class Account extends Actor<Pay | Credit | Read> {
   #balance = 0;
-  pay({ amount, to }: Pay): Promise<void> {
+  async pay({ amount, to }: Pay): Promise<void> {
     this.#balance -= amount;
-    return to.send({ type: "credit", amount });
+    await to.send({ type: "credit", amount });
   }
   credit({ amount }: Credit): void {
     this.#balance += amount;

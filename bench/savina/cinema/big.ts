@@ -1,6 +1,6 @@
 // Each actor pings others at random, one after the other, and answers their pings meanwhile.
 
-import { Actor, type ActorRef, ActorSystem, LateReply, type Message, type SendResult } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, LateReply, type Message } from "../../../mod.ts";
 import { PseudoRandom, sum } from "../kernels.ts";
 import type { Sizes } from "../suite.ts";
 
@@ -31,21 +31,22 @@ class Neighbor extends Actor<Play | Ping | Pong> {
     this.#id = id;
     this.#random = random;
   }
-  play({ pings }: Play): LateReply<number> {
+  async play({ pings }: Play): Promise<LateReply<number>> {
     this.#pings = pings;
-    this.#pingNext();
+    await this.#pingNext();
     return this.#result;
   }
-  ping({ from }: Ping): Promise<SendResult> {
-    return this.#all[from]!.doSend({ type: "pong", from: this.#id });
+  async ping({ from }: Ping): Promise<void> {
+    await this.#all[from]!.doSend({ type: "pong", from: this.#id });
   }
-  pong({ from }: Pong): void | Promise<SendResult> {
+  async pong({ from }: Pong): Promise<void> {
     if (from !== this.#pinged) throw new Error(`${from} has answered for ${this.#pinged}`);
-    return ++this.#pongs < this.#pings ? this.#pingNext() : this.#result.resolve(this.#pongs);
+    if (++this.#pongs < this.#pings) await this.#pingNext();
+    else this.#result.resolve(this.#pongs);
   }
-  #pingNext(): Promise<SendResult> {
+  async #pingNext(): Promise<void> {
     this.#pinged = this.#random.below(this.#all.length);
-    return this.#all[this.#pinged]!.doSend({ type: "ping", from: this.#id });
+    await this.#all[this.#pinged]!.doSend({ type: "ping", from: this.#id });
   }
 }
 

@@ -1,6 +1,6 @@
 // Many actors meet in pairs at one mall, and take a new colour from each other.
 
-import { Actor, type ActorRef, ActorSystem, type Context, type Message, type SendResult } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Context, type Message } from "../../../mod.ts";
 import { complement, sum } from "../kernels.ts";
 import type { Sizes } from "../suite.ts";
 
@@ -26,12 +26,16 @@ class Mall extends Actor<Meet> {
     super();
     this.#meetings = meetings;
   }
-  meet(msg: Meet): void | Promise<SendResult> {
-    if (this.#met === this.#meetings) return msg.from.doSend({ type: "fade" });
+  async meet(msg: Meet): Promise<void> {
+    if (this.#met === this.#meetings) {
+      await msg.from.doSend({ type: "fade" });
+      return;
+    }
     const partner = this.#waiting;
     this.#waiting = partner === undefined ? msg.from : undefined;
-    if (partner !== undefined) this.#met++;
-    return partner?.doSend(msg);
+    if (partner === undefined) return;
+    this.#met++;
+    await partner.doSend(msg);
   }
 }
 
@@ -46,18 +50,18 @@ class Chameneo extends Actor<ToChameneo> {
     this.#color = color;
     this.#done = done;
   }
-  override started(ctx: Context<ToChameneo>): Promise<SendResult> {
-    return this.#mall.doSend({ type: "meet", color: this.#color, from: ctx.address });
+  override async started(ctx: Context<ToChameneo>): Promise<void> {
+    await this.#mall.doSend({ type: "meet", color: this.#color, from: ctx.address });
   }
-  meet({ color, from }: Meet, ctx: Context<ToChameneo>): Promise<SendResult> {
+  async meet({ color, from }: Meet, ctx: Context<ToChameneo>): Promise<void> {
     const change: Change = { type: "change", color: complement(this.#color, color) };
-    from.doSend(change);
-    return this.change(change, ctx);
+    await from.doSend(change);
+    await this.change(change, ctx);
   }
-  change({ color }: Change, ctx: Context<ToChameneo>): Promise<SendResult> {
+  async change({ color }: Change, ctx: Context<ToChameneo>): Promise<void> {
     this.#color = color;
     this.#met++;
-    return this.#mall.doSend({ type: "meet", color, from: ctx.address });
+    await this.#mall.doSend({ type: "meet", color, from: ctx.address });
   }
   fade(): void {
     this.#done(this.#met);

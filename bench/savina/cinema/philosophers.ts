@@ -42,7 +42,7 @@ class Philosopher extends Actor<Dine> {
     while (meals < rounds) {
       if (!await waiter.send({ type: "hungry", seat })) continue;
       meals++;
-      waiter.doSend({ type: "full", seat }); // the next ask waits behind it
+      await waiter.doSend({ type: "full", seat });
     }
     return meals;
   }

@@ -1,14 +1,6 @@
 // Two actors tell each other in turns.
 
-import {
-  Actor,
-  type ActorRef,
-  ActorSystem,
-  type Context,
-  LateReply,
-  type Message,
-  type SendResult,
-} from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Context, LateReply, type Message } from "../../../mod.ts";
 import type { Sizes } from "../suite.ts";
 
 interface Ping extends Message {
@@ -23,8 +15,8 @@ interface Play extends Message<number> {
 }
 
 class Ponger extends Actor<Ping> {
-  ping({ from }: Ping): Promise<SendResult> {
-    return from.doSend({ type: "pong" });
+  async ping({ from }: Ping): Promise<void> {
+    await from.doSend({ type: "pong" });
   }
 }
 
@@ -38,13 +30,13 @@ class Pinger extends Actor<Play | Pong> {
     this.#other = other;
     this.#pings = pings;
   }
-  play(_: Play, ctx: Context<Pong>): LateReply<number> {
-    this.#other.doSend({ type: "ping", from: ctx.address });
+  async play(_: Play, ctx: Context<Pong>): Promise<LateReply<number>> {
+    await this.#other.doSend({ type: "ping", from: ctx.address });
     return this.#result;
   }
-  pong(_: Pong, ctx: Context<Pong>): void | Promise<SendResult> {
-    if (++this.#pongs < this.#pings) return this.#other.doSend({ type: "ping", from: ctx.address });
-    this.#result.resolve(this.#pongs);
+  async pong(_: Pong, ctx: Context<Pong>): Promise<void> {
+    if (++this.#pongs < this.#pings) await this.#other.doSend({ type: "ping", from: ctx.address });
+    else this.#result.resolve(this.#pongs);
   }
 }
 

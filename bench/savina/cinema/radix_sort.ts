@@ -1,6 +1,6 @@
 // A pipeline with back-pressure: each stage passes on the values without its bit at once, and the others at the end.
 
-import { Actor, type ActorRef, ActorSystem, type Message, type SendResult } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Message } from "../../../mod.ts";
 import { randomData, sumOfSorted } from "../kernels.ts";
 import type { Sizes } from "../suite.ts";
 
@@ -21,13 +21,12 @@ class Stage extends Actor<Value | End> {
     this.#next = next;
     this.#mask = mask;
   }
-  value(msg: Value): void | Promise<SendResult> {
-    if ((msg.value & this.#mask) === 0) return this.#next.doSend(msg);
-    this.#held.push(msg);
+  async value(msg: Value): Promise<void> {
+    if ((msg.value & this.#mask) === 0) await this.#next.doSend(msg);
+    else this.#held.push(msg);
   }
   async end(msg: End): Promise<number> {
-    // To await takes longer than to send, so this waits only when the mailbox is full.
-    for (const held of this.#held) if (this.#next.trySend(held) !== "sent") await this.#next.doSend(held);
+    for (const held of this.#held) await this.#next.doSend(held);
     return await this.#next.send(msg);
   }
 }

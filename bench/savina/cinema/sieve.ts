@@ -1,6 +1,6 @@
 // A pipeline with back-pressure that grows: each stage has some primes, and passes on what none of them divides.
 
-import { Actor, type ActorRef, ActorSystem, type Context, type Message, type SendResult } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Context, type Message } from "../../../mod.ts";
 import { isLocallyPrime } from "../kernels.ts";
 import type { Sizes } from "../suite.ts";
 
@@ -21,10 +21,10 @@ class Filter extends Actor<Candidate | Count> {
     this.#primes = primes;
     this.#primesMax = primesMax;
   }
-  candidate(msg: Candidate, ctx: Context<Candidate>): void | Promise<SendResult> {
+  async candidate(msg: Candidate, ctx: Context<Candidate>): Promise<void> {
     if (!isLocallyPrime(msg.value, this.#primes)) return;
-    if (this.#next !== undefined) return this.#next.doSend(msg);
-    if (this.#primes.length < this.#primesMax) this.#primes.push(msg.value);
+    if (this.#next !== undefined) await this.#next.doSend(msg);
+    else if (this.#primes.length < this.#primesMax) this.#primes.push(msg.value);
     else this.#next = ctx.spawnChild(() => new Filter([msg.value], this.#primesMax));
   }
   async count(msg: Count): Promise<number> {

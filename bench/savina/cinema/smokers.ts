@@ -1,14 +1,6 @@
 // An arbiter wakes one of many actors at random, and the next one when that has begun to work.
 
-import {
-  Actor,
-  type ActorRef,
-  ActorSystem,
-  type Context,
-  LateReply,
-  type Message,
-  type SendResult,
-} from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Context, LateReply, type Message } from "../../../mod.ts";
 import { PseudoRandom, smoke } from "../kernels.ts";
 import type { Sizes } from "../suite.ts";
 
@@ -25,8 +17,8 @@ interface Play extends Message<number> {
 }
 
 class Smoker extends Actor<Light> {
-  light({ period, arbiter }: Light): void {
-    arbiter.doSend({ type: "lit" });
+  async light({ period, arbiter }: Light): Promise<void> {
+    await arbiter.doSend({ type: "lit" });
     smoke(period);
   }
 }
@@ -43,16 +35,17 @@ class Arbiter extends Actor<Play | Lit> {
     this.#rounds = rounds;
     this.#random = random;
   }
-  play(_: Play, ctx: Context<Lit>): LateReply<number> {
-    this.#pick(ctx.address);
+  async play(_: Play, ctx: Context<Lit>): Promise<LateReply<number>> {
+    await this.#pick(ctx.address);
     return this.#result;
   }
-  lit(_: Lit, ctx: Context<Lit>): void | Promise<SendResult> {
-    return ++this.#lit < this.#rounds ? this.#pick(ctx.address) : this.#result.resolve(this.#lit);
+  async lit(_: Lit, ctx: Context<Lit>): Promise<void> {
+    if (++this.#lit < this.#rounds) await this.#pick(ctx.address);
+    else this.#result.resolve(this.#lit);
   }
-  #pick(arbiter: ActorRef<Lit>): Promise<SendResult> {
+  async #pick(arbiter: ActorRef<Lit>): Promise<void> {
     const smoker = this.#smokers[this.#random.below(this.#smokers.length)]!;
-    return smoker.doSend({ type: "light", period: this.#random.below(100) + 10, arbiter });
+    await smoker.doSend({ type: "light", period: this.#random.below(100) + 10, arbiter });
   }
 }
 

@@ -1,6 +1,6 @@
 // One token goes round a ring, so each actor wakes for one message at a time.
 
-import { Actor, type ActorRef, ActorSystem, type Message, type SendResult } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Message } from "../../../mod.ts";
 import type { Sizes } from "../suite.ts";
 
 interface Token extends Message {
@@ -18,9 +18,9 @@ class Link extends Actor<Token> {
     this.#place = place;
     this.#done = done;
   }
-  token({ left }: Token): void | Promise<SendResult> {
-    if (left === 0) return this.#done(this.#place);
-    return this.#ring[(this.#place + 1) % this.#ring.length]!.doSend({ type: "token", left: left - 1 });
+  async token({ left }: Token): Promise<void> {
+    if (left === 0) this.#done(this.#place);
+    else await this.#ring[(this.#place + 1) % this.#ring.length]!.doSend({ type: "token", left: left - 1 });
   }
 }
 
