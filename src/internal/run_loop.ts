@@ -71,6 +71,8 @@ export class RunLoop implements Resumable, Waiting {
   #state: typeof PARKED | typeof DUE | typeof RUNNING = PARKED;
   /** Whether the actor's start or the control lane needs attention before the next message. */
   #isInterrupted = true;
+  /** Whether the loop last ran in its actor's async context. The callbacks that it gave to promises then do so too. */
+  #isInContext = false;
   /** Implements `idleTimeout`; undefined without that option. */
   #idle: IdleTimer | undefined;
   /** Resumes a parked loop in its actor's async context, or cuts a suspension or back-off short. */
@@ -183,7 +185,7 @@ export class RunLoop implements Resumable, Waiting {
     const { scheduler } = this.#cell.runtime;
     const wake = this.#wake;
     // A wake-up in the actor's own context bypasses the scheduler, whose runs then say nothing about idle time.
-    if (wake !== undefined || this.#parkedIn !== scheduler.runs) this.#idleWakes++;
+    if (wake === undefined ? this.#parkedIn !== scheduler.runs : !scheduler.isBusy) this.#idleWakes++;
     this.#state = DUE;
     if (wake === undefined) return scheduler.launch(this);
     this.#wake = undefined;
@@ -201,9 +203,18 @@ export class RunLoop implements Resumable, Waiting {
   #runInContext(): void {
     const cell = this.#cell;
     if (cell.terminated !== undefined) return;
-    if (cell.runtime.instrument !== undefined) runAs(cell, runDetached, this);
-    else if (hasContexts() && this.isAsync && this.#mayCallActor) runAs(cell, runUntilBlocked, this);
+    const isTraced = cell.runtime.instrument !== undefined;
+    this.#isInContext = hasContexts() && this.isAsync && (isTraced || this.#mayCallActor);
+    if (isTraced) runAs(cell, runDetached, this);
+    else if (this.#isInContext) runAs(cell, runUntilBlocked, this);
     else this.runUntilBlocked();
+  }
+
+  /** `#runInContext` for a callback that the loop gave to a promise, which need not look up the context. */
+  #continue(): void {
+    const { terminated, runtime } = this.#cell;
+    if (this.#isInContext && terminated === undefined && runtime.instrument === undefined) this.runUntilBlocked();
+    else this.#runInContext();
   }
 
   /** False if the loop will only pause or end. It can then skip entering the async context, which takes over 1 us. */
@@ -251,7 +262,7 @@ export class RunLoop implements Resumable, Waiting {
     if (this.#idleWakes >= WAKES_WITHOUT_STREAM) return this.#readStream();
     this.#parkedIn = this.#cell.runtime.scheduler.runs;
     this.#state = PARKED;
-    if (hasContexts() && this.isAsync) this.#parkInContext();
+    if (this.#isInContext) this.#parkInContext();
   }
 
   #readStream(): void {
@@ -265,7 +276,11 @@ export class RunLoop implements Resumable, Waiting {
 
   /** Arranges to resume in the current async context, which is much faster than entering it again. */
   #parkInContext(): void {
-    new Promise<void>(keepWake).then(() => this.resume());
+    new Promise<void>(keepWake).then(() => {
+      if (this.#state !== DUE) return;
+      this.#state = RUNNING;
+      this.#continue();
+    });
     this.#wake = wakeNew;
   }
 
@@ -621,6 +636,8 @@ export class RunLoop implements Resumable, Waiting {
   /** The promise of a handler or hook has rejected, or was abandoned. */
   rejected(error: unknown): void {
     const turn = this.#openTurn!;
+    // That comes from a timer or a stop request, not from the promise.
+    if (error === ABANDONED) this.#isInContext = false;
     try {
       if (!turn.isLate) fail(this.#cell, turn.incarnation, turn, error);
       else if (error === ABANDONED) this.abandon();
@@ -641,7 +658,7 @@ export class RunLoop implements Resumable, Waiting {
     if (turn.timer !== undefined) turn.timer.cancel();
     if (turn.then !== undefined) return turn.then();
     if (this.#idle !== undefined) this.#idle.ranAfter(turn);
-    this.#runInContext();
+    this.#continue();
   }
 }
 

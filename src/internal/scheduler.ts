@@ -16,6 +16,9 @@ const IDLE_POLLS = 5;
 /** How many actors that are launched during a microtask may still run in it. */
 const LAUNCHED_MORE = 8;
 
+/** A system is busy if its actors took this many turns from their last budget, and so within a few ms. */
+const BUSY_TURNS = 512;
+
 /** A task that the scheduler can resume. */
 export interface Resumable {
   /** Continues the task, unless it has already continued. Never throws. */
@@ -26,6 +29,11 @@ export interface Resumable {
 export class Scheduler {
   /** How many runs have ended. A run ends when all actors are idle or waiting, always before the next macrotask. */
   runs = 0;
+  /**
+   * Whether actors take turns in quick succession. The next refill is then requested in advance, so the event loop does
+   * not sleep while this is true. Never true in virtual time.
+   */
+  isBusy = false;
   readonly #clock: Clock;
   #turnsLeft = TURNS_PER_YIELD;
   /** The value of `#turnsLeft` at which the clock is next read. The gap between reads doubles up to a bound. */
@@ -45,6 +53,8 @@ export class Scheduler {
   #isRunning = false;
   /** Turns taken from earlier budgets, minus those that the current budget lost unused when its time ran out. */
   #earlier = 0;
+  /** The value of `turns` at the last refill. */
+  #refilledAt = 0;
 
   /** Creates a full budget on `clock`. */
   constructor(clock: Clock) {
@@ -64,7 +74,7 @@ export class Scheduler {
 
   /** The time, possibly a few turns old. Reading the clock would be a tenth of the cost of an async handler. */
   recentTime(): number {
-    const isRecent = this.#isRunning && this.#timeIn === this.runs && this.#clock.tickMs > 0;
+    const isRecent = this.isBusy || (this.#isRunning && this.#timeIn === this.runs && this.#clock.tickMs > 0);
     if (isRecent) return this.#time;
     if (this.#isRunning) this.#timeIn = this.runs;
     return this.#time = this.#clock.now();
@@ -125,14 +135,16 @@ export class Scheduler {
 
   /** Fills the budget in the next macrotask, and wakes no more actors than it has turns for: a million may wait. */
   async #refill(): Promise<void> {
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 || this.isBusy) {
       if (this.#clock.tickMs === 0) busyMacrotasks.count++;
       await this.#clock.yield();
-      this.#earlier = this.turns;
+      const { turns } = this;
+      this.isBusy = turns - this.#refilledAt >= BUSY_TURNS && this.#clock.tickMs > 0;
+      this.#earlier = this.#refilledAt = turns;
       this.#turnsLeft = TURNS_PER_YIELD;
       this.#checkAt = TURNS_PER_YIELD - 2;
       this.#gap = 2;
-      this.#since = this.#clock.now();
+      this.#since = this.#time = this.#clock.now();
       this.#isForUrgent = !this.#isForUrgent;
       if (this.#isForUrgent) this.#wake(this.#urgent);
       this.#wake(this.#waiting);
