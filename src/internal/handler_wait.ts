@@ -56,8 +56,7 @@ export class HandlerWait {
   wait(promise: PromiseLike<unknown>, since: number = this.#clock.now()): void {
     this.#busySince = since;
     const { fulfilled, rejected } = this.#listener ??= new Listener(this, this.#waiting);
-    // Like `await`, this ignores a `then` that was overridden on a native promise.
-    then.call(Promise.resolve(promise), fulfilled, rejected);
+    follow(promise, fulfilled, rejected);
     if (this.#until < Infinity) this.#armTimer();
   }
 
@@ -95,6 +94,18 @@ export class HandlerWait {
     // Deferred, so that the caller of `limit` or `wait` is not re-entered.
     queueMicrotask(() => this.#waiting.rejected(ABANDONED));
   }
+}
+
+/** Calls back when `promise` has settled. Like `await`, it ignores a `then` that was overridden on a native promise. */
+function follow(promise: PromiseLike<unknown>, fulfilled: Listener["fulfilled"], rejected: Listener["rejected"]): void {
+  try {
+    // V8 inlines this call, but not the general one.
+    const isNative = (promise as object).constructor === Promise && promise.then === then;
+    if (isNative) return void promise.then(fulfilled, rejected);
+  } catch {
+    // It only looks like a promise, as a proxy of one does.
+  }
+  then.call(Promise.resolve(promise), fulfilled, rejected);
 }
 
 /** Reusable promise callbacks. */

@@ -48,6 +48,16 @@ Deno.test({
 });
 
 Deno.test({
+  name: "HandlerWait treats what only looks like a native promise as await does",
+  permissions: "none",
+  async fn() {
+    const { handlerWait } = setUp();
+    await assertRejects(() => settle(handlerWait, new Proxy(Promise.resolve(1), {})), TypeError);
+    assertEquals(await settle(handlerWait, Object.assign(Promise.resolve(2), { then: () => {} })), 2);
+  },
+});
+
+Deno.test({
   name: "HandlerWait.busyMs is how long the current promise has been waited for",
   permissions: "none",
   async fn() {
