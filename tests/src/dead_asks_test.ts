@@ -101,9 +101,11 @@ Deno.test("a stop does not wait for a handler that waits for an answer to what i
 
 Deno.test("an ask that waits in the mailbox of an actor that is stopped is refused before its handler has returned", async () => {
   const system = new ActorSystem();
+  const begun = Promise.withResolvers<void>();
   const held = Promise.withResolvers<void>();
   class Busy extends Actor<Get> {
     async get(): Promise<number> {
+      begun.resolve();
       await held.promise;
       return 1;
     }
@@ -111,7 +113,7 @@ Deno.test("an ask that waits in the mailbox of an actor that is stopped is refus
   const busy = system.spawn(() => new Busy());
   const first = busy.send({ type: "get" });
   const second = busy.send({ type: "get" }).catch((error) => error.name);
-  await new Promise((resolve) => setTimeout(resolve, 0));
+  await begun.promise;
   const down = system.shutdown();
   assertEquals(await second, "MailboxClosedError");
   held.resolve();
