@@ -5,7 +5,7 @@
  */
 
 import type { SendResult } from "./addr.ts";
-import type { Ask } from "./internal/ask.ts";
+import type { Ask, OpenAsks } from "./internal/ask.ts";
 import type { Cell } from "./internal/cell.ts";
 import { checkNumber } from "./internal/check_number.ts";
 import type { Abortable, AbortListener } from "./internal/abort_listeners.ts";
@@ -361,6 +361,8 @@ interface OpenStream {
 export class Mailbox implements Resumable {
   /** The sends that this actor's own handler waits for, for deadlock detection. Created on first use. */
   waits: Waits | undefined;
+  /** The asks that were taken and wait for a `LateReply`. Created on first use. */
+  openAsks: OpenAsks | undefined;
   /** How many messages and turns were taken since the mailbox was made. */
   taken = 0;
   /** Whether the last entry taken was a bare message. */
@@ -525,6 +527,7 @@ export class Mailbox implements Resumable {
   /** Empties the mailbox and returns what was in it, in order. */
   clear(): Wrapper[] {
     this.turnAway();
+    if (this.#queue.length === 0) return [];
     const left = this.list().map(enveloped);
     this.#queue.clear();
     this.#used = 0;

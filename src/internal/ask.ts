@@ -5,7 +5,7 @@
 
 import { AskTimeoutError } from "../ask_timeout_error.ts";
 import { firstCauseOf, isRejection } from "../errors.ts";
-import { isWrapped, type Queued, typeOf, Wrapper } from "../mailbox.ts";
+import { isWrapped, typeOf, Wrapper } from "../mailbox.ts";
 import type { AnyMessage } from "../message.ts";
 import { ActorFailedError, HandlerAbandonedError, MailboxClosedError } from "../message_errors.ts";
 import { type Abortable, type AbortListener, listenTo } from "./abort_listeners.ts";
@@ -231,11 +231,13 @@ class OpenAsk {
 }
 
 /** One actor's open asks, in order. A `Set` would permanently cost each such actor three times as much. */
-class OpenAsks {
+export class OpenAsks {
+  /** How many there are. */
   size = 0;
   #first: OpenAsk | undefined;
   #last: OpenAsk | undefined;
 
+  /** Adds one behind the others. */
   add(open: OpenAsk): void {
     this.size++;
     open.before = this.#last;
@@ -258,25 +260,16 @@ class OpenAsks {
   }
 }
 
-// Not a field of `Cell`, because few actors answer late and the others should not grow. Only unsettled asks are kept.
-const openAsks = new WeakMap<Cell, OpenAsks>();
-/** Whether any actor has answered late. Until then, ending actors skip the lookup. */
-let isUsed = false;
-
 /** Tracks an ask until it is settled or the incarnation ends, and then calls `settled`. */
 export function holdOpen(cell: Cell, ask: Ask, settled: () => void): void {
-  let asks = openAsks.get(cell);
-  if (asks === undefined) openAsks.set(cell, asks = new OpenAsks());
-  isUsed = true;
-  ask.place = new OpenAsk(asks, ask, settled);
+  ask.place = new OpenAsk(cell.mailbox.openAsks ??= new OpenAsks(), ask, settled);
 }
 
 /** Fails the open asks of an incarnation that has ended. */
 export function failOpenAsks(cell: Cell): void {
-  if (!isUsed) return;
-  const asks = openAsks.get(cell);
+  const asks = cell.mailboxIfAny?.openAsks;
   if (asks === undefined) return;
-  openAsks.delete(cell);
+  cell.mailbox.openAsks = undefined;
   for (const ask of asks) failOpen(cell, ask);
 }
 
@@ -288,16 +281,18 @@ function failOpen({ id: target }: Cell, ask: Ask): void {
 
 /**
  * A stopping or restarting actor waits for its children to end. A child that awaits a reply from that actor would block
- * it until the stop time-out, so asks from descendants fail now. If the actor is stopping, all other `queued` asks fail
+ * it until the stop time-out, so asks from descendants fail now. If the actor is stopping, all other queued asks fail
  * too, because it will handle no more messages.
  */
-export function failDeadAsks(cell: Cell, queued: readonly Queued[]): void {
-  for (const each of queued) {
+export function failDeadAsks(cell: Cell): void {
+  const { mailboxIfAny: mailbox } = cell;
+  if (mailbox === undefined || (mailbox.queued === 0 && mailbox.openAsks === undefined)) return;
+  for (const each of mailbox.list()) {
     const ask = isWrapped(each) ? each.ask : undefined;
     if (ask === undefined || ask.isDone || (cell.isAlive && !isBelow(ask.asker, cell))) continue;
     ask.fail(closedError(cell.id, ask.messageType));
   }
-  for (const ask of openAsks.get(cell) ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
+  for (const ask of mailbox.openAsks ?? []) if (isBelow(ask.asker, cell)) failOpen(cell, ask);
 }
 
 /** Whether an ask can never be answered, because it comes from a descendant while the actor is ending its children. */
@@ -319,5 +314,5 @@ export function gaveUpError(target: string, messageType: string): HandlerAbandon
 
 /** How many asks an actor has promised to answer later. */
 export function openAsksOf(cell: Cell): number {
-  return openAsks.get(cell)?.size ?? 0;
+  return cell.mailboxIfAny?.openAsks?.size ?? 0;
 }

@@ -104,6 +104,10 @@ export class Cell {
   terminated: Terminated | undefined;
   /** Whether its parent has unwatched it, or has already received its termination notice. */
   isUnwatched = false;
+  /** Its neighbours among the {@linkcode Children} of its parent, which keep these links. */
+  olderSibling: Cell | undefined;
+  /** See {@linkcode olderSibling}. */
+  youngerSibling: Cell | undefined;
   readonly #serial: number;
   #className = "Actor";
   // Made when they are first needed, so that an idle actor stays small.
@@ -286,7 +290,7 @@ export class Cell {
     this.isAlive = false;
     this.loop.requestStop(reason, drain, this.runtime.isForced ? 0 : timeout ?? this.stopTimeoutMs);
     this.#mailbox?.turnAway();
-    if (!drain) failDeadAsks(this, this.#mailbox?.list() ?? []);
+    if (!drain) failDeadAsks(this);
   }
 
   /** See {@linkcode RunLoop.suspend}. */
@@ -376,7 +380,7 @@ export class Cell {
     this.group?.cancel();
     // The next incarnation must not get their termination notices.
     for (const child of this.#children?.list() ?? []) child.isUnwatched = true;
-    if (this.#children !== undefined) failDeadAsks(this, this.#mailbox?.list() ?? []);
+    if (this.#children !== undefined) failDeadAsks(this);
     await this.#children?.end(this.options.stopOrder ?? "last-first", (child) => {
       child.requestStop(reason, { drain: this.loop.stop?.drain ?? false });
     });
@@ -393,13 +397,13 @@ export class Cell {
     this.terminated = notice;
     runtime.registry.forget(this);
     (parent === undefined ? runtime.topLevel : parent.#children)?.remove(this, this.options.name);
-    for (const envelope of this.#mailbox?.clear() ?? []) this.#discard(envelope);
+    if (this.#mailbox !== undefined) { for (const envelope of this.#mailbox.clear()) this.#discard(envelope); }
     if (runtime.events.isObserved) runtime.events.emit({ kind: "stopped", addr, reason });
     const unheard = isUnobserved(this, reason) ? () => this.#unobserved(notice) : undefined;
     tellEnd(this, notice, unheard);
     this.#closed?.resolve(notice);
     if (typeof this.#onClosed === "function") this.#onClosed(notice);
-    else for (const callback of this.#onClosed ?? []) callback(notice);
+    else if (this.#onClosed !== undefined) { for (const callback of this.#onClosed) callback(notice); }
     failOpenAsks(this);
     if (reason === "escalated" && canEscalate(this)) parent!.fail(error, this.isFailureKnown, false);
     this.#release();

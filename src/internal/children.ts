@@ -8,19 +8,20 @@ import type { StopOrder } from "../options.ts";
 import type { Cell } from "./cell.ts";
 import type { RestartGroup } from "./restart_group.ts";
 
-/** Living cells in order of spawning, with unique labels. */
+/**
+ * Living cells in order of spawning, with unique labels. They are linked to each other, because a `Set` is large for a
+ * parent of few, and slow for a parent of many.
+ */
 export class Children {
   /** The children that the parent is currently stopping: one, or all of them, depending on the stop order. */
   ending: readonly Cell[] | undefined;
   /** What restarts them together; made when it is first needed. */
   group: RestartGroup | undefined;
-  readonly #cells: Set<Cell> = new Set();
-  #names: Map<string, Cell> | undefined;
-
   /** How many there are. */
-  get size(): number {
-    return this.#cells.size;
-  }
+  size = 0;
+  #oldest: Cell | undefined;
+  #youngest: Cell | undefined;
+  #names: Map<string, Cell> | undefined;
 
   /** Makes sure that a label is well formed and free. */
   checkName(name: string): void {
@@ -35,13 +36,24 @@ export class Children {
 
   /** Adds a cell behind the others. */
   add(cell: Cell, name: string | undefined): void {
-    this.#cells.add(cell);
+    this.size++;
+    cell.olderSibling = this.#youngest;
+    if (this.#youngest === undefined) this.#oldest = cell;
+    else this.#youngest.youngerSibling = cell;
+    this.#youngest = cell;
     if (name !== undefined) (this.#names ??= new Map()).set(name, cell);
   }
 
-  /** Removes a cell that ended. */
+  /** Removes a cell that ended; does nothing if it was removed before. */
   remove(cell: Cell, name: string | undefined): void {
-    this.#cells.delete(cell);
+    const { olderSibling: older, youngerSibling: younger } = cell;
+    if (older === undefined && this.#oldest !== cell) return;
+    this.size--;
+    if (older === undefined) this.#oldest = younger;
+    else older.youngerSibling = younger;
+    if (younger === undefined) this.#youngest = older;
+    else younger.olderSibling = older;
+    cell.olderSibling = cell.youngerSibling = undefined;
     if (name !== undefined) this.#names?.delete(name);
   }
 
@@ -59,14 +71,13 @@ export class Children {
 
   /** The living cells in order of spawning. */
   list(): Cell[] {
-    return [...this.#cells];
+    return this.first(Infinity);
   }
 
   /** The first `count` cells, without copying the rest. */
   first(count: number): Cell[] {
     const first: Cell[] = [];
-    for (const cell of this.#cells) {
-      if (first.length >= count) break;
+    for (let cell = this.#oldest; cell !== undefined && first.length < count; cell = cell.youngerSibling) {
       first.push(cell);
     }
     return first;

@@ -40,7 +40,7 @@ export class Waits {
   /** The latest wait, kept apart because most handlers wait for one thing at a time. */
   #last: Wait | undefined;
   /** Earlier waits that were still pending when a later one was added. */
-  #others: Wait[] = [];
+  #others: Wait[] | undefined;
   #pruneAt = PRUNE_AT;
 
   /** Adds a wait of the turn with this number. */
@@ -49,9 +49,15 @@ export class Waits {
     this.#last = wait;
     if (this.#turn !== turn) {
       this.#turn = turn;
-      if (this.#others.length > 0) this.#others = [];
+      this.#others = undefined;
       this.#pruneAt = PRUNE_AT;
-    } else if (last !== undefined && !last.isDone && this.#others.push(last) >= this.#pruneAt) {
+    } else if (last !== undefined && !last.isDone) this.#keep(last);
+  }
+
+  #keep(wait: Wait): void {
+    // A first `push` would reserve room for 17.
+    if (this.#others === undefined) this.#others = [wait];
+    else if (this.#others.push(wait) >= this.#pruneAt) {
       this.#others = this.#others.filter(({ isDone }) => !isDone);
       this.#pruneAt = Math.max(PRUNE_AT, 2 * this.#others.length);
     }
@@ -59,12 +65,13 @@ export class Waits {
 
   /** Whether the turn with this number waits for anything. */
   isWaiting(turn: number): boolean {
-    return this.#turn === turn && (this.#last?.isDone === false || this.#others.some(({ isDone }) => !isDone));
+    if (this.#turn !== turn) return false;
+    return this.#last?.isDone === false || (this.#others?.some(({ isDone }) => !isDone) ?? false);
   }
 
   /** The waits of the turn with this number; some of them may be over. */
   of(turn: number): readonly Wait[] {
-    return this.#turn === turn && this.#last !== undefined ? [...this.#others, this.#last] : [];
+    return this.#turn === turn && this.#last !== undefined ? [...this.#others ?? [], this.#last] : [];
   }
 }
 
@@ -125,7 +132,7 @@ class Detector implements Resumable {
     if (fresh.length === 0) return;
     this.#fresh = [];
     const seen = new Set<Cell>();
-    for (const cell of fresh) if (!seen.has(cell)) this.#search(cell, seen);
+    for (const cell of fresh) if (cell.isBusy && !seen.has(cell)) this.#search(cell, seen);
   }
 
   /** Depth-first search that visits each actor once. A wait for an actor on the current path closes a cycle. */

@@ -181,7 +181,7 @@ export class Incarnation implements TimerHome, StreamHome {
   close(): void {
     this.abort();
     this.#end = CLOSED;
-    for (const resource of this.#held ?? []) resource[Symbol.dispose]();
+    if (this.#held !== undefined) { for (const resource of this.#held) resource[Symbol.dispose](); }
   }
 
   #hold(resource: Disposable): void {

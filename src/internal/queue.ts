@@ -19,6 +19,11 @@ export class Queue<T> {
     return this.#ring[this.#head];
   }
 
+  /** What {@linkcode pop} would take out. */
+  get last(): T | undefined {
+    return this.#ring[(this.#head + this.length - 1) & (this.#ring.length - 1)];
+  }
+
   /** Adds one at the end. */
   push(item: T): void {
     if (this.length === this.#ring.length) this.#grow();
@@ -36,6 +41,11 @@ export class Queue<T> {
     if (--this.length > 0) this.#head = (head + 1) & (ring.length - 1);
     else if (ring.length > KEPT) this.clear();
     return item;
+  }
+
+  /** Takes the last one out again, if there is any. */
+  pop(): void {
+    if (this.length > 0) this.#ring[(this.#head + --this.length) & (this.#ring.length - 1)] = undefined;
   }
 
   /** All of them, in order. */

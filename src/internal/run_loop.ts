@@ -77,6 +77,8 @@ export class RunLoop implements Resumable, Waiting {
   #idle: IdleTimer | undefined;
   /** Resumes a parked loop in its actor's async context, or cuts a suspension or back-off short. */
   #wake: (() => void) | undefined;
+  /** `#woken`, bound once. */
+  #onWake: (() => void) | undefined;
 
   constructor(cell: Cell) {
     this.#cell = cell;
@@ -167,7 +169,11 @@ export class RunLoop implements Resumable, Waiting {
   release(): void {
     this.#idle?.cancel();
     this.#control?.forgetHistory();
-    this.#incarnation = this.#idle = this.#wake = undefined;
+    this.#incarnation =
+      this.#idle =
+      this.#wake =
+      this.#onWake =
+        undefined;
   }
 
   get #lane(): ControlLane {
@@ -276,12 +282,15 @@ export class RunLoop implements Resumable, Waiting {
 
   /** Arranges to resume in the current async context, which is much faster than entering it again. */
   #parkInContext(): void {
-    new Promise<void>(keepWake).then(() => {
-      if (this.#state !== DUE) return;
-      this.#state = RUNNING;
-      this.#continue();
-    });
+    new Promise<void>(keepWake).then(this.#onWake ??= this.#woken.bind(this));
     this.#wake = wakeNew;
+  }
+
+  /** `resume` for a loop that was parked in its context. */
+  #woken(): void {
+    if (this.#state !== DUE) return;
+    this.#state = RUNNING;
+    this.#continue();
   }
 
   /** The message loop. Runs control requests and mailbox entries, and returns why it had to stop. */

@@ -43,9 +43,9 @@ export class Scheduler {
   /** The last clock reading, and the run in which it was taken. */
   #time = 0;
   #timeIn = -1;
-  #waiting: Resumable[] = [];
+  readonly #waiting: Queue<Resumable> = new Queue();
   /** The paused actors that have senders waiting for room. */
-  #urgent: Resumable[] = [];
+  readonly #urgent: Queue<Resumable> = new Queue();
   #isForUrgent = false;
   #isRefilling = false;
   readonly #launched: Queue<Resumable> = new Queue();
@@ -149,20 +149,18 @@ export class Scheduler {
       if (this.#isForUrgent) this.#wake(this.#urgent);
       this.#wake(this.#waiting);
     }
-    this.#urgent = [];
+    if (this.#urgent.length > 0) this.#urgent.clear();
     this.#isRefilling = false;
   }
 
   /** Resumes tasks in FIFO order. A task that finds the budget spent keeps its place in the queue. */
-  #wake(waiting: Resumable[]): void {
-    let woken = 0;
-    while (woken < Math.min(TURNS_PER_YIELD, waiting.length) && this.#turnsLeft > 0) {
-      const next = waiting[woken]!;
+  #wake(waiting: Queue<Resumable>): void {
+    for (let woken = 0; woken < TURNS_PER_YIELD && waiting.length > 0 && this.#turnsLeft > 0; woken++) {
+      const next = waiting.first!;
       next.resume();
-      if (this.#turnsLeft <= 0 && waiting.at(-1) === next) waiting.pop();
-      else woken++;
+      if (this.#turnsLeft <= 0 && waiting.last === next) waiting.pop();
+      else waiting.shift();
     }
-    waiting.splice(0, woken);
   }
 
   #checkClock(): void {

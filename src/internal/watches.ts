@@ -124,6 +124,7 @@ export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): v
   // A parent without a `terminated` hook needs no turn.
   const isParentTold = !cell.isUnwatched && parent !== undefined && parent.terminated === undefined &&
     parent.loop.hasTerminatedHook;
+  if (!isParentTold && watches === undefined) return unheard?.();
   const watchers = watches?.watchers ?? [];
   let hearing: Hearing | undefined;
   if (unheard !== undefined) {

@@ -22,6 +22,20 @@ pure("Children keeps the order of spawning", () => {
   assertEquals(children.list(), [a, c, b]);
 });
 
+pure("Children.remove() takes a child from any place, and a second call changes nothing", () => {
+  for (const place of [0, 1, 2]) {
+    const children = new Children();
+    const all = [cell("a"), cell("b"), cell("c")];
+    for (const child of all) children.add(child, undefined);
+    const [ended] = all.splice(place, 1);
+    children.remove(ended!, undefined);
+    children.remove(ended!, undefined);
+    all.push(cell("d"));
+    children.add(all[2]!, undefined);
+    assertEquals([children.list(), children.size], [all, 3]);
+  }
+});
+
 pure("Children.list() is a copy", () => {
   const children = new Children();
   children.add(cell(), undefined);

@@ -12,12 +12,14 @@ Deno.test({
       for (let step = 0; step < 200; step++) {
         const dice = random.next();
         if (dice < 0.5) { for (let n = random.below(5); n > 0; n--) model.push(step), queue.push(step); }
+        else if (dice < 0.6) model.pop(), queue.pop();
         else if (dice < 0.98) assertEquals(queue.shift(), model.shift());
         else {
           queue.clear();
           model = [];
         }
         assertEquals([queue.length, queue.list(), queue.first], [model.length, model, model[0]]);
+        assertEquals(queue.last, model.at(-1));
       }
     });
   },

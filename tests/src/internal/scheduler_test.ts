@@ -18,7 +18,7 @@ needs("net");
 
 /** A clock on which each turn takes as long as the test says; counts looks and yields. */
 class TurnClock implements Clock {
-  readonly tickMs = 0;
+  tickMs = 0;
   time = 0;
   looks = 0;
   yields = 0;
@@ -54,6 +54,36 @@ Deno.test({
       await scheduler.pause();
     }
     assertEquals(clock.yields, 3);
+  },
+});
+
+Deno.test({
+  name: "Scheduler.recentTime() reuses a reading only while the event loop cannot sleep, and never in virtual time",
+  permissions: "none",
+  async fn() {
+    for (const tickMs of [5, 0]) {
+      const clock = Object.assign(new TurnClock(), { tickMs });
+      let macrotask = Promise.withResolvers<void>();
+      clock.yield = () => (macrotask = Promise.withResolvers()).promise;
+      const turnOfTheLoop = async () => {
+        for (let n = 0; n < 5; n++) await undefined;
+        macrotask.resolve();
+        for (let n = 0; n < 5; n++) await undefined;
+      };
+      const scheduler = new Scheduler(clock);
+      spendAll(scheduler, clock, 0);
+      scheduler.pause();
+      clock.time = 10;
+      await turnOfTheLoop();
+      clock.time = 11;
+      assertEquals(scheduler.recentTime(), tickMs === 0 ? 11 : 10);
+      await turnOfTheLoop();
+      clock.time = 1_000;
+      assertEquals(scheduler.recentTime(), 1_000);
+      const last = macrotask;
+      await turnOfTheLoop();
+      assertEquals(macrotask === last, true, "an idle system asks for no more macrotasks");
+    }
   },
 });
 
