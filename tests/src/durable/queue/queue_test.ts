@@ -286,10 +286,12 @@ test("random trees with cancels and terminations all end within the limits, and 
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.next() * n);
     const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
-    // Locks that are taken in different orders could block each other, so a new group is always a later one.
+    // Locks that are taken in different orders block each other. So groups only rise, but for leaves in the root's.
+    const returns = below(2) === 0;
     const tree = (depth: number, held: readonly number[]): Task => {
-      const group = below(2) === 0 && held.length > 0 ? held[0]! : Math.max(0, ...held) + below(2);
-      const children = Array.from({ length: below(depth + 1) }, () => tree(depth - 1, [...held, group]));
+      const group = returns && held.length > 0 && below(3) === 0 ? held[0]! : Math.max(0, ...held) + below(2);
+      const length = returns && group === held[0] ? 0 : below(depth + 1);
+      const children = Array.from({ length }, () => tree(depth - 1, [...held, group]));
       return { group: `${group}`, priority: below(3), ms: below(50), children };
     };
     const tasks = Object.fromEntries(Array.from({ length: 6 }, (_, n) => [`t${n}`, tree(3, [])]));
