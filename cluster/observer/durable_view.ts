@@ -139,6 +139,10 @@ function troubleOf(
       const error = `${event.count} from ${new Date(event.from).toISOString()}: ${event.reason}`;
       return { kind, about: idText(`/${event.workflow}/${event.name}`), error };
     }
+    case "schedule-failed":
+      return { kind, about: idText(`/${event.workflow}/${event.key}`), error: errorText(event.error) };
+    case "key-reused":
+      return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.reason };
     case "shard-lost":
       return { kind, about: idText(`/${event.entity}`), error: `shard ${event.shard}: ${errorText(event.error)}` };
     case "changes-lost":

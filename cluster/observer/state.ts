@@ -246,6 +246,8 @@ export interface DurableTroubleState {
     | "scan-failed"
     | "step-failed"
     | "schedule-skipped"
+    | "schedule-failed"
+    | "key-reused"
     | "held"
     | "shard-lost"
     | "store-silent"

@@ -8,6 +8,7 @@ import type { SendOptions } from "../addr.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
 import { checkNumber } from "../internal/check_number.ts";
+import { warnOfUnknown } from "../internal/check_options.ts";
 import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
@@ -30,6 +31,7 @@ import type { Hosting } from "./host/shard.ts";
 import { type DurableStores, durableStoresOf, EntitiesView } from "./inspection.ts";
 import { setInternals } from "./internals.ts";
 import { checkKey, checkKindName, type Entity, isWorkflow, type Kind } from "./kind.ts";
+import { OPTIONS } from "./known_options.ts";
 import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./limits.ts";
 import { OUTPUTS } from "./output/actor.ts";
 import { troublesOf } from "./repair/deliveries.ts";
@@ -285,6 +287,7 @@ export class Entities implements AsyncDisposable {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
     }
+    warnOfUnknown(isWorkflow(kind) ? OPTIONS.workflow : OPTIONS.actor, options);
     // The overloads have checked the types.
     const hosting = isWorkflow(kind)
       ? planOf(name, code as never, options as WorkflowOptions<unknown, unknown, AnyMessage>, this.#process)

@@ -25,13 +25,16 @@
  * - `"follow-failed"`: this node has failed for 15 s to follow the actor `key`, and others of its shard, lastly with
  *   `error`. Their readers wait, and it keeps trying;
  * - `"step-failed"`: a workflow's step, or its undo, has failed `tries` times, the last with `error`. The first two
- *   failures are not reported. It also reports a try that succeeds after its step was given up, and a failed message
+ *   failures are not reported. It also reports a try that goes on long after it was aborted, and a failed message
  *   that the step did not await;
  * - `"held"`: a workflow cannot continue without a code fix or manual intervention. `step` names the step at fault, if
  *   it is one, and the `cause` of `error` is what the code has thrown;
  * - `"schedule-skipped"`: the schedule `name` does not run `count` instants, the first at `from` and the last at `to`.
  *   Its `reason` is that a run was `"busy"`, that they were `"missed"`, or that they were `"replaced"` while they
  *   waited;
+ * - `"schedule-failed"`: the run `key` of the schedule `name` was undone because of `error`;
+ * - `"key-reused"`: a durable actor, or the workflow `by`, has started or called a key that does not run again, and
+ *   `reason` says why that looks like a mistake;
  * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
  *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
  * - `"gateway-failed"`: a gateway could not `action` for a client, which was told only the outcome. `entity` and `key`
@@ -103,6 +106,20 @@ export type DurableEvent =
     readonly from: number;
     readonly to: number;
     readonly count: number;
+  }
+  | {
+    readonly kind: "schedule-failed";
+    readonly workflow: string;
+    readonly name: string;
+    readonly key: string;
+    readonly error: unknown;
+  }
+  | {
+    readonly kind: "key-reused";
+    readonly workflow: string;
+    readonly key: string;
+    readonly by?: { readonly kind: string; readonly key: string };
+    readonly reason: string;
   }
   | {
     readonly kind: "repaired";

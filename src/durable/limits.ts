@@ -366,6 +366,9 @@ export const QUEUE_SWEEP_ROWS = 500;
 /** Ms for which a start waits to reach a queue that keeps order: time for another node to take the queue over. */
 export const QUEUE_JOIN_MS = 15_000;
 
+/** How old an admission under a rate may be when a process begins to host its kind. An older one is made anew. */
+export const ADMISSION_SLACK_MS = 1_000;
+
 /** Ms between two tries to reach it. */
 export const QUEUE_JOIN_PAUSE_MS = 250;
 

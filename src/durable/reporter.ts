@@ -102,6 +102,14 @@ function failureOf(event: DurableEvent): Failure | undefined {
       const text = `The schedule "${name}" has skipped ${runs}, because ${SKIP_REASONS[reason]}`;
       return { stream: streamOf(workflow, name), text, cause: undefined };
     }
+    case "schedule-failed":
+      return { stream: streamOf(event.workflow, event.key), text: "The scheduled run was undone", cause: event.error };
+    case "key-reused": {
+      const { workflow, key, by, reason } = event;
+      const sender = by === undefined ? "a durable actor" : `/${streamOf(by.kind, by.key)}`;
+      const text = `The workflow does not run again for ${sender}: ${reason}; use a new key`;
+      return { stream: streamOf(workflow, key), text, cause: undefined };
+    }
     case "gateway-failed": {
       const stream = event.entity === "" ? "~gateway/clients" : streamOf(event.entity, event.key);
       return { stream, text: `The gateway cannot ${event.action}`, cause: event.error };

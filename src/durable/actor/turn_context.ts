@@ -122,6 +122,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     const trace = currentInstrument()?.traceparent() ?? "";
     this.tell<Start>({ name: kind.name }, key, {
       type: "start",
+      "~from": this.#stream,
       sentAt: this.now,
       ...text === undefined ? {} : { input: text },
       ...trace === "" ? {} : { trace },

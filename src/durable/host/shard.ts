@@ -32,8 +32,9 @@ import {
 } from "../limits.ts";
 import { isActorOperation, perform } from "../repair/perform.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
+import { StartOrder } from "../queue/start_order.ts";
 import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
-import type { Operation } from "../workflow/client.ts";
+import type { Operation, WorkflowHome } from "../workflow/client.ts";
 import type { WorkflowPlan } from "../workflow/plan.ts";
 import { Workflows } from "../workflow/workflows.ts";
 import { DueTimers } from "./due_timers.ts";
@@ -56,7 +57,7 @@ export interface Sharing {
   /** Whether a key of its kind belongs to it. */
   readonly owns: (key: string) => boolean;
   /** The routes to the actors of all shards. */
-  readonly routes: Routes;
+  readonly routes: WorkflowHome;
   /** Whether any node hosts a kind. */
   readonly isHosted: (kind: string) => boolean;
   /** Limits the due timers of all shards of its kind together. */
@@ -181,12 +182,13 @@ export class Shard implements EntityHost {
     this.#unhosted = new Unhosted(clock, isHosted, emit);
     this.#dueTimers = shared?.dueTimers ?? new Semaphore(TIMERS_MAX);
     const delivering = { clock, timers: runtimeOf(options.system).timers, store, emit, probe };
+    const starts = new StartOrder(this, shared?.routes);
     this.tells = new Outbox({
       ...delivering,
       shard: shared?.id,
       busy: this.earlierTells?.busy,
       isHosted: ({ target, text }) => this.#unhosted.check("tell", target, text),
-      deliver: (tell, origin) => this.#deliverTell(tell, origin),
+      deliver: (tell, origin) => starts.deliver(tell, () => this.#deliverTell(tell, origin)),
     });
     this.timers = new DueTimers({
       ...delivering,

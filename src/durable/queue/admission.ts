@@ -7,9 +7,10 @@ import { checkNumber } from "../../internal/check_number.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { type AnyDurable, persistImmutable, stateOf } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
+import { ADMISSION_SLACK_MS } from "../limits.ts";
 import { HeldError } from "../workflow/errors.ts";
 import { type History, isClosed, isQueued } from "../workflow/history.ts";
-import type { Call } from "../workflow/requests.ts";
+import type { Call, TakeSlot, TimeOut } from "../workflow/requests.ts";
 import { decodeValue } from "../workflow/values.ts";
 import { type Address, watcherId } from "../workflow/watchers.ts";
 import { QUEUE_KIND, type QueueMessage, type Ticket } from "./messages.ts";
@@ -32,9 +33,9 @@ export class Admission {
     this.#timeoutMs = checkNumber(`the timeout of "${kind}"`, timeout, { above: 0, orInfinity: true });
   }
 
-  /** Whether workflows run one after the other, so that users rely on their order. */
-  get keepsOrder(): boolean {
-    return this.limits?.limit === 1 || this.limits?.groupLimit === 1;
+  /** The reply to a start. Where workflows run one after the other, users rely on their order. */
+  get startReply(): true | "in order" {
+    return this.limits?.limit === 1 || this.limits?.groupLimit === 1 ? "in order" : true;
   }
 
   /** Puts a workflow that has started into the queue, or lets it begin. Returns why neither can be done. */
@@ -42,6 +43,10 @@ export class Admission {
     const history = stateOf(journal) as History;
     const { limits } = this;
     if (isClosed(history)) return undefined;
+    if (history.queue === "stalled") {
+      persistImmutable(journal, "queued", { queue: "waiting" });
+      return void this.#tell({ type: "rebook", key: ctx.key, startedAt: history.startedAt! }, ctx);
+    }
     if (limits === undefined) {
       if (history.queue !== undefined) persistImmutable(journal, "queued", {});
       return void this.#startTimeout(journal, ctx);
@@ -61,15 +66,33 @@ export class Admission {
     if (lender !== undefined) this.#tell({ type: "borrow", key: ctx.key, startedAt: startedAt!, lender }, ctx);
   }
 
-  /** The queue has given a slot to the workflow of this key that started at `startedAt`. */
-  takeSlot(journal: AnyDurable, startedAt: number, ctx: TurnContext): void {
+  /**
+   * The queue has given a slot to the workflow of this key that started at `startedAt`. Admissions from before
+   * `hostedAt` may have piled up, and would break the rate. Later ones count even if they are late, or an overloaded
+   * process would never begin anything.
+   */
+  takeSlot(journal: AnyDurable, request: TakeSlot, hostedAt: number, ctx: TurnContext): void {
+    const { startedAt, at } = request;
     const history = stateOf(journal) as History;
     const queue = history.startedAt === startedAt && !history.isOver ? history.queue : undefined;
     // The queue may have got its `leave` before its `join`, if that had to be tried again.
     if (queue === undefined) return this.#leave(startedAt, ctx);
     if (queue !== "waiting") return;
-    persistImmutable(journal, "queued", { queue: "admitted" });
-    this.#startTimeout(journal, ctx);
+    if (at !== undefined && at > ctx.now) return ctx.runLater(at - ctx.now, request);
+    if (at !== undefined && at < hostedAt - ADMISSION_SLACK_MS) {
+      return this.#tell({ type: "rebook", key: ctx.key, startedAt }, ctx);
+    }
+    const isStalled = at !== undefined && history.pausedAt !== undefined;
+    persistImmutable(journal, "queued", { queue: isStalled ? "stalled" : "admitted" });
+    if (history.timeoutMs === undefined) this.#startTimeout(journal, ctx);
+  }
+
+  /** A workflow is held. If it has done nothing yet, it needs the rate's leave again once it is repaired. */
+  held(journal: AnyDurable): void {
+    const history = stateOf(journal) as History;
+    const hasBegun = history.entries.length > 0 || history.round > 0 || isClosed(history);
+    if (this.limits?.rate === undefined || history.queue !== "admitted" || hasBegun) return;
+    persistImmutable(journal, "queued", { queue: "stalled" });
   }
 
   /** A turn has changed the history. A workflow that is cancelled while it waits needs no slot to end. */
@@ -90,7 +113,8 @@ export class Admission {
   #startTimeout(journal: AnyDurable, ctx: TurnContext): void {
     if (this.#timeoutMs === Infinity) return;
     persistImmutable(journal, "timed", { timeoutMs: this.#timeoutMs });
-    ctx.runLater(this.#timeoutMs, { type: "timeOut" });
+    const timeOut: TimeOut = { type: "timeOut", at: ctx.now + this.#timeoutMs };
+    ctx.runLater(this.#timeoutMs, timeOut);
   }
 
   #leave(startedAt: number, ctx: TurnContext): void {

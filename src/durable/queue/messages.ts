@@ -9,6 +9,9 @@ import type { Limits, QueueStatus } from "./options.ts";
 /** The built-in kind of all queues. The key of a queue is the name of its kind of workflow. */
 export const QUEUE_KIND = "cinema.queue";
 
+/** Why a workflow ends that `busy: "skip"` has turned away. A schedule knows its skipped runs by this text. */
+export const SKIPPED_BY_QUEUE = "The workflow was skipped, because its group is busy";
+
 /** Names a workflow. Its key alone would not: once the workflow is deleted, that can be started again. */
 export interface Applicant {
   readonly key: string;
@@ -39,6 +42,10 @@ export interface Borrow extends Message, Applicant {
   readonly type: "borrow";
   readonly lender: string;
 }
+/** A workflow that has a slot could not begin when the rate allowed it, and asks for another time. */
+export interface Rebook extends Message, Applicant {
+  readonly type: "rebook";
+}
 /** A workflow has ended. Without `terms`, its node hosts the kind without a queue. */
 export interface Leave extends Message, Applicant {
   readonly type: "leave";
@@ -66,4 +73,4 @@ export interface Look extends Message<StoredStatus | undefined> {
 export type StoredStatus = Omit<QueueStatus, "limit" | "groupLimit" | "rate"> & { readonly limits: Limits };
 
 /** All of them. */
-export type QueueMessage = Join | Borrow | Leave | Configure | Proceed | Wake | Look;
+export type QueueMessage = Join | Borrow | Rebook | Leave | Configure | Proceed | Wake | Look;

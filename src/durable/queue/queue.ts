@@ -11,7 +11,14 @@ import type { BuiltIn } from "../built_ins.ts";
 import { ADMISSIONS_PER_TURN_MAX } from "../limits.ts";
 import type { Dismiss, TakeSlot } from "../workflow/requests.ts";
 import type * as Request from "./messages.ts";
-import { type Applicant, QUEUE_KIND, type QueueMessage, type StoredStatus, type Terms } from "./messages.ts";
+import {
+  type Applicant,
+  QUEUE_KIND,
+  type QueueMessage,
+  SKIPPED_BY_QUEUE,
+  type StoredStatus,
+  type Terms,
+} from "./messages.ts";
 import { isActive, type Member, Roster, type Tally } from "./roster.ts";
 
 /** The built-in kind of queues. */
@@ -64,6 +71,10 @@ class Queue extends DurableActor<QueueMessage, State> {
     this.#admitWaiting(ctx);
   }
 
+  rebook(request: Request.Rebook, ctx: TurnContext): void {
+    this.#book(request, Math.max(ctx.now, this.#allowedAt()), ctx);
+  }
+
   leave(request: Request.Leave, ctx: TurnContext): void {
     const member = this.#roster.find(request);
     if (member !== undefined) this.#roster.remove(member);
@@ -108,8 +119,11 @@ class Queue extends DurableActor<QueueMessage, State> {
     if (group === undefined || group.active < Math.min(limit, groupLimit)) return true;
     // A newer workflow may have overtaken this one on its way here.
     if (busy === "skip" || (member.startedAt < group.newestAt && group.active === 1)) {
-      const why = busy === "skip" ? "skipped, because its group is busy" : "replaced by a newer one of its group";
-      dismiss(member, `The workflow was ${why}`, ctx);
+      dismiss(
+        member,
+        busy === "skip" ? SKIPPED_BY_QUEUE : "The workflow was replaced by a newer one of its group",
+        ctx,
+      );
       return false;
     }
     const victim = this.#roster.victimIn(member.group);
@@ -151,13 +165,18 @@ class Queue extends DurableActor<QueueMessage, State> {
   }
 
   #admit(member: Member, isNew: boolean, ctx: TurnContext): void {
+    this.#roster.admit(member, isNew);
+    this.#book(member, ctx.now, ctx);
+  }
+
+  /** Lets a workflow that has its slot begin at the time `at`, and counts it for the rate. */
+  #book({ key, startedAt }: Applicant, at: number, ctx: TurnContext): void {
     const { rated, limits: { rate } } = this.state;
     if (rate !== undefined) {
       if (rated >= rate.count) this.#admissions.delete(rated - rate.count);
-      this.#admissions.set(this.state.rated++, ctx.now);
+      this.#admissions.set(this.state.rated++, at);
     }
-    this.#roster.admit(member, isNew);
-    ctx.tell<TakeSlot>({ name: ctx.key }, member.key, { type: "takeSlot", startedAt: member.startedAt });
+    ctx.tell<TakeSlot>({ name: ctx.key }, key, { type: "takeSlot", startedAt, at: rate && at });
   }
 }
 

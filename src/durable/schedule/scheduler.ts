@@ -13,8 +13,9 @@ import type { TurnContext } from "../actor/turn_context.ts";
 import type { BuiltIn } from "../built_ins.ts";
 import type { DurableEvent } from "../events.ts";
 import { RUN_ERROR_LENGTH_MAX, SCHEDULE_LATE_MS, SCHEDULED_RUNS_MAX, SKIPS_PER_TURN_MAX } from "../limits.ts";
+import { SKIPPED_BY_QUEUE } from "../queue/messages.ts";
 import { keyOf, kindOf } from "../store/turn.ts";
-import { textOfRefusal } from "../workflow/refusal.ts";
+import { rejectionFrom, textOfRefusal } from "../workflow/refusal.ts";
 import { cancelByTell, watch, type WorkflowEnded } from "../workflow/watchers.ts";
 import { Calendar } from "./calendar.ts";
 import type { ScheduledRun, ScheduleStatus } from "./schedule.ts";
@@ -158,7 +159,13 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
   workflowEnded({ key, outcome: { refusal }, at }: WorkflowEnded, ctx: TurnContext): void {
     const { plan, running, last } = this.state;
     if (plan === undefined) return;
+    const ended = running.find((run) => runKey(run, ctx) === key);
     this.state.running = running.filter((run) => runKey(run, ctx) !== key);
+    if (refusal?.text === SKIPPED_BY_QUEUE) this.#skip([ended ?? { at: Math.floor(at) }], "busy", ctx);
+    else if (refusal !== undefined && !ended?.isCancelled) {
+      const [workflow, name] = [kindOf(ctx.key), keyOf(ctx.key)];
+      this.#emit({ kind: "schedule-failed", workflow, name, key, error: rejectionFrom(refusal) });
+    }
     if (last?.key === key && last.outcome === undefined) {
       const error = refusal && { error: textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX) };
       this.state.last = { ...last, outcome: error ? "undone" : "done", endedAt: Math.floor(at), ...error };

@@ -10,7 +10,7 @@ import { ShardLostError, type Writer } from "../host/gate.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import type { HistoryStore } from "../host/projection.ts";
-import type { Routes } from "../host/routes.ts";
+import type { WorkflowHome } from "../workflow/client.ts";
 import { type Hosting, Shard } from "../host/shard.ts";
 import { TIMERS_MAX } from "../limits.ts";
 import { shardOf } from "../store/shard_of.ts";
@@ -45,7 +45,7 @@ export interface ClaimsOptions {
   /** Into how many shards each kind is divided. */
   readonly shards: number;
   /** Routes messages to any actor, on any node. */
-  readonly routes: Routes;
+  readonly routes: WorkflowHome;
   /** Whether any node hosts a kind. */
   readonly isHosted: (kind: string) => boolean;
   readonly projections: Iterable<ShardedProjection>;

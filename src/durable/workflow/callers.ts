@@ -8,23 +8,23 @@ import { streamOf } from "../store/turn.ts";
 import { callIdOf, type JournalTurn, pendingCallOf } from "./calls.ts";
 import type { StepResult } from "./commands.ts";
 import type { History } from "./history.ts";
-import { isEqual } from "./inbox.ts";
 import type { Call, FindCycle, Start, Withdraw } from "./requests.ts";
-import { decodeValue } from "./values.ts";
+import { reuseOf } from "./reuse.ts";
 import { tellEnd, type Watcher, watcherId } from "./watchers.ts";
 
 /** Has the caller told of the end, and starts the workflow unless it has begun. */
-export function acceptCall(turn: JournalTurn, { caller, start }: Call): void {
-  const { ctx, self, history, journal } = turn;
+export function acceptCall(turn: JournalTurn, { caller, start }: Call, report: (reason: string) => void): void {
+  const { ctx, self, history, journal, persist } = turn;
   // Its withdrawal has overtaken it.
   if (isOwner(history, caller)) return;
-  if (hasOtherInput(history, start.input)) {
-    return refuse(turn, caller, "that key was called with other input before; use a new key");
-  }
+  const reuse = reuseOf(history, start, caller);
+  if (reuse !== undefined) report(reuse.reason);
+  if (reuse?.isRefused) return refuse(turn, caller, `${reuse.reason}; use a new key`);
+  if (caller.hasUndo) persist({ type: "undoClaimed", id: watcherId(caller) });
   if (!history.isOver && caller.timeout !== undefined) {
     const reason = `The call of /${streamOf(self.kind, self.key)} has timed out after ${caller.timeout} ms`;
-    const timeout: Withdraw = { type: "withdraw", caller, reason };
-    const leftMs = start.sentAt! + caller.timeout - ctx.now;
+    const timeout: Withdraw = { type: "withdraw", caller, reason, timedOutAt: start.sentAt! + caller.timeout };
+    const leftMs = timeout.timedOutAt! - ctx.now;
     if (leftMs <= 0) return withdraw(turn, timeout, start);
     ctx.runLater(leftMs, timeout, { name: callIdOf(caller.note!) });
   }
@@ -35,7 +35,7 @@ export function acceptCall(turn: JournalTurn, { caller, start }: Call): void {
 /** Ends a call early. A child that has not begun does so as cancelled, so that a late call cannot start it. */
 export function withdraw(
   turn: JournalTurn,
-  { caller, reason, terminates }: Withdraw,
+  { caller, reason, terminates, timedOutAt }: Withdraw,
   start?: Omit<Start, "type">,
 ): void {
   const { ctx, self, history, journal, persist } = turn;
@@ -48,7 +48,8 @@ export function withdraw(
     journal.terminate({ type: "terminate", reason }, ctx);
     // Its run learns of that, and aborts the steps.
     journal.resume({ type: "resume" }, ctx);
-  } else if (history.cancel === undefined) journal.cancel({ type: "cancel", reason }, ctx);
+  } else if (timedOutAt !== undefined) journal.timeOut({ type: "timeOut", at: timedOutAt, reason }, ctx);
+  else if (history.cancel === undefined) journal.cancel({ type: "cancel", reason }, ctx);
 }
 
 /**
@@ -93,16 +94,10 @@ function refuse(turn: JournalTurn, caller: Watcher, why: string): void {
 function dismiss({ ctx, self, history, persist }: JournalTurn, caller: Watcher, outcome: StepResult): void {
   const id = watcherId(caller);
   const watcher = history.watchers?.[id];
-  if (watcher !== undefined) persist({ type: "unwatched", id });
+  if (watcher !== undefined || history.undoneBy === id) persist({ type: "unwatched", id });
   release(ctx, self.kind, watcher ?? caller, outcome);
 }
 
 function isOwner({ parent }: History, caller: Watcher): boolean {
   return parent !== undefined && watcherId(parent) === watcherId(caller);
-}
-
-/** Whether another call has started the workflow with other input, so that its result would be the wrong answer. */
-function hasOtherInput(history: History, input: string | undefined): boolean {
-  const first = history.round === 0 ? history.input : history.firstInput;
-  return history.parent?.isCall === true && first !== input && !isEqual(decodeValue(first), decodeValue(input));
 }

@@ -7,6 +7,7 @@
 import type { EventOf } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import { PAGE_LENGTH } from "../limits.ts";
+import { streamOf } from "../store/turn.ts";
 import { type Entry, ENTRY_LENGTH, lengthOf, type Outgoing, type Settlement } from "./commands.ts";
 import type { History } from "./history.ts";
 import { beforeNextMessage, overdue } from "./inbox.ts";
@@ -60,15 +61,16 @@ export function sendCommands(turn: JournalTurn, entries: readonly Entry[]): void
 function send({ ctx, self, history }: JournalTurn, command: Outgoing): void {
   const { to, text, timeout } = command;
   const target = { name: to.kind };
-  const start = { input: text, sentAt: ctx.now, parentTrace: history.trace };
+  const from = { "~from": streamOf(self.kind, self.key) };
+  const start = { input: text, sentAt: ctx.now, parentTrace: history.trace, parentStartedAt: history.startedAt };
   switch (command.kind) {
     case "call": {
       const ancestors = [self, ...history.ancestors?.filter(({ kind }) => kind !== self.kind) ?? []];
-      const caller = { ...callerOf(self, command), timeout };
-      return ctx.tell<Request.Call>(target, to.key, { type: "call", caller, start: { ...start, ancestors } });
+      const caller = { ...callerOf(self, command), timeout, hasUndo: command.noUndo ? undefined : true as const };
+      return ctx.tell<Request.Call>(target, to.key, { type: "call", ...from, caller, start: { ...start, ancestors } });
     }
     case "start":
-      return ctx.tell<Request.Start>(target, to.key, { type: "start", ...start, parent: self });
+      return ctx.tell<Request.Start>(target, to.key, { type: "start", ...from, ...start, parent: self });
     case "tell":
       return ctx.tell({ ...target, ...command.toWorkflow && { "~workflow": true } }, to.key, JSON.parse(text!));
     case "cancel":
@@ -82,7 +84,8 @@ export function withdrawCalls({ ctx, self, history }: JournalTurn, { names, reas
     const call = findOpen(history.open, name);
     if (call?.to === undefined || call.hasArrived) continue;
     const how = { caller: callerOf(self, call), reason, terminates: history.isOver || undefined };
-    ctx.tell<Request.Withdraw>({ name: call.to.kind }, call.to.key, { type: "withdraw", ...how });
+    const timedOutAt = history.timedOut === undefined ? undefined : ctx.now;
+    ctx.tell<Request.Withdraw>({ name: call.to.kind }, call.to.key, { type: "withdraw", ...how, timedOutAt });
   }
 }
 

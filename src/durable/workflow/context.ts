@@ -5,10 +5,12 @@
 
 import { isRejection } from "../../errors.ts";
 import { refuseText } from "../../internal/check_number.ts";
+import { refuseUnknown, warnOfUnknown } from "../../internal/check_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import { randomUuid } from "../../random.ts";
 import { decode, encode } from "../actor/storable.ts";
 import type { Kind } from "../kind.ts";
+import { OPTIONS } from "../known_options.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import type { Command, Selector, StepResult } from "./commands.ts";
 import type { StepContext, StepOptions, WorkflowContext } from "./kind.ts";
@@ -49,8 +51,9 @@ export function contextFor(
   return {
     key,
     scheduledAt,
-    step: (name, run, options = {}) => {
-      const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options;
+    step: (name, run, options) => {
+      if (options !== undefined) warnOfUnknown(OPTIONS.step, options);
+      const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options ?? {};
       if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {
         throw new TypeError(`Cannot run the step "${name}": its second argument and its undo must be functions`);
       }
@@ -77,7 +80,9 @@ export function contextFor(
       const until = Math.ceil(checkTime("the time to sleep until", time instanceof Date ? time.getTime() : time));
       return sink.issue("sleep", "~sleep", (name) => ({ kind: "sleep", name, until }));
     },
-    receive: (types: string | readonly string[], { timeout = Infinity, match }: ReceiveOptions = {}) => {
+    receive: (types: string | readonly string[], options?: ReceiveOptions) => {
+      if (options !== undefined) warnOfUnknown(OPTIONS.receive, options);
+      const { timeout = Infinity, match } = options ?? {};
       const ms = timeout === Infinity ? undefined : Math.max(0, checkTime("timeout", timeout));
       const selector = selectorOf(types, match);
       const label = typeof types === "string" ? types : types.toSorted().join(", ");
@@ -91,9 +96,18 @@ export function contextFor(
     },
     show: (value) => sink.label("show()", showing(value)),
     tag: (tags) => sink.label("tag()", tagging(tags)),
-    call: (kind, key, input, options) => call(sink, kind, key, input, options),
-    start: (kind, key, input) => start(sink, kind, key, input),
-    tell: (kind: Kind, key: string, message: AnyMessage) => tell(sink, kind, key, message),
+    call: (kind, key, input, options) => {
+      refuseUnknown(OPTIONS.call, options);
+      return call(sink, kind, key, input, options);
+    },
+    start: (kind, key, input, options?: unknown) => {
+      refuseUnknown(OPTIONS.start, options);
+      return start(sink, kind, key, input);
+    },
+    tell: (kind: Kind, key: string, message: AnyMessage, options?: unknown) => {
+      refuseUnknown(OPTIONS.tell, options);
+      return tell(sink, kind, key, message);
+    },
     cancel: (kind, key, reason) => cancel(sink, kind, key, reason),
     again: (input) => sink.again(encodeValue(input, "the input")),
   };

@@ -11,7 +11,7 @@ import type { ForkCopy, ForkOrigin } from "./fork.ts";
 import { type Envelope, envelopeOf } from "./inbox.ts";
 import type { Labels, Tags } from "./labels.ts";
 import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
-import { textOfRefusal } from "./refusal.ts";
+import { type Refusal, textOfRefusal } from "./refusal.ts";
 import { type TaskLog, withFailure } from "./task_log.ts";
 import type { Version } from "./versions.ts";
 import { type Address, type Watcher, watcherId } from "./watchers.ts";
@@ -36,6 +36,8 @@ export interface Tries {
   readonly renewals?: Readonly<Record<string, number>> | undefined;
   /** What a try has last passed to `save`, encoded. */
   readonly saved?: string | undefined;
+  /** The rejection of a step that had saved progress. The code gets it once the step is undone. */
+  readonly refusal?: Refusal | undefined;
   /** How many messages of a type had been sent to an actor by then. The next try counts on from there. */
   readonly counts?: Readonly<Record<string, number>> | undefined;
   /** Whether a try may have written to the output. */
@@ -65,8 +67,11 @@ export interface EarlyCancel {
   readonly until?: number | undefined;
 }
 
-/** Where a workflow stands in the queue of its kind. It is `"outside"` while its group or priority cannot be had. */
-export type QueueState = "outside" | "waiting" | "admitted";
+/**
+ * Where a workflow stands in the queue of its kind. It is `"outside"` while its group or priority cannot be had, and
+ * `"stalled"` if it has a slot, but could not begin when the rate allowed it.
+ */
+export type QueueState = "outside" | "waiting" | "admitted" | "stalled";
 
 /** The key of a step or its undo in {@linkcode History.tries}. */
 export function taskKey(name: string, isUndo: boolean): string {
@@ -148,8 +153,10 @@ export class History {
   declare parent: Watcher | undefined;
   /** Of the workflows above it in a chain of calls, the nearest of each kind. */
   declare ancestors: readonly Address[] | undefined;
-  /** The input that it was called with, once `again` has replaced that. */
+  /** The input that it was started with, once `again` has replaced that; empty if there was none. */
   declare firstInput: string | undefined;
+  /** The `watcherId` of the one call whose `undo` may compensate for it. */
+  declare undoneBy: string | undefined;
   /** How many of the open commands are calls. */
   declare calls: number | undefined;
   declare arrivals: Arrival[] | undefined;
@@ -158,6 +165,8 @@ export class History {
   declare queue: QueueState | undefined;
   /** The `timeout` of its kind, once that runs. */
   declare timeoutMs: number | undefined;
+  /** The reason, once that timeout or one of its caller has passed. It cancels the workflow, and ends retries. */
+  declare timedOut: string | undefined;
   /** The last fencing token for its output. It outlasts `again`. */
   declare output: WriteToken | undefined;
 
@@ -225,7 +234,7 @@ export class History {
   /** Restarts with a new input and an empty history. */
   repeated({ input, version }: Beginning): void {
     const { round, trace } = this;
-    if (round === 0 && this.parent?.isCall) this.firstInput = this.input;
+    if (round === 0) this.firstInput = this.input ?? "";
     // The names of waits start over.
     const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
@@ -333,7 +342,16 @@ export class History {
     this.output = token;
   }
   unwatched({ id }: { id: string }): void {
-    delete this.watchers![id];
+    delete this.watchers?.[id];
+    if (this.undoneBy === id) unset(this, "undoneBy");
+  }
+  undoClaimed({ id }: { id: string }): void {
+    this.isExtended = true;
+    this.undoneBy = id;
+  }
+  ranOutOfTime({ reason }: { reason: string }): void {
+    this.isExtended = true;
+    this.timedOut = reason;
   }
   callEnded(arrival: Arrival): void {
     findOpen(this.open, arrival.outcome.name)!.hasArrived = true;
@@ -387,6 +405,7 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
     } else if ("settled" in entry) {
       const { name, refusal } = entry.settled;
       givenUp?.delete(name);
+      if (refusal !== undefined) keepSaved(history, name);
       forgetTries(history, name);
       const open = removeOpen(history.open, name);
       if (open?.kind === "call") closeCall(history, open);
@@ -409,6 +428,12 @@ function closeCall(history: History, { name, hasArrived }: Open): void {
   const arrivals = history.arrivals!;
   if (arrivals[0]!.outcome.name === name) arrivals.shift();
   else history.arrivals = arrivals.filter(({ outcome }) => outcome.name !== name);
+}
+
+function keepSaved(history: History, name: string): void {
+  const key = taskKey(name, false);
+  const saved = history.tries?.[key]?.saved;
+  if (saved !== undefined) (history.log ??= {})[key] = { ...history.log[key], saved };
 }
 
 function forgetTries(history: History, name: string): void {
@@ -477,6 +502,7 @@ export interface Summary extends Labels {
   readonly held?: Hold | undefined;
   readonly failure?: StepFailure | undefined;
   readonly isTerminated?: boolean | undefined;
+  readonly timedOut?: string | undefined;
 }
 
 /** The summary of a history. */
@@ -507,6 +533,7 @@ export function summaryOf(history: History): Summary {
     held,
     failure,
     isTerminated,
+    timedOut: history.timedOut,
     shown,
     tags,
   };

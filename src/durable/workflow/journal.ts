@@ -7,12 +7,14 @@ import { Rejection } from "../../errors.ts";
 import { systemRandom } from "../../random.ts";
 import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
+import type { DurableEvent } from "../events.ts";
+import { deliveryFailed } from "../host/retries.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
 import type { Admission } from "../queue/admission.ts";
 import type { WriteToken } from "../output/actor.ts";
 import type { OutputStatus } from "../output/reader.ts";
 import { deleteOutput, issueToken } from "../output/tokens.ts";
-import type { AnsweredId } from "../store/turn.ts";
+import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { acceptCall, findCycle, release, withdraw } from "./callers.ts";
 import {
   closeCalls,
@@ -34,11 +36,12 @@ import { hasWork, isOpen, withWaits } from "./open.ts";
 import type * as Request from "./requests.ts";
 import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
+import { reuseOf } from "./reuse.ts";
 import { hasSameSources, rowSourcesOf, runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
-import { tellEnd, type WorkflowEnded } from "./watchers.ts";
+import { type Address, tellEnd, type WorkflowEnded } from "./watchers.ts";
 
 /** The journal's interface to the process that runs the workflow. */
 export interface JournalHost {
@@ -49,6 +52,9 @@ export interface JournalHost {
   /** See `WorkflowOptions.keep`. */
   readonly keep: number | undefined;
   readonly admission: Admission;
+  /** Since when this process has run the workflows of the shard, in ms since 1970. */
+  readonly hostedAt: number;
+  emit(event: DurableEvent): void;
   /** Reports that a workflow is being deleted. */
   deleted(key: string): void;
   /**
@@ -80,7 +86,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
   start(request: Request.Start, ctx: TurnContext): boolean | "in order" {
     const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors, scheduledAt } = request;
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
-    if (isStarted) return false;
+    if (isStarted) {
+      // A client learns of it from the reply.
+      const reuse = request.sentAt === undefined ? undefined : reuseOf(this.#history, request, parent);
+      if (reuse !== undefined) this.#reused(reuse.reason, parent, ctx);
+      return false;
+    }
     if (this.#history.copy !== undefined) ctx.cancelLater("forget");
     const { version } = this.#host;
     const trace = this.#host.began(ctx.key, starter, parentTrace);
@@ -100,9 +111,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
       } else this.#host.admission.enter(this, ctx);
     });
-    if (this.#history.queue === "waiting") return this.#host.admission.keepsOrder ? "in order" : true;
-    this.#happened(ctx);
-    return true;
+    if (this.#history.queue !== "waiting") this.#happened(ctx);
+    return this.#host.admission.startReply;
   }
 
   look(): Summary {
@@ -147,13 +157,14 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return true;
   }
 
-  retry({ version = this.#history.version }: Request.Retry, ctx: TurnContext): void {
+  retry({ version = this.#history.version }: Request.Retry, ctx: TurnContext): boolean {
     const { isStarted, isOver, held, tries, version: current } = this.#history;
-    if (!isStarted || isOver || (held === undefined && tries === undefined && version === current)) return;
+    if (!isStarted || isOver || (held === undefined && tries === undefined && version === current)) return false;
     this.#change(ctx, () => {
       this.persist({ type: "retried", version });
       this.#giveMessage(ctx);
     });
+    return true;
   }
 
   terminate({ reason }: Request.Terminate, ctx: TurnContext): boolean {
@@ -223,8 +234,9 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const { isStarted, isOver, end } = this.#history;
     if (isOver) return tellEnd(ctx, this.#host.name, watcher, end!);
     this.persist({ type: "watched", watcher });
+    if (isStarted) return;
     if (start !== undefined) this.start({ type: "start", ...start }, ctx);
-    else if (!isStarted) ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
+    else ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
   }
 
   deliverByTell({ message }: Request.DeliverByTell, ctx: TurnContext): void {
@@ -239,10 +251,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   // -------------------------------------------------------------------------------------- from parents and children
 
-  call(request: Request.Call, ctx: TurnContext): void {
-    const { queue } = this.#history;
-    acceptCall(this.#turn(ctx), request);
+  call(request: Request.Call, ctx: TurnContext): boolean | "in order" {
+    const { queue, isStarted } = this.#history;
+    acceptCall(this.#turn(ctx), request, (reason) => this.#reused(reason, request.caller, ctx));
     if (queue === "waiting") this.#host.admission.called(this.#history, request, ctx);
+    return !isStarted && this.#host.admission.startReply;
   }
 
   withdraw(request: Request.Withdraw, ctx: TurnContext): void {
@@ -274,13 +287,15 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   enterQueue(_: Request.EnterQueue, ctx: TurnContext): Error | undefined {
     let error: Error | undefined;
-    if (this.#history.queue === "outside") this.#change(ctx, () => error = this.#host.admission.enter(this, ctx));
+    const { queue } = this.#history;
+    if (queue !== "outside" && queue !== "stalled") return undefined;
+    this.#change(ctx, () => error = this.#host.admission.enter(this, ctx));
     return error;
   }
 
-  takeSlot({ startedAt }: Request.TakeSlot, ctx: TurnContext): void {
+  takeSlot(request: Request.TakeSlot, ctx: TurnContext): void {
     const { queue } = this.#history;
-    this.#change(ctx, () => this.#host.admission.takeSlot(this, startedAt, ctx));
+    this.#change(ctx, () => this.#host.admission.takeSlot(this, request, this.#host.hostedAt, ctx));
     if (queue !== this.#history.queue) this.#happened(ctx);
   }
 
@@ -288,11 +303,22 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (startedAt === this.#history.startedAt) this.cancel({ type: "cancel", reason }, ctx);
   }
 
-  timeOut(_: Request.TimeOut, ctx: TurnContext): void {
-    const { timeoutMs, cancel } = this.#history;
+  timeOut({ at = 0, reason }: Request.TimeOut, ctx: TurnContext): void {
+    const history = this.#history;
+    if (history.isOver || history.timedOut !== undefined) return;
+    this.persist({
+      type: "ranOutOfTime",
+      reason: reason ?? `The workflow has timed out after ${history.timeoutMs} ms`,
+    });
+    // After downtime, the code first gets the deadlines that came earlier. The cancel follows its reaction.
+    if (!isListening(history) || overdue(history.open, at - 1).length === 0) this.#cancelIfTimedOut(ctx);
+    this.#happened(ctx);
+  }
+
+  #cancelIfTimedOut(ctx: TurnContext): void {
+    const { timedOut: reason, cancel } = this.#history;
     // A second cancel would drop the code of a workflow that is held while it cleans up.
-    if (cancel !== undefined) return;
-    this.cancel({ type: "cancel", reason: `The workflow has timed out after ${timeoutMs} ms` }, ctx);
+    if (reason !== undefined && cancel === undefined) this.cancel({ type: "cancel", reason }, ctx);
   }
 
   // ---------------------------------------------------------------------------------------------------- from itself
@@ -321,6 +347,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       for (const watcher of Object.values(this.#history.watchers ?? {})) {
         tellEnd(ctx, this.#host.name, watcher, { refusal: { text: "The workflow was never started" } });
       }
+      this.#reportUnreceived(ctx);
       ctx.delete();
       return this.#host.answered(ctx.key);
     }
@@ -365,6 +392,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#pause(paused);
       this.#giveMessage(ctx);
     }, spent);
+    this.#cancelIfTimedOut(ctx);
     return this.#progress(ctx, verdict?.kind === "again" ? 0 : after + entries.length, true);
   }
 
@@ -407,8 +435,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!isStarted || isOver) return this.look();
     this.#change(ctx, () => {
       this.persist({ type: "holdChanged", hold });
+      if (hold !== undefined) this.#host.admission.held(this);
       this.#giveMessage(ctx);
     });
+    this.#cancelIfTimedOut(ctx);
     return this.look();
   }
 
@@ -441,6 +471,20 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   #happened(ctx: TurnContext): void {
     this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
+  }
+
+  #reused(reason: string, sender: Address | undefined, { key }: TurnContext): void {
+    const by = sender && { by: { kind: sender.kind, key: sender.key } };
+    this.#host.emit({ kind: "key-reused", workflow: this.#host.name, key, ...by, reason });
+  }
+
+  /** Reports the messages for a workflow that has never begun. A sender that waits for a reply is told anyway. */
+  #reportUnreceived({ key }: TurnContext): void {
+    const error = new Error("The workflow was not started within a day");
+    for (const { message, ticket } of this.#history.inbox.map(envelopeOf)) {
+      const lost = { source: "tell", messageType: message.type, tries: 1, isRetried: false, error } as const;
+      if (ticket === undefined) this.#host.emit(deliveryFailed(streamOf(this.#host.name, key), lost));
+    }
   }
 
   /** Looks again at least every 30 days, so that a shorter `keep` of a later deployment takes effect. */

@@ -120,7 +120,8 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    * here, the end of this workflow waits for it, and undoing this workflow cancels it. Waiting takes no memory.
    *
    * A key runs once. If somebody else has started it, the call only waits for it, and never cancels it. The call is
-   * rejected if another `call` has started the key with other input, or if that workflow waits for this one.
+   * rejected if the key was started with other input, if it has an `undo` and another call has one too, or if that
+   * workflow waits for this one. Code that calls one key twice is held.
    */
   readonly call: <J, R, N extends AnyMessage>(
     kind: Workflow<J, R, N>,
@@ -129,8 +130,8 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
     options?: CallOptions<NoInfer<R>>,
   ) => Promise<R>;
   /**
-   * Starts another workflow, which lives on by itself. Only the first start of a key has an effect. Resolves once the
-   * start is stored, which may be before it has arrived.
+   * Starts another workflow, which lives on by itself. Only the first start of a key has an effect; one that looks like
+   * a mistake is reported. Resolves once the start is stored, which may be before it has arrived.
    */
   readonly start: <J, R, N extends AnyMessage>(
     kind: Workflow<J, R, N>,
@@ -165,8 +166,8 @@ export interface CallOptions<in R> {
    */
   readonly undo?: ((result: R, ctx: StepContext) => unknown) | undefined;
   /**
-   * Ms after which the child is cancelled, counted from the call. The call throws a `Rejection` once the child is
-   * undone.
+   * Ms after which the child is cancelled, counted from the call. Its failing steps are given up, and the call throws a
+   * `Rejection` once it is undone. A pending call keeps its timeout through deployments.
    *
    * @default {Infinity}
    */
@@ -217,7 +218,8 @@ export interface Receive<in out M extends AnyMessage> {
 export interface StepOptions<R, T extends number = never, A extends boolean = false> {
   /**
    * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
-   * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone.
+   * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
+   * it has saved progress. Such a step, and a failing one whose workflow times out, have the result `undefined`.
    */
   readonly undo?: (result: [T, A] extends [never, false] ? R : R | undefined, ctx: StepContext) => unknown;
   /**
@@ -241,7 +243,8 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
   readonly backoff?: ((attempt: number, error: unknown) => number | undefined) | undefined;
   /**
    * Whether a cancel of the workflow, or a `Rejection` that ends it, aborts the `signal` and ends the retries. The
-   * step's effect is then unknown, so `undo` is called with `undefined`. By default a step that has begun is finished.
+   * step's effect is then unknown, so `undo` is called with `undefined`, once the try has ended or after one more
+   * `timeout`. By default a step that has begun is finished.
    *
    * @default {false}
    */
@@ -259,7 +262,10 @@ export interface StepContext {
   readonly signal: AbortSignal;
   /** The number of this try, from 1. A try that a restart has interrupted is not counted. */
   readonly attempt: number;
-  /** What an earlier try has last passed to `save`; `undefined` if none has. */
+  /**
+   * What an earlier try has last passed to `save`; `undefined` if none has. The undo of a step without a result begins
+   * with what that has saved.
+   */
   readonly saved: unknown;
   /**
    * Stores progress as JSON, which the next try gets as `saved`, and starts the `timeout` of this try anew. The next
@@ -492,7 +498,7 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   readonly queue?: QueueOptions<I> | undefined;
   /**
    * Ms after which a workflow is cancelled, counted from its start or, with a `queue`, its admission. Downtime counts,
-   * and `again` does not restart it.
+   * and `again` does not restart it. Steps that are failing are given up after their running try.
    *
    * @default {Infinity}
    */

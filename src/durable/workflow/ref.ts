@@ -79,11 +79,11 @@ export function workflowRef(
         (await client.send<Summary>(stream, POLL_RESULT.message, options)).end?.refusal !== undefined;
     },
     retry: async ({ version } = {}) => {
-      const reply = version === undefined
-        ? await client.operate(stream, { name: "retry" }).then(() => true)
-        : await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
+      // A node of an earlier release replies with nothing.
+      if (version === undefined) return void repaired("retry", await client.operate(stream, { name: "retry" }) ?? true);
+      const reply = await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
       if (reply !== true) throw new TypeError(`Cannot move /${stream} to version "${version}": ${reply}`);
-      repaired("retry", true, optional("version", version));
+      repaired("retry", true, { version });
     },
     terminate: async (given) => {
       const reason = reasonOf(given, "terminated");

@@ -6,6 +6,7 @@
 import type { Clock } from "../../clock.ts";
 import type { AnyMessage } from "../../message.ts";
 import { WAITS_MAX } from "../limits.ts";
+import { streamOf } from "../store/turn.ts";
 import { Activations } from "./activations.ts";
 import type { Withdrawn } from "./calls.ts";
 import {
@@ -13,6 +14,7 @@ import {
   COMMANDS,
   type Deadline,
   type Entry,
+  type Outgoing,
   type Selector,
   type StepResult,
   type Stimulus,
@@ -100,6 +102,8 @@ export class Replay implements CommandSink {
   #labels: LabelChanges | undefined;
   /** How often each name was used. */
   readonly #counts: Map<string, number> = new Map();
+  /** The workflows that it has called. */
+  #called: Set<string> | undefined;
   /** The commands that the code waits for, by name. */
   readonly #steps: Map<string, Pending> = new Map();
   readonly #waits: Map<string, Pending> = new Map();
@@ -246,6 +250,7 @@ export class Replay implements CommandSink {
     if (!this.#activations.isActive) return Promise.reject(this.#misplace(`"${label.replace(/^~/, "")}"`));
     if (this.#failure !== undefined) return never();
     const name = this.#unique(labelInFork(label, this.#options.key, this.#known[this.#at]));
+    if (kind === "call" && this.#isCalledAgain(name, make)) return never();
     const { delaysEnd } = COMMANDS[kind];
     if (kind !== "receive") this.#unusedMessage = undefined;
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
@@ -296,6 +301,16 @@ export class Replay implements CommandSink {
     );
     this.#options.misplaced(error);
     return this.#activations.give(error);
+  }
+
+  /** Fails code that calls a key twice. A `Rejection` would be swallowed by the very loop that retries the call. */
+  #isCalledAgain(name: string, make: (name: string) => Command): boolean {
+    const { to } = make(name) as Outgoing;
+    const target = streamOf(to.kind, to.key);
+    const isAgain = (this.#called ??= new Set()).has(target) && this.#known[this.#at] === undefined;
+    this.#called.add(target);
+    if (isAgain) this.#fail(`its code calls /${target} a second time, but a key runs once: give each call its own key`);
+    return isAgain;
   }
 
   /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */

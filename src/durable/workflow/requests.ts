@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { AnyMessage, Message } from "../../message.ts";
+import type { AnyMessage, Message, Reply } from "../../message.ts";
 import type { WriteToken } from "../output/actor.ts";
 import type { OutputStatus } from "../output/reader.ts";
 import type { AnsweredId } from "../store/turn.ts";
@@ -53,6 +53,8 @@ export interface Progress {
  */
 export interface Start extends Message<boolean | "in order"> {
   readonly type: "start";
+  /** The stream that has told it. It must follow `type`, where `StartOrder` looks for it. */
+  readonly "~from"?: string | undefined;
   readonly input?: string | undefined;
   /** The caller's trace context, if this message is delivered outside of that trace. */
   readonly trace?: string | undefined;
@@ -60,9 +62,10 @@ export interface Start extends Message<boolean | "in order"> {
   readonly sentAt?: number | undefined;
   /** The instant, if a schedule has sent it. */
   readonly scheduledAt?: number | undefined;
-  /** If a workflow has sent it: that workflow, and its trace context. */
+  /** If a workflow has sent it: that workflow, its trace context, and when it has started. */
   readonly parent?: Watcher | undefined;
   readonly parentTrace?: string | undefined;
+  readonly parentStartedAt?: number | undefined;
   /** See `History.ancestors`. */
   readonly ancestors?: readonly Address[] | undefined;
 }
@@ -91,8 +94,8 @@ export interface Cancel extends Message<boolean> {
   readonly reason: string;
   readonly early?: boolean | undefined;
 }
-/** Clears what holds the workflow, and moves it to `version` if there is one. */
-export interface Retry extends Message {
+/** Clears what holds the workflow, and moves it to `version` if there is one. Replies whether it did. */
+export interface Retry extends Message<boolean> {
   readonly type: "retry";
   readonly version?: Version | undefined;
 }
@@ -143,9 +146,11 @@ export interface WriteFork extends Message<boolean> {
   readonly origin: ForkOrigin;
   readonly page: ForkPage;
 }
-/** A workflow calls this one. */
-export interface Call extends Message {
+/** A workflow calls this one. The reply is that of a start. */
+export interface Call extends Message<Reply<Start>> {
   readonly type: "call";
+  /** As in a start. */
+  readonly "~from"?: string | undefined;
   readonly caller: Watcher;
   readonly start: Omit<Start, "type">;
 }
@@ -155,6 +160,8 @@ export interface Withdraw extends Message {
   readonly caller: Watcher;
   readonly reason: string;
   readonly terminates?: boolean | undefined;
+  /** If the reason is a timeout, of the call or above it: when that was due. */
+  readonly timedOutAt?: number | undefined;
 }
 /** Asks whether `origin` waits for its new `caller`. It comes from the child of the call with this `note`. */
 export interface FindCycle extends Message {
@@ -174,6 +181,8 @@ export interface SkipCall extends Message<boolean> {
 export interface TakeSlot extends Message {
   readonly type: "takeSlot";
   readonly startedAt: number;
+  /** Under a rate: the time for which the admission counts. */
+  readonly at?: number | undefined;
 }
 /** The queue skips or replaces that workflow. */
 export interface Dismiss extends Message {
@@ -185,9 +194,11 @@ export interface Dismiss extends Message {
 export interface EnterQueue extends Message<Error | undefined> {
   readonly type: "enterQueue";
 }
-/** The `timeout` of its kind has passed. */
+/** A timeout was due at `at`: that of its kind, unless there is another `reason`. */
 export interface TimeOut extends Message {
   readonly type: "timeOut";
+  readonly at?: number | undefined;
+  readonly reason?: string | undefined;
 }
 
 /** Reads the entries of a round from index `after`. */

@@ -258,7 +258,12 @@ export class Run implements StepRunnerOwner {
     const { isStarted, isOver, end } = this.#summary;
     this.#host.progressed(this.#key, this.#summary);
     if (!isStarted || isOver) return this.#hasUnread;
-    if (isQueued(this.#summary)) return this.#summary.queue === "outside" ? await this.#enterQueue() : this.#hasUnread;
+    if (isQueued(this.#summary)) {
+      const { queue } = this.#summary;
+      return queue === "outside" || (queue === "stalled" && !this.#isPaused)
+        ? await this.#enterQueue()
+        : this.#hasUnread;
+    }
     const runsCode = !this.#hasCodeEnded && !this.#isPaused;
     if (!runsCode && this.#steps.hasEnded) return await this.#settle();
     if (runsCode && (this.#hasStimuli || !this.#replay!.isOnlyWaiting) && await this.#resumeCode()) {
@@ -267,7 +272,7 @@ export class Run implements StepRunnerOwner {
     if (this.#hasUnread) return true;
     const isUndoing = end?.refusal !== undefined;
     this.#isInterrupted = false;
-    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps);
+    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps, this.#summary.timedOut !== undefined);
     // Children undo themselves before the steps that came before them are undone.
     if (isUndoing && this.#summary.calls === undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
       await this.record({ type: "finish" });
@@ -276,7 +281,7 @@ export class Run implements StepRunnerOwner {
     return this.#hasUnread;
   }
 
-  /** Has the functions of the queue called again, which have failed before. */
+  /** Asks the queue again, because its functions have failed or the workflow has stalled. */
   async #enterQueue(): Promise<true> {
     const error = await this.record<Error | undefined>({ type: "enterQueue" });
     if (error !== undefined) throw error;

@@ -77,6 +77,8 @@ export class StepRunner implements TaskHost {
   #admitting: Promise<unknown> | undefined;
   /** How many of the steps the workflow no longer needs; undefined unless it is being undone. */
   #cancelledSteps: number | undefined;
+  /** Whether a timeout has passed, so that those steps are not tried again. */
+  #hasTimedOut = false;
   /** The steps that the code has requested, by name. */
   #steps: ReadonlyMap<string, Step> | undefined;
   /** Names of steps that are in the history, and may have to begin. */
@@ -93,7 +95,7 @@ export class StepRunner implements TaskHost {
   readonly #active: Set<string> = new Set();
   /** The steps that wait for the end of a stored back-off. */
   #asleep: Set<Task> | undefined;
-  /** The steps with `abortOnCancel` that have begun and have no outcome yet. */
+  /** The steps without an outcome that have `abortOnCancel` and have begun, or that a timeout has given up. */
   #abortable: Set<Step> | undefined;
   #ended: Ended[] = [];
   /** Why steps are held, by name. */
@@ -240,7 +242,8 @@ export class StepRunner implements TaskHost {
   }
 
   /** Starts the steps that have no outcome, as far as there is room. The first `cancelledSteps` are not needed. */
-  begin(cancelledSteps: number | undefined): void {
+  begin(cancelledSteps: number | undefined, hasTimedOut: boolean): void {
+    this.#hasTimedOut = hasTimedOut;
     this.#cancelledSteps = cancelledSteps;
     if (cancelledSteps !== undefined) this.#dropCancelled(cancelledSteps);
     const steps: Step[] = [];
@@ -374,6 +377,14 @@ export class StepRunner implements TaskHost {
       task.giveUp(new CancelledError("The workflow no longer needs this step"));
       this.#heldSteps?.delete(name);
     }
+    if (this.#hasTimedOut) this.#tasks.forEach((task) => task && this.#endRetries(task));
+  }
+
+  #endRetries(task: Task): void {
+    const step = this.#steps!.get(task.step);
+    if (step === undefined || task.isUndo || task.isOver || step.order >= (this.#cancelledSteps ?? 0)) return;
+    task.endRetries();
+    if (task.isOver) (this.#abortable ??= new Set()).add(step);
   }
 
   #settle(step: string, result: Omit<Settlement, "name">): boolean {
@@ -394,7 +405,7 @@ export class StepRunner implements TaskHost {
     this.#tasks.set(name, undefined);
     const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
     if (abortOnCancel) (this.#abortable ??= new Set()).add(step);
-    if (!isGivenUp && !isAborted()) {
+    if (!isGivenUp && !isAborted() && tries?.refusal === undefined) {
       const task = this.#start({
         step: name,
         isUndo: false,
@@ -406,16 +417,24 @@ export class StepRunner implements TaskHost {
         tries,
         isResumed,
       });
+      if (this.#hasTimedOut) this.#endRetries(task);
       result = await task.ended;
       tries = task.tries;
       for (const one of task.kept) kept.push(one);
     }
+    if (result?.refusal !== undefined && tries?.saved !== undefined && this.#hasUndo(step)) {
+      // What it did before it saved has had an effect.
+      tries = { ...tries, refusal: result.refusal };
+      result = undefined;
+      await this.#owner.note({ type: "noteTries", name, isUndo: false, tries, spent: [] });
+    }
     if (result === undefined) {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
-      if (this.#hasUndo(step)) await this.#runUndo(step, undefined, isGivenUp, kept);
-      const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${triesMax} tries`;
-      result = { refusal: { text, cause: tries?.error, isGivenUp: true } };
+      if (this.#hasUndo(step)) await this.#runUndo(step, { saved: tries?.saved }, isGivenUp, kept);
+      const count = Math.min(triesMax, this.#hasTimedOut ? tries?.failures ?? 1 : Infinity);
+      const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
+      result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true } };
     }
     this.#abortable?.delete(step);
     this.#ended.push({ outcome: { name, ...result }, kept });
@@ -438,7 +457,7 @@ export class StepRunner implements TaskHost {
     const kept: AnsweredId[] = [];
     const isResumed = this.#isUndoResumed;
     this.#isUndoResumed = false;
-    await this.#runUndo(step, this.#settled!.get(name)!.value, isResumed, kept);
+    await this.#runUndo(step, this.#settled!.get(name)!, isResumed, kept);
     await this.#owner.record({ type: "undo", name, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
@@ -446,7 +465,13 @@ export class StepRunner implements TaskHost {
     this.#owner.stepChanged();
   }
 
-  async #runUndo(step: Step, value: string | undefined, isResumed: boolean, kept: AnsweredId[]): Promise<void> {
+  /** The undo gets the `value` of its step, or begins with what that has `saved`. */
+  async #runUndo(
+    step: Step,
+    { value, saved }: StepResult & Pick<Tries, "saved">,
+    isResumed: boolean,
+    kept: AnsweredId[],
+  ): Promise<void> {
     const { command: { name, id }, undo, timeout, backoff } = step;
     // It is not one of the steps that a cancel drops.
     this.#active.delete(name);
@@ -458,7 +483,7 @@ export class StepRunner implements TaskHost {
       triesMax: Infinity,
       timeout,
       backoff,
-      tries: this.#storedTries(name, true),
+      tries: this.#storedTries(name, true) ?? { saved },
       isResumed,
     });
     await task.ended;

@@ -17,6 +17,7 @@ import {
   QUARANTINE_MIN_MS,
   RESTARTS_TRUSTED,
   RETRY,
+  STEP_TIMEOUT_MS,
 } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { StepResult } from "./commands.ts";
@@ -96,6 +97,12 @@ export class Task implements TryOwner {
   #hasBegun = false;
   #isOver = false;
   #isGivenUp = false;
+  #triesMax: number;
+  /** Whether a try has failed, and the next has not begun. */
+  #isBetweenTries: boolean;
+  /** The time limits of aborted tries whose code is still running. The outcome waits for them. */
+  #lingering: Set<ClockTimer> | undefined;
+  #outcome: { readonly result: StepResult | undefined } | undefined;
 
   /** Starts as soon as the host lets it. */
   constructor(host: TaskHost, options: TaskOptions) {
@@ -105,6 +112,8 @@ export class Task implements TryOwner {
     this.isUndo = options.isUndo;
     this.idempotencyKey = options.idempotencyKey;
     this.#tries = options.tries ?? NO_TRIES;
+    this.#triesMax = options.triesMax;
+    this.#isBetweenTries = this.#failures > 0;
     const { promise, resolve } = Promise.withResolvers<StepResult | undefined>();
     this.ended = promise;
     this.#end = resolve;
@@ -147,12 +156,25 @@ export class Task implements TryOwner {
   /** Aborts the current try, and ends the task as if that had been the last. */
   giveUp(reason: Error): void {
     if (this.#isOver) return;
-    this.stop(reason);
+    this.#abort(reason);
+    if (this.#try !== undefined) this.#linger(this.#try);
     this.#finish(undefined);
+  }
+
+  /** Makes the current try the last. Between tries, gives the task up. */
+  endRetries(): void {
+    if (this.#isBetweenTries) this.giveUp(new Error("The workflow has timed out"));
+    else this.#triesMax = Math.min(this.#triesMax, this.#failures + 1);
   }
 
   /** Stops the task. */
   stop(reason: Error): void {
+    this.#abort(reason);
+    this.#lingering?.forEach((timer) => timer.cancel());
+    this.#lingering = undefined;
+  }
+
+  #abort(reason: Error): void {
     this.#isOver = true;
     this.#host.sleeps(this, false);
     this.#try?.abort(reason);
@@ -200,14 +222,17 @@ export class Task implements TryOwner {
   async #run(): Promise<void> {
     const { crashes = 0, restarts = 0 } = this.#tries;
     if (crashes >= CRASHES_MAX) return this.#host.holds(this, crashError(this.step, restarts + 1));
-    while (this.#failures < this.#options.triesMax) {
+    while (this.#failures < this.#triesMax) {
       if (this.#tries.retryAt !== undefined) await this.#sleepUntil(this.#tries.retryAt);
       const admission = this.#admit();
       if (admission !== undefined) await admission;
       if (this.#isOver) return this.#host.permits.release();
+      this.#isBetweenTries = false;
       const attempt = this.#try = new Try(this.#host, this);
       const result = await (this.#running = this.#attempt(attempt));
       this.#try = undefined;
+      // Code that has timed out without a look at its signal cannot be expected to stop.
+      if (attempt.hasSignal && !this.#isOver) this.#linger(attempt);
       this.#leaveQuarantine();
       const flushed = attempt.sends?.flushed;
       if (flushed !== undefined) await flushed;
@@ -216,6 +241,7 @@ export class Task implements TryOwner {
       if (result.error instanceof HeldError) return this.#hold(result.error);
       const pauseMs = this.#backoffAfter(result.error);
       const isLong = typeof pauseMs === "number" && pauseMs > BACKOFF_UNSTORED_MS;
+      this.#isBetweenTries = !(pauseMs instanceof HeldError);
       await this.#noteFailure(result.error, attempt, isLong ? Math.ceil(this.#host.now() + pauseMs) : undefined);
       if (this.#isOver) return;
       if (pauseMs instanceof HeldError) return this.#hold(pauseMs);
@@ -226,14 +252,15 @@ export class Task implements TryOwner {
 
   /** The ms from the try that has just failed to the next; undefined if it was the last. */
   #backoffAfter(error: unknown): number | HeldError | undefined {
-    const { triesMax, backoff } = this.#options;
+    const { backoff } = this.#options;
     const attempt = this.#failures + 1;
-    if (attempt >= triesMax) return undefined;
+    if (attempt >= this.#triesMax) return undefined;
     try {
       const ms: unknown = backoff?.(attempt, error) ?? backoffMs(attempt, RETRY);
       if (typeof ms === "number" && ms <= Number.MAX_SAFE_INTEGER) return Math.max(0, ms);
       const given = typeof ms === "number" ? ms : `a value of type ${typeof ms}`;
-      return new HeldError(`the backoff of "${this.step}" has returned ${given}: it must be a finite number of ms`);
+      const rule = Number.isFinite(ms) ? "less than 2 ** 53 ms; limit it with Math.min" : "a finite number of ms";
+      return new HeldError(`the backoff of "${this.step}" has returned ${given}: it must be ${rule}`);
     } catch (cause) {
       return new HeldError(`the backoff of "${this.step}" has failed`, cause);
     }
@@ -262,8 +289,28 @@ export class Task implements TryOwner {
 
   #finish(result: StepResult | undefined): void {
     this.#isOver = true;
+    if (this.#lingering?.size) return void (this.#outcome = { result });
     this.#isGivenUp = result === undefined;
     this.#end(result);
+  }
+
+  /** Keeps an aborted try from running beside the undo or whatever follows the step, for one more `timeout`. */
+  #linger({ aborted }: Try): void {
+    if (aborted === undefined) return;
+    const timeout = this.#options.timeout === Infinity ? STEP_TIMEOUT_MS : this.#options.timeout;
+    const release = (): void => {
+      timer.cancel();
+      if (this.#lingering?.delete(timer) && this.#outcome !== undefined) this.#finish(this.#outcome.result);
+    };
+    const expire = (): void => {
+      const text =
+        `A try is still running ${timeout} ms after it was aborted, and the workflow goes on: obey its signal`;
+      if (this.#outcome !== undefined) this.#host.report(this, new Error(text));
+      release();
+    };
+    const timer: ClockTimer = this.#host.clock.schedule(timeout, expire);
+    (this.#lingering ??= new Set()).add(timer);
+    aborted.then(release);
   }
 
   #hold(error: HeldError): void {

@@ -10,6 +10,8 @@ import type { HistoryFailure } from "./timeline.ts";
 /** The log of a step that has failed, or of an undo. */
 export interface TaskLog {
   readonly failures?: readonly HistoryFailure[] | undefined;
+  /** What a step that has no result had last saved, encoded. */
+  readonly saved?: string | undefined;
   /** When the undo succeeded. */
   readonly endedAt?: number | undefined;
 }

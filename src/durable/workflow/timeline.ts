@@ -89,6 +89,8 @@ export interface HistoryEntry {
   readonly until?: number;
   /** The result of a step or a child, or the message that was received. */
   readonly result?: unknown;
+  /** What a step without a result has last passed to `save`. */
+  readonly saved?: unknown;
   /** Why it was refused, or else its latest failure; with the causes. */
   readonly error?: string;
   /** How many tries of a step have ended. Absent if an earlier release has run it. */

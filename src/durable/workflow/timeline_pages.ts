@@ -20,8 +20,8 @@ export interface TimelineRange {
   readonly limit: number;
 }
 
-/** An entry whose `result` is still a text of `encodeValue`, because it may travel as JSON. */
-type EncodedEntry = HistoryEntry & { readonly result?: string };
+/** An entry whose `result` and `saved` are still texts of `encodeValue`, because it may travel as JSON. */
+type EncodedEntry = HistoryEntry & { readonly result?: string; readonly saved?: string };
 
 /** A part of a history. `input` and `result` are such texts, too. */
 export interface TimelinePage extends WorkflowHistory<string | undefined, string> {
@@ -85,7 +85,9 @@ export async function readTimeline(
       [head, entries.length] = [undefined, 0];
       continue;
     }
-    for (const entry of page.entries) entries.push(withResult(entry));
+    for (const entry of page.entries) {
+      entries.push({ ...withResult(entry), ...entry.saved !== undefined && { saved: decodeValue(entry.saved) } });
+    }
     const isLast = page.entries.length === 0 || entries.at(-1)!.index + 1 >= head.total;
     if (isLast || entries.length >= limit) return { ...withResult(page), input: decodeValue(page.input), entries };
   }
@@ -120,6 +122,7 @@ function describeCommand(
     undoneAt: undo?.endedAt,
     until: status === "pending" && !COMMANDS[kind].runsHere ? deadlineOf(history, name) : undefined,
     result: value,
+    saved: history.tries?.[taskKey(name, false)]?.saved ?? own?.saved,
     error: held ?? (refusal && textOfRefusal(refusal)) ?? (isFailing ? failures.at(-1)?.error : undefined),
     tries: areTriesKnown ? (own?.failures?.at(-1)?.attempt ?? 0) + Number(isLastTryDone) : undefined,
     failures: failures.length === 0 ? undefined : failures.map(defined),

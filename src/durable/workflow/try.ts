@@ -48,6 +48,7 @@ export class Try {
   /** Rejects the calls of `save` that wait for the store. */
   #saves: Set<(reason: Error) => void> | undefined;
   #fault: HeldError | undefined;
+  #code: PromiseLike<unknown> | undefined;
   #hasPermit = true;
   /** For how many workflows it waits. */
   #waits = 0;
@@ -62,6 +63,16 @@ export class Try {
   static get current(): Try | undefined {
     const found = enclosingTry();
     return found === undefined || found.#isOver ? undefined : found;
+  }
+
+  /** Resolves when its code has ended, if that is a promise and the try was aborted. */
+  get aborted(): PromiseLike<unknown> | undefined {
+    return this.#abortedBy && this.#code?.then(undefined, ignore("The try has its outcome already"));
+  }
+
+  /** Whether its code has looked at the signal. */
+  get hasSignal(): boolean {
+    return this.#controller !== undefined;
   }
 
   /** What it has sent to durable actors, if anything. */
@@ -102,6 +113,7 @@ export class Try {
     if (this.#owner.tries.hasOutput) this.output.begin();
     const promise = this.#call(code, context) as PromiseLike<unknown> | undefined;
     if (typeof promise?.then !== "function") return promise;
+    this.#code = promise;
     return new Promise((resolve, reject) => {
       this.#reject = reject;
       promise.then((value) => {

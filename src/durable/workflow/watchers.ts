@@ -22,6 +22,8 @@ export interface Watcher extends Address {
   /** Marks a workflow that waits in `call`, for at most `timeout` ms. */
   readonly isCall?: true | undefined;
   readonly timeout?: number | undefined;
+  /** Whether that call has an `undo`. */
+  readonly hasUndo?: true | undefined;
 }
 
 /** The workflow at this address is over: it is done, or was undone or terminated, and then has a refusal. */

@@ -80,6 +80,8 @@ export class Workflows implements RunHost {
       happened: (key, history, firstPage) => this.#wake(key, history, firstPage),
       keep: plan.keep,
       admission: plan.admission,
+      hostedAt: shard.now(),
+      emit,
       deleted: (key) => this.#deleted(key),
       answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
       began: (key, starter, parent) => shard.probe?.began(name, key, starter, parent),
@@ -187,8 +189,11 @@ export class Workflows implements RunHost {
       }
       case "joined":
         return await awaitJoins(this.shard, this.plan.name, operation.ms, signal);
-      case "retry":
-        return await this.#restart(key, { type: "retry" });
+      case "retry": {
+        const run = this.#runs.get(key);
+        const isWorking = run !== undefined && (run.hasSteps || run.held !== undefined);
+        return await this.#restart(key, { type: "retry" }) || isWorking;
+      }
       case "move":
         if (!this.plan.codes.has(operation.version)) return `its node has only ${this.plan.codes}`;
         await this.#restart(key, { type: "retry", version: versionNamed(operation.version) });

@@ -169,6 +169,8 @@ function whatText({ kind, about }) {
     "scan-failed": "scan failed",
     "step-failed": "step failed",
     "schedule-skipped": "runs skipped",
+    "schedule-failed": "run failed",
+    "key-reused": "key reused",
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",

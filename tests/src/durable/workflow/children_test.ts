@@ -134,14 +134,14 @@ story(
       return n === 1 ? await ctx.again(2) : (await act(ctx, "pack"), n);
     });
     entities.host(Orders, async (n, ctx) => {
-      if (n === 2) return [await act(ctx, "next"), await ctx.call(Parcels, "p", 1)][1];
+      if (n === 2) return [await act(ctx, "next"), await ctx.call(Parcels, "q", 2)][1];
       await Promise.race([ctx.call(Parcels, "p", 1), ctx.sleep(1)]);
       return await ctx.again(2);
     });
     return run(entities);
   },
   2,
-  ["pack", "next"],
+  ["pack", "next", "pack"],
 );
 
 story("a child that is cancelled before its first step wakes its parent", (entities) => {
@@ -155,20 +155,16 @@ story("a child that is cancelled before its first step wakes its parent", (entit
 
 story("a call only waits for a workflow that somebody else has started", async (entities) => {
   entities.host(Parcels, async (n, { sleep }) => (await sleep(2 * HOUR), n));
-  entities.host(Orders, async (_, { call }) => [
-    await call(Parcels, "p", 0, { timeout: HOUR }).catch((error) => error.message),
-    await call(Parcels, "p", 0),
-    await call(Parcels, "p", 0),
-  ]);
+  entities.host(Orders, (n, { call }) => call(Parcels, "p", 5, { timeout: n * HOUR }));
   await entities.at(Parcels, "p").start(5);
-  return await run(entities);
+  return [await run(entities), await run(entities, "2", 2), await run(entities, "3", 2)];
 }, ["The call of /parcel/p has timed out after 3600000 ms", 5, 5]);
 
 story("a key that was called with other input is refused", (entities) => {
   entities.host(Parcels, (n) => Promise.resolve(n));
   entities.host(Orders, async (n, { key, call, again }) => (await call(Parcels, key, n), again(n + 1)));
   return run(entities);
-}, "Cannot call /parcel/1: that key was called with other input before; use a new key");
+}, "Cannot call /parcel/1: that key was started with other input before; use a new key");
 
 const CYCLE = "it is, or waits for, the workflow that calls it; use another key";
 

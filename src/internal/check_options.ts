@@ -1,0 +1,41 @@
+/**
+ * Finds options that a call does not have. Plain JavaScript, and objects that are no literals, get past the compiler.
+ * @module
+ */
+
+/** The options of a call, and what to use instead of the names that other libraries have. */
+export interface KnownOptions {
+  readonly call: string;
+  readonly names: readonly string[];
+  readonly instead?: Readonly<Record<string, string>>;
+}
+
+const warned: Set<string> = new Set();
+
+/** @throws {TypeError} If there is an unknown option. */
+export function refuseUnknown(known: KnownOptions, options: unknown): void {
+  const [name] = unknownIn(known, options);
+  if (name !== undefined) throw new TypeError(describe(known, name));
+}
+
+/** Warns of each unknown option once. It is for calls that have always ignored them. */
+export function warnOfUnknown(known: KnownOptions, options: unknown): void {
+  for (const name of unknownIn(known, options)) {
+    const text = describe(known, name);
+    if (!warned.has(text)) console.warn(`${text}. It is ignored.`);
+    warned.add(text);
+  }
+}
+
+function unknownIn({ names }: KnownOptions, options: unknown): string[] {
+  if (typeof options !== "object" || options === null) return [];
+  return Object.keys(options).filter((name) => !names.includes(name));
+}
+
+function describe({ call, names, instead = {} }: KnownOptions, name: string): string {
+  const given = name.toLowerCase();
+  const alike = names.find((one) => given.startsWith(one.toLowerCase()) || one.toLowerCase().startsWith(given));
+  const meant = Object.hasOwn(instead, name) ? instead[name] : alike;
+  const others = names.length === 0 ? "it takes none" : `it has ${names.join(", ")}`;
+  return `${call} has no option "${name}": ${meant === undefined ? others : `use ${meant}`}`;
+}
