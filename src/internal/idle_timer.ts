@@ -48,11 +48,17 @@ export class IdleTimer {
     const cell = this.#cell;
     if (!cell.isAlive) return;
     const leftMs = this.#idleSince + this.#timeoutMs - cell.runtime.clock.now();
-    const isBusy = cell.busyMs !== undefined || cell.queued > 0 || cell.loop.stage !== "running" ||
-      openAsksOf(cell) > 0;
-    if (isBusy) this.#arm(this.#timeoutMs);
+    if (isBusy(cell)) this.#arm(this.#timeoutMs);
     else if (leftMs > 0) this.#arm(leftMs);
-    // From here on senders get "closed", so no message is silently lost before the actor ends.
-    else cell.requestStop("stopped", { drain: true });
+    else stopIfIdle(cell);
   }
+}
+
+/** Stops an actor unless it has work. From then on senders get "closed", so no message is silently lost. */
+export function stopIfIdle(cell: Cell): void {
+  if (!isBusy(cell)) cell.requestStop("stopped", { drain: true });
+}
+
+function isBusy(cell: Cell): boolean {
+  return cell.busyMs !== undefined || cell.queued > 0 || cell.loop.stage !== "running" || openAsksOf(cell) > 0;
 }

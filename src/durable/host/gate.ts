@@ -90,6 +90,8 @@ export class Gate {
   #tries = 0;
   /** How many turns the next commit briefly waits for. */
   #expected = 0;
+  /** The actors whose next turn it briefly waits for; see `Turn.isFollowed`. */
+  readonly #followed: Set<string> = new Set();
   #turns = 0;
   /** The number of pending turns, by actor. */
   readonly #turnsOf: Map<string, number> = new Map();
@@ -148,6 +150,8 @@ export class Gate {
       this.#turns++;
       this.#turnsOf.set(stream, (this.#turnsOf.get(stream) ?? 0) + 1);
     }
+    if (turn?.isFollowed) this.#followed.add(stream);
+    else if (this.#followed.size > 0) this.#followed.delete(stream);
     this.#length += length;
     this.#queue.push({ stream, turn, length, onOutcome });
     if (this.#isBusy) return;
@@ -261,10 +265,13 @@ export class Gate {
 
   /**
    * Senders that were answered together tend to send again together, and waiting for them halves the number of commits.
-   * They arrive in this macrotask, or in the next if the scheduler yields.
+   * They arrive in this macrotask, or in the next if the scheduler yields. So do turns that were announced.
    */
   async #gather(): Promise<void> {
-    for (let macrotasks = 0; macrotasks < 2 && this.#turns < this.#expected; macrotasks++) await this.#clock.yield();
+    for (let left = 2; left > 0 && (this.#turns < this.#expected || this.#followed.size > 0); left--) {
+      await this.#clock.yield();
+    }
+    if (this.#followed.size > 0) this.#followed.clear();
   }
 
   /** Dequeues the turns of the next commit, or the leading entries that need no commit. */

@@ -9,6 +9,7 @@ import { SystemClosedError } from "../../errors.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import { backoffMs } from "../../internal/backoff.ts";
 import { askActor } from "../../internal/delivery.ts";
+import { stopIfIdle } from "../../internal/idle_timer.ts";
 import { cellOf } from "../../internal/sending.ts";
 import type { AnyMessage } from "../../message.ts";
 import { ActorFailedError, HandlerAbandonedError, MailboxClosedError, MessageError } from "../../message_errors.ts";
@@ -105,6 +106,12 @@ export class LivingActors implements Mailboxes {
   running(stream: string): Addr<AnyMessage> | undefined {
     const known = this.#living.get(stream);
     return known?.isAlive ? known : undefined;
+  }
+
+  /** Stops an actor before its idle timeout, unless it has something to do. */
+  unload(stream: string): void {
+    const addr = this.running(stream);
+    if (addr !== undefined) stopIfIdle(cellOf(addr)!);
   }
 
   /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */

@@ -133,6 +133,8 @@ export class Turn {
   isDeleted = false;
   /** Whether `state` replaces all events so far. */
   isCompacted = false;
+  /** Whether another turn of the actor is about to follow, so that a short wait lets one commit store both. */
+  isFollowed = false;
 
   /** Creates a turn that writes nothing. */
   constructor(stream: string) {

@@ -111,7 +111,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
       } else this.#host.admission.enter(this, ctx);
     });
-    if (this.#history.queue !== "waiting") this.#happened(ctx);
+    if (this.#history.queue !== "waiting") {
+      // The code begins at once, and asks for its first steps.
+      ctx.open("start").isFollowed = true;
+      this.#happened(ctx);
+    }
     return this.#host.admission.startReply;
   }
 

@@ -485,6 +485,7 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   readonly maxSteps?: number;
   /**
    * Ms after which a waiting workflow is unloaded from memory. A timer or a message loads it again.
+   * One that ends is unloaded at once.
    *
    * @default {120_000}
    */

@@ -16,6 +16,7 @@ import { never, type Replay } from "./replay.ts";
 import { replayHistory } from "./replay_history.ts";
 import { LOST_TO_RACE } from "./lost_messages.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
+import { hasResult } from "./status.ts";
 import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
 
@@ -97,6 +98,12 @@ export class Run implements StepRunnerOwner {
   /** Whether it is working on any step. */
   get hasSteps(): boolean {
     return this.#steps.hasTasks;
+  }
+
+  /** Whether it works on a stored workflow that has no result yet. It will then report the result. */
+  get isBeforeResult(): boolean {
+    const isConfirmed = this.#position > 0 && this.#unconfirmed === undefined;
+    return isConfirmed && !this.isStopped && this.#codeError === undefined && !hasResult(this.#summary);
   }
 
   /** Whether a new run is needed to continue. */

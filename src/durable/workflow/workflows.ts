@@ -100,6 +100,8 @@ export class Workflows implements RunHost {
     if (this.#runs.get(key) === run) this.#runs.delete(key);
     const { isStarted, isOver } = run.summary;
     if (isStarted && !isOver) this.#noteSuspended(key, run.summary, run.held);
+    // Those who waited have its result, and few ask again.
+    if (isOver) this.shard.actors.unload(streamOf(this.plan.name, key));
   }
 
   progressed(key: string, summary: Summary): void {
@@ -240,6 +242,8 @@ export class Workflows implements RunHost {
 
   /** The summary, if it has a result. Throws if the workflow was deleted. */
   async #endOf(key: string): Promise<Summary | undefined> {
+    // On a shared store, a look costs a round trip, which holds up the workflow's next commit.
+    if (this.#runs.get(key)?.isBeforeResult) return undefined;
     const summary = await this.#send<Summary>(key, LOOK);
     if (summary.isStarted) return hasResult(summary) ? summary : undefined;
     const stream = streamOf(this.plan.name, key);

@@ -5,6 +5,7 @@ import { WAITS_MAX } from "../../../../src/durable/limits.ts";
 import { MemoryStore } from "../../../../src/durable/mod.ts";
 import { History } from "../../../../src/durable/workflow/history.ts";
 import { addOpen, isOpen, type Open, removeOpen, withWaits } from "../../../../src/durable/workflow/open.ts";
+import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { forSeeds } from "../../../support/seeded.ts";
 import { live, test } from "./jobs.ts";
 
@@ -78,4 +79,20 @@ test("pending waits keep their order, and a reloaded list changes in the same wa
       assert(list.length === model.length && model.every(({ name }) => isOpen(list, name)));
     }
   });
+});
+
+test("a workflow takes one commit for its start and one for each step, and is unloaded when it has ended", async () => {
+  const [commits, reads]: [number[], string[]] = [[], []];
+  const store = interceptedStore(new MemoryStore({ forgets: false }), {
+    commit: (commit, { turns }) => (commits.push(turns), commit()),
+    call: (call, method) => (reads.push(method), call()),
+  });
+  await live(async (_, { step }) => await step("a", () => 1) + await step("b", () => 2), async (job, clock) => {
+    await job.start(1);
+    assertEquals(await job.result(), 3);
+    assertEquals([commits, reads.filter((method) => method === "load").length], [[2, 1, 1], 1]);
+    await clock.advance(1);
+    assertEquals([await job.result(), await job.start(1)], [3, false]);
+    assertEquals(reads.filter((method) => method === "load").length, 2);
+  }, { store });
 });
