@@ -97,7 +97,7 @@ export class WorkflowClient {
    * Performs an operation that waits for the workflow. Beyond a limit, such waits would fill the connections between
    * nodes, so the others ask now and then whether the operation `isReady`, until they get their turn.
    */
-  async wait<R>(stream: string, operation: Operation, poll: Poll, signal: AbortSignal): Promise<R> {
+  async wait<R>(stream: string, operation: Operation, poll: Poll, signal: AbortSignal | undefined): Promise<R> {
     const queued = this.#waits?.acquire();
     try {
       if (queued !== undefined) await this.#pollUntil(queued, stream, poll, signal);
@@ -113,18 +113,18 @@ export class WorkflowClient {
     turn: Promise<void>,
     stream: string,
     { message, isReady }: Poll,
-    signal: AbortSignal,
+    signal: AbortSignal | undefined,
   ): Promise<void> {
     let hasTurn = false;
     let wake: (() => void) | undefined;
     let timer: ClockTimer | undefined;
     turn.then(() => (hasTurn = true, wake?.()));
-    const forget = onAbort(signal, () => wake?.());
+    const forget = signal && onAbort(signal, () => wake?.());
     const ask = () => this.#home().to(stream).send(stream, message, { timeout: Infinity, signal });
     try {
       // A poll that fails is repeated, and the wait itself reports a failure that lasts.
       for (let polls = 1; !await this.#polls.run(ask).then(isReady, () => false) && !hasTurn; polls++) {
-        signal.throwIfAborted();
+        signal?.throwIfAborted();
         // With many waits, each is polled less often, so that their sum stays the same.
         const pauseMs = backoffMs(polls, { ...POLL, maxMs: Math.max(POLL.maxMs, this.#waits!.size / 2) });
         await new Promise<void>((resolve) => timer = this.clock.schedule(pauseMs, wake = resolve));
@@ -132,7 +132,7 @@ export class WorkflowClient {
       }
     } finally {
       timer?.cancel();
-      forget();
+      forget?.();
     }
   }
 

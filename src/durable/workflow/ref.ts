@@ -5,6 +5,7 @@
 
 import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
+import type { Clock } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -67,7 +68,7 @@ export function workflowRef(
         for (;;) {
           const summary = await client.wait<Summary>(stream, { name: "wait" }, POLL_RESULT, signal);
           if (hasResult(summary)) return summary.end!;
-          signal.throwIfAborted();
+          signal?.throwIfAborted();
         }
       });
     },
@@ -128,13 +129,27 @@ function reasonOf(reason: string | undefined, action: string): string {
 }
 
 /** Waits for a result or a reply, by default for ever. A step that does so lets other steps run meanwhile. */
-async function waitFor(
-  { clock }: WorkflowClient,
-  stream: string,
-  { timeout = Infinity, signal, messageType }: SendOptions & { readonly messageType: string },
-  wait: (signal: AbortSignal) => Promise<StepResult>,
-): Promise<unknown> {
+async function waitFor({ clock }: WorkflowClient, stream: string, options: WaitOptions, wait: Wait): Promise<unknown> {
+  const { timeout = Infinity, signal } = options;
   signal?.throwIfAborted();
+  const waiting = timeout === Infinity && signal === undefined ? wait(undefined) : limited(clock, stream, options, wait);
+  const { value, refusal } = await (Try.current?.idle(waiting) ?? waiting);
+  if (refusal !== undefined) throw rejectionFrom(refusal);
+  return decodeValue(value);
+}
+
+type WaitOptions = SendOptions & { readonly messageType: string };
+
+/** The signal aborts when the wait is no longer needed. */
+type Wait = (signal: AbortSignal | undefined) => Promise<StepResult>;
+
+/** Gives a wait up at its timeout, or when its signal aborts. */
+async function limited(
+  clock: Clock,
+  stream: string,
+  { timeout = Infinity, signal, messageType }: WaitOptions,
+  wait: Wait,
+): Promise<StepResult> {
   const given = Promise.withResolvers<never>();
   const timer = timeout === Infinity ? undefined : clock.schedule(timeout, () => {
     given.reject(timeoutError(`/${stream}`, messageType, timeout));
@@ -142,10 +157,7 @@ async function waitFor(
   const forget = signal && onAbort(signal, () => given.reject(signal.reason));
   const over = new AbortController();
   try {
-    const waiting = Promise.race([wait(over.signal), given.promise]);
-    const { value, refusal } = await (Try.current?.idle(waiting) ?? waiting);
-    if (refusal !== undefined) throw rejectionFrom(refusal);
-    return decodeValue(value);
+    return await Promise.race([wait(over.signal), given.promise]);
   } finally {
     // Without a reason, the runtime would create an error with a stack trace each time.
     over.abort(IS_OVER);

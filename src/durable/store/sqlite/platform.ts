@@ -17,7 +17,8 @@ export function isSupported(): boolean {
 
 /** A message channel to another thread. */
 export interface Channel {
-  postMessage(message: unknown, transfer: Transferable[]): void;
+  /** Deno takes a slower way if there is a `transfer`, even an empty one. */
+  postMessage(message: unknown, transfer?: Transferable[]): void;
   close(): void;
 }
 
@@ -35,7 +36,7 @@ export function startThread<T>(main: string, onMessage: (message: T) => void, fa
       failed(event.message);
     };
     return {
-      postMessage: (message, transfer) => worker.postMessage(message, transfer),
+      postMessage: (message, transfer) => worker.postMessage(message, transfer!),
       close: () => worker.terminate(),
     };
   }

@@ -108,7 +108,7 @@ export class SqliteThread {
     this.#asked.clear();
   }
 
-  #ask(name: keyof Requests, argument: unknown, transfer: Transferable[] = []): Promise<unknown> {
+  #ask(name: keyof Requests, argument: unknown, transfer?: Transferable[]): Promise<unknown> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure.cause);
     const id = this.#lastId + 1;
     if (this.#asked.size > 0 || !this.#slot?.offer(id, name, argument)) {

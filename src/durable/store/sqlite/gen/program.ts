@@ -1702,12 +1702,16 @@ const [id, name, argument] = data;
 try {
 const answer = requests[name](argument);
 const result = answer instanceof Promise ? await answer : answer;
-replyPort.postMessage([
+if (result instanceof Uint8Array) replyPort.postMessage([
 id,
 result
-], result instanceof Uint8Array ? [
+], [
 result.buffer
-] : []);
+]);
+else replyPort.postMessage([
+id,
+result
+]);
 } catch (error) {
 replyWithError(id, error);
 }

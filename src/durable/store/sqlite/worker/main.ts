@@ -311,7 +311,8 @@ async function handleMessage({ data }: MessageEvent): Promise<void> {
   try {
     const answer = requests[name as keyof Requests](argument as never);
     const result = answer instanceof Promise ? await answer : answer;
-    replyPort.postMessage([id, result], result instanceof Uint8Array ? [result.buffer as ArrayBuffer] : []);
+    if (result instanceof Uint8Array) replyPort.postMessage([id, result], [result.buffer as ArrayBuffer]);
+    else replyPort.postMessage([id, result]);
   } catch (error) {
     replyWithError(id, error);
   }
