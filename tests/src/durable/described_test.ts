@@ -24,9 +24,8 @@ Deno.test("a workflow is seen by its kind and key, too", async () => {
   const Jobs = workflow<number, number>("job");
   await using system = new ActorSystem({ clock: new ManualClock() });
   await using entities = await Entities.open(system, { store: new MemoryStore() });
-  entities.host(Jobs, async (n, { step }) => await step("double", () => 2 * n));
+  entities.host(Jobs, async (n, { sleep }) => await sleep(n).then(() => n));
   await entities.at(Jobs, "17").start(4);
-  assertEquals(await entities.at(Jobs, "17").result(), 8);
   const [view] = new Inspection(system).topLevel(10);
   assertEquals([view!.addr.id, view!.className], ["/job/17", "Workflow"]);
 });

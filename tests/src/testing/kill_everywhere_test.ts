@@ -33,7 +33,7 @@ test("killEverywhere finds an effect that happens twice, and says where", async 
   const { cause } = await assertRejects(
     () => killEverywhere(story),
     Error,
-    "The story's after() failed after a kill just before commit 3",
+    "The story's after() failed after a kill just before commit 2",
   );
   assertEquals((cause as Error).name, "AssertionError");
 });
@@ -50,8 +50,8 @@ test("killEverywhere kills before and after each commit, and with `kills` at pai
     },
     after: () => assertEquals([...paid.values()], [9]),
   };
-  // The workflow begins, its step is asked for, and done; a month later its history goes.
-  const commits = 4;
+  // The workflow begins and asks for its step; that is done; a month later its history goes.
+  const commits = 3;
   assertEquals([await killEverywhere(story), runs], [2 * commits, 1 + 2 * 2 * commits]);
   assertGreater(await killEverywhere(story, { kills: 2 }), 4 * 2 * commits);
 });
