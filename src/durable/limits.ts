@@ -125,6 +125,9 @@ export const SMALL_STATE_LENGTH = 4_096;
 /** Characters of events that an actor keeps for its next audit, unless its state has more. Then they are applied. */
 export const AUDITED_LENGTH_MAX = 65_536;
 
+/** Rows that a turn may set and still have them searched for shared objects, which doubles their cost. */
+export const AUDITED_ROWS_MAX = 8;
+
 /** Characters up to which a changed state is searched for getters and symbols, which triples the cost of its check. */
 export const SCANNED_LENGTH_MAX = 1_024;
 

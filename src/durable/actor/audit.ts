@@ -5,7 +5,7 @@
  */
 
 import { hash } from "../../internal/rendezvous.ts";
-import { AUDITED_LENGTH_MAX } from "../limits.ts";
+import { AUDITED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../limits.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { differences, type Path, pathText } from "./paths.ts";
@@ -127,6 +127,29 @@ export function unshareParts(state: object, parent: object = state, path: Path =
       );
     }
   }
+}
+
+/** The objects that were seen in a row and not in the state: by which instance of an actor, and their content then. */
+const rowParts: WeakMap<object, { readonly instance: object; readonly hash: number }> = new WeakMap();
+
+/**
+ * Throws if the value of a row has an object that has changed since another instance stored it, such as a constant. It
+ * would carry data from one row to the next, and from a discarded run to the one that counts.
+ */
+export function checkUnshared(part: unknown, instance: object, state: object, row: () => string): void {
+  if (typeof part !== "object" || part === null || lossIn(part) !== undefined) return;
+  const text = JSON.stringify(part);
+  if (text.length > SMALL_STATE_LENGTH) return;
+  if (contains(state, part, new Set())) return void rowParts.delete(part);
+  const known = rowParts.get(part);
+  if (known === undefined) rowParts.set(part, { instance, hash: hash(text) });
+  else if (known.instance !== instance && known.hash !== hash(text)) {
+    throw new TypeError(
+      `Cannot store ${row()}: it has an object that lives outside the actor and has changed, such as a part of a ` +
+        "constant; set a copy, such as structuredClone(value)",
+    );
+  }
+  if (!Array.isArray(part)) { for (const value of Object.values(part)) checkUnshared(value, instance, state, row); }
 }
 
 function contains(parent: object, part: object, seen: Set<object>): boolean {

@@ -150,10 +150,10 @@ export class HostedKind {
   }
 
   /** The JSON of a row after the migrations that it needs. Throws if this code cannot read it. */
-  migrateRow(name: string, { text, version }: CollectionRow): string {
+  migrateRow(name: string, { key, text, version }: CollectionRow): string {
     checkVersion(version, this.#migrations);
     for (let index = version; index < this.version; index++) {
-      text = migrateRow(this.#migrations[index]!, name, text, index);
+      text = migrateRow(this.#migrations[index]!, name, { key, text }, index);
     }
     return text;
   }

@@ -7,8 +7,9 @@ import { isRejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
 import { declaredBy } from "../collection/collection.ts";
 import type { RowRun } from "../collection/row_run.ts";
+import { AUDITED_ROWS_MAX, SMALL_STATE_LENGTH } from "../limits.ts";
 import type { TurnResult } from "./answers.ts";
-import { SeenParts } from "./audit.ts";
+import { checkUnshared, SeenParts } from "./audit.ts";
 import {
   type AnyDurable,
   callHook,
@@ -153,6 +154,11 @@ export class LoadedActor {
       if (rows.miss === undefined && rows.held === undefined) throw error;
     } finally {
       if (declared !== undefined) declared.run = undefined;
+    }
+    if (!this.#kind.isBuiltIn && this.#writer.length <= SMALL_STATE_LENGTH) {
+      for (const [value, row] of rows.setValues(AUDITED_ROWS_MAX)) {
+        checkUnshared(value, this.#instance!, this.#state, row);
+      }
     }
     if (rows.miss !== undefined) return undefined;
     if (rows.held !== undefined) throw rows.held;

@@ -5,6 +5,8 @@
 
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
+import { decodeKey } from "../store/row_keys.ts";
+import type { CollectionRow } from "../store/rows.ts";
 import { checkStorable, copyOf, encode, type Fields, isFields } from "./storable.ts";
 import { differences } from "./paths.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
@@ -42,11 +44,11 @@ export interface Migration {
    */
   readonly messages?: { readonly [type: string]: (fields: StoredFields) => MigratedEvent | undefined };
   /**
-   * Converters for the values of collections, by the name under which the collection is stored. A row is converted when
-   * a handler first reads it. Keys never change.
+   * Converters for the values of collections, by the name under which the collection is stored. A row is converted, and
+   * stored again, when a handler first reads it. Keys never change.
    */
   // deno-lint-ignore no-explicit-any -- What older code has stored has no type any more.
-  readonly collections?: { readonly [name: string]: (value: any) => unknown };
+  readonly collections?: { readonly [name: string]: (value: any, key: any) => unknown };
   /**
    * Whether each actor computes its state anew from all of its events, once. Use it when a new field should count the
    * past, or when the method of an event was wrong. An actor whose first events were removed by a compaction keeps its
@@ -79,21 +81,26 @@ export function migrateState({ state }: Migration, fields: Fields, index: number
 }
 
 /**
- * Throws if a migration has lost a field without looking at it, as when `...rest` is missing. `names` are the fields
- * that it has removed from `fields`, and that would get their defaults again.
+ * Throws if a converter has lost a field without looking at it, as when `...rest` is missing. `names` are the fields
+ * that it has removed from `fields`, and `what` names its result.
  */
-export function checkDropped({ state }: Migration, fields: Fields, names: readonly string[], index: number): void {
+export function checkDropped(
+  converter: (fields: Fields) => unknown,
+  fields: Fields,
+  names: readonly string[],
+  what: string,
+): void {
   const unread = new Set(names);
   const traced = copyOf(fields);
   for (const name of names) {
     const value = traced[name];
     Object.defineProperty(traced, name, { get: () => (unread.delete(name), value), set: () => unread.delete(name) });
   }
-  state!(traced);
+  converter(traced);
   const lost = [...unread].find((name) => Object.hasOwn(traced, name));
   if (lost === undefined) return;
   const remedy = `return the other fields with ...rest, or drop it by name: ({ ${lost}, ...rest }) => rest`;
-  throw new TypeError(`Cannot use the result of migrations[${index}].state: it lacks ${lost}; ${remedy}`);
+  throw new TypeError(`Cannot use ${what}: it lacks ${lost}; ${remedy}`);
 }
 
 /** Applies the migration with this index to an event, and checks the result. */
@@ -125,12 +132,25 @@ export function migrateMessage(
 }
 
 /** Applies the migration with this index to the JSON of a row, and checks the result. */
-export function migrateRow({ collections = {} }: Migration, name: string, text: string, index: number): string {
+export function migrateRow(
+  { collections = {} }: Migration,
+  name: string,
+  { key, text }: Pick<CollectionRow, "key" | "text">,
+  index: number,
+): string {
   if (!Object.hasOwn(collections, name)) return text;
   const what = `the result of migrations[${index}].collections.${name}`;
-  const migrated = collections[name]!(JSON.parse(text));
+  const converter = (value: unknown): unknown => collections[name]!(value, decodeKey(key));
+  const migrated = converter(JSON.parse(text));
   if (migrated === undefined) throw new TypeError(`Cannot use ${what}: it is undefined; return the new value`);
-  return encode(isFields(migrated) ? checkResult(migrated, what) : migrated, what)!;
+  const old: unknown = JSON.parse(text);
+  if (isFields(migrated)) checkResult(migrated, what);
+  if (isFields(migrated) && isFields(old)) {
+    const removed = Object.keys(old).filter((field) => migrated[field] === undefined);
+    // Encoding reads the fields of an old value that has become a part of the new one.
+    if (removed.length > 0) checkDropped((fields) => JSON.stringify(converter(fields)), old, removed, what);
+  }
+  return encode(migrated, what)!;
 }
 
 /** Throws if a migration converts a collection that the kind does not have, which would leave rows unconverted. */

@@ -127,7 +127,9 @@ export class Releases {
         fields = migrateState(migration, fields, version);
         isMigrated = true;
         const reset = Object.keys(before).filter((name) => !Object.hasOwn(fields, name) && Object.hasOwn(own, name));
-        if (reset.length > 0) checkDropped(migration, before, reset, version);
+        if (reset.length > 0) {
+          checkDropped(migration.state, before, reset, `the result of migrations[${version}].state`);
+        }
         // Today's events keep only today's fields up to date, and the migration may read the others.
         const paths = dropped.length === 0 ? addedPaths(before, fields) : undefined;
         if (paths !== undefined) additions.push({ index: version, migration, paths });

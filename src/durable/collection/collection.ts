@@ -169,7 +169,13 @@ export class Collection<K extends CollectionKey, V> {
    */
   range(options: RangeOptions<K>): [key: K, value: V][] {
     this.#checkCount("the limit", options?.limit);
-    const { limit, prefix, after, before, reverse = false } = options;
+    const { limit, prefix, after, before, reverse = false, ...others } = options;
+    const [other] = Object.keys(others);
+    if (other !== undefined) {
+      throw new TypeError(
+        `Cannot read "${this.#name}": range() has limit, prefix, after, before and reverse, not ${other}`,
+      );
+    }
     const start = prefix === undefined ? "" : encodePrefix(prefix);
     const from = after === undefined ? "" : encodeKey(after) + NEXT;
     const to = before === undefined ? END : encodeKey(before);

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { ignore } from "../../internal/ignore.ts";
+import { interceptRejections } from "../../internal/rejections.ts";
 import { HeldBy } from "../actor/recovery.ts";
 import { encode } from "../actor/storable.ts";
 import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../limits.ts";
@@ -29,8 +31,15 @@ export interface RowCodec {
   migrateRow(name: string, row: CollectionRow): string;
 }
 
-/** Made once, because a stack trace would cost more than the read. */
-const NOT_LOADED = new Error("The rows are not loaded yet. This run is discarded, and the handler will run again");
+/** What stops a run. It is made once, because a stack trace would cost more than the read. */
+let stopError: Error | undefined;
+
+function newStopError(): Error {
+  const error = new Error("This run of the handler is discarded, because it needs rows that are not loaded");
+  // An async callback of a handler turns it into a rejection, which must not end the process.
+  interceptRejections((_, reason) => reason === error, ignore("Nobody needs to hear of it"));
+  return error;
+}
 
 /** Stands in the cache for a row that the run has set. Its text is made when the run ends. */
 const UNWRITTEN: CollectionRow = { key: "", version: 0, text: "" };
@@ -106,7 +115,7 @@ export class RowRun {
     if (span.low >= span.high) return [];
     const draft = this.#toRead(name);
     const { keys, rest } = draft.known.range(span);
-    if (rest !== undefined && this.miss !== undefined) this.#stop(NOT_LOADED);
+    if (rest !== undefined && this.miss !== undefined) this.#stop();
     else if (rest !== undefined) {
       // The load does not know of the rows that this run has deleted, and counts them.
       const deleted = [...draft.used].filter(([key, { value, before }]) =>
@@ -144,6 +153,14 @@ export class RowRun {
     draft.rollBack();
     this.#written -= draft.written;
     this.#drafts.set(name, new Draft(new KnownRows(0), draft.isCleared || draft.known.size !== 0));
+  }
+
+  /** The values that it has set, with the names of their rows, unless there are more than `countMax`. */
+  *setValues(countMax: number): Generator<[value: unknown, name: () => string]> {
+    if (this.#written === 0 || this.#written > countMax) return;
+    for (const [name, { used }] of this.#drafts) {
+      for (const [key, { value, read }] of used) if (read === undefined) yield [value, () => rowName(name, key)];
+    }
   }
 
   /** Takes back all writes. */
@@ -204,7 +221,8 @@ export class RowRun {
       used.set(key, { value, read, before: row });
       return value;
     } catch (cause) {
-      this.#stop(this.held ??= new HeldBy(rowName(name, key), cause));
+      this.held ??= new HeldBy(rowName(name, key), cause);
+      this.#stop();
       return undefined;
     }
   }
@@ -225,12 +243,12 @@ export class RowRun {
       const rows = this.#draftOf(name).used.size;
       this.miss ??= { ...wanted, keys: wanted.keys?.slice() ?? [], name, reads: this.#reads, rows };
     }
-    this.#stop(NOT_LOADED);
+    this.#stop();
   }
 
   /** Throws, unless the handler keeps catching that: a loop that retries would never end. The run is void anyway. */
-  #stop(error: Error): void {
-    if (this.#stops++ < STOPS_MAX) throw error;
+  #stop(): void {
+    if (this.#stops++ < STOPS_MAX) throw stopError ??= newStopError();
   }
 }
 

@@ -61,6 +61,7 @@ Deno.test("A bad key, value or limit fails its turn with an error that names it,
     ['Cannot store the row 1 of "rows": n is NaN', ({ rows }) => void (rows.get(1).n += undefined!)],
     ['the row 1 of "rows", which has 1048577 characters', ({ rows }) => rows.set(1, `${large}x`)],
     ["the limit must be a whole number from 0 to 10000, but is undefined", ({ rows }) => rows.range({} as never)],
+    ["and reverse, not start", ({ rows }) => rows.range({ limit: 1, start: 1 } as never)],
     ["but is 10001", ({ rows }) => rows.range({ limit: 10_001 })],
     ["the number of keys must be", ({ rows }) => rows.getMany(Array(10_001).fill(1))],
     ["one turn may write 100000 rows", fill(100_001, () => 0)],
@@ -141,6 +142,32 @@ Deno.test("A handler that catches a miss, also in a loop that retries, gets the 
     }
   });
   assertEquals(retried, { n: 2 });
+});
+
+Deno.test("A miss within an async callback of a handler does not end the process", async () => {
+  await using box = await open(new MemoryStore());
+  await box.run(fill(2));
+  // deno-lint-ignore require-await -- This is the careless code under test.
+  await box.run(({ rows }) => [0, 1].forEach(async (key) => void rows.get(key).n++));
+  await new Promise((resolve) => setTimeout(resolve));
+  assertEquals(await box.run(all), [[0, { n: 1 }], [1, { n: 2 }]]);
+});
+
+Deno.test("A row that has a changed part of a constant is refused, but not one with a part of the state", async () => {
+  await using box = await open(new MemoryStore());
+  await box.run(fill(2));
+  const EMPTY = { items: [] as string[] };
+  const failure = await failureOf(box.run(({ rows }) => {
+    const cart = { ...EMPTY };
+    cart.items.push("tea");
+    rows.set("ada", cart);
+    rows.get(1);
+  }));
+  assertStringIncludes(failure, 'the row "ada" of "rows": it has an object that lives outside the actor');
+  const TAGS = ["new"];
+  for (const n of [1, 2]) {
+    await box.run(({ rows, state }) => (state.list.push(n), rows.set(n, { list: state.list, tags: TAGS })));
+  }
 });
 
 Deno.test("A handler that reads random keys fails quickly, and says why", async () => {
@@ -306,6 +333,16 @@ Deno.test("A row passes each migration once, when it is read; code that cannot r
   assertEquals(await box.run(({ rows }) => (rows.delete(2), rows.size)), 2);
   await using back = await open(store);
   await assertRejects(() => back.run(one), ActorHeldError, "newer code");
+});
+
+Deno.test("A converter gets the key, and one that loses a field unseen leaves its row as it is", async () => {
+  const store = new MemoryStore();
+  await using old = await open(store);
+  await old.run(fill(1));
+  await using wrong = await open(store, { migrations: [{ collections: { rows: (row) => ({ n: row.m }) } }] });
+  await assertRejects(() => wrong.run(all), ActorHeldError, "it lacks n");
+  await using right = await open(store, { migrations: [{ collections: { rows: (row, id) => ({ id, row }) } }] });
+  assertEquals(await right.run(all), [[0, { id: 0, row: { n: 0 } }]]);
 });
 
 Deno.test("A migration for a collection that is not declared is refused, and a renamed one is reported", async () => {
