@@ -140,7 +140,6 @@ function troubleOf(
       return { kind, about: idText(`/${event.workflow}/${event.name}`), error };
     }
     case "schedule-failed":
-      return { kind, about: idText(`/${event.workflow}/${event.key}`), error: errorText(event.error) };
     case "key-reused":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.reason };
     case "shard-lost":

@@ -32,7 +32,7 @@
  * - `"schedule-skipped"`: the schedule `name` does not run `count` instants, the first at `from` and the last at `to`.
  *   Its `reason` is that a run was `"busy"`, that they were `"missed"`, or that they were `"replaced"` while they
  *   waited;
- * - `"schedule-failed"`: the run `key` of the schedule `name` was undone because of `error`;
+ * - `"schedule-failed"`: the run `key` of the schedule `name` was undone for a `reason`;
  * - `"key-reused"`: a durable actor, or the workflow `by`, has started or called a key that does not run again, and
  *   `reason` says why that looks like a mistake;
  * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
@@ -112,7 +112,7 @@ export type DurableEvent =
     readonly workflow: string;
     readonly name: string;
     readonly key: string;
-    readonly error: unknown;
+    readonly reason: string;
   }
   | {
     readonly kind: "key-reused";

@@ -102,8 +102,10 @@ function failureOf(event: DurableEvent): Failure | undefined {
       const text = `The schedule "${name}" has skipped ${runs}, because ${SKIP_REASONS[reason]}`;
       return { stream: streamOf(workflow, name), text, cause: undefined };
     }
-    case "schedule-failed":
-      return { stream: streamOf(event.workflow, event.key), text: "The scheduled run was undone", cause: event.error };
+    case "schedule-failed": {
+      const text = `The scheduled run was undone: ${event.reason}`;
+      return { stream: streamOf(event.workflow, event.key), text, cause: undefined };
+    }
     case "key-reused": {
       const { workflow, key, by, reason } = event;
       const sender = by === undefined ? "a durable actor" : `/${streamOf(by.kind, by.key)}`;

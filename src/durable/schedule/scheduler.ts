@@ -15,7 +15,7 @@ import type { DurableEvent } from "../events.ts";
 import { RUN_ERROR_LENGTH_MAX, SCHEDULE_LATE_MS, SCHEDULED_RUNS_MAX, SKIPS_PER_TURN_MAX } from "../limits.ts";
 import { SKIPPED_BY_QUEUE } from "../queue/messages.ts";
 import { keyOf, kindOf } from "../store/turn.ts";
-import { rejectionFrom, textOfRefusal } from "../workflow/refusal.ts";
+import { textOfRefusal } from "../workflow/refusal.ts";
 import { cancelByTell, watch, type WorkflowEnded } from "../workflow/watchers.ts";
 import { Calendar } from "./calendar.ts";
 import type { ScheduledRun, ScheduleStatus } from "./schedule.ts";
@@ -164,7 +164,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     if (refusal?.text === SKIPPED_BY_QUEUE) this.#skip([ended ?? { at: Math.floor(at) }], "busy", ctx);
     else if (refusal !== undefined && !ended?.isCancelled) {
       const [workflow, name] = [kindOf(ctx.key), keyOf(ctx.key)];
-      this.#emit({ kind: "schedule-failed", workflow, name, key, error: rejectionFrom(refusal) });
+      this.#emit({ kind: "schedule-failed", workflow, name, key, reason: textOfRefusal(refusal) });
     }
     if (last?.key === key && last.outcome === undefined) {
       const error = refusal && { error: textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX) };
