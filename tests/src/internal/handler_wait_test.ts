@@ -52,7 +52,7 @@ Deno.test({
   permissions: "none",
   async fn() {
     const { handlerWait } = setUp();
-    await assertRejects(() => settle(handlerWait, new Proxy(Promise.resolve(1), {})), TypeError);
+    await assertRejects(() => settle(handlerWait, Object.create(Promise.prototype)), TypeError);
     assertEquals(await settle(handlerWait, Object.assign(Promise.resolve(2), { then: () => {} })), 2);
   },
 });
