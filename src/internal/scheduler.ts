@@ -45,7 +45,7 @@ export class Scheduler {
   #timeIn = -1;
   readonly #waiting: Queue<Resumable> = new Queue();
   /** The paused actors that have senders waiting for room. */
-  readonly #urgent: Queue<Resumable> = new Queue();
+  readonly #urgent: Set<Resumable> = new Set();
   #isForUrgent = false;
   #isRefilling = false;
   readonly #launched: Queue<Resumable> = new Queue();
@@ -104,7 +104,7 @@ export class Scheduler {
    * too. Priority applies in every second round only, or actors with endless work would take all turns.
    */
   hurry(paused: Resumable): void {
-    if (this.#isRefilling) this.#urgent.push(paused);
+    if (this.#isRefilling) this.#urgent.add(paused);
   }
 
   /**
@@ -146,19 +146,36 @@ export class Scheduler {
       this.#gap = 2;
       this.#since = this.#time = this.#clock.now();
       this.#isForUrgent = !this.#isForUrgent;
-      if (this.#isForUrgent) this.#wake(this.#urgent);
-      this.#wake(this.#waiting);
+      if (this.#isForUrgent) this.#wakeUrgent();
+      this.#wakeWaiting();
     }
-    if (this.#urgent.length > 0) this.#urgent.clear();
+    if (this.#urgent.size > 0) this.#urgent.clear();
     this.#isRefilling = false;
   }
 
-  /** Resumes tasks in FIFO order. A task that finds the budget spent keeps its place in the queue. */
-  #wake(waiting: Queue<Resumable>): void {
+  /** Resumes the urgent actors. Each also has a place among those that wait, and must not gain a second one. */
+  #wakeUrgent(): void {
+    const waiting = this.#waiting;
+    for (const next of this.#urgent) {
+      if (this.isSpent) return;
+      this.#urgent.delete(next);
+      const { length } = waiting;
+      next.resume();
+      if (waiting.length > length && waiting.last === next) waiting.pop();
+    }
+  }
+
+  /**
+   * Resumes tasks in FIFO order. A task that got no turn keeps its place. One that has used up the budget goes to the
+   * back, or an actor with endless work would starve all others.
+   */
+  #wakeWaiting(): void {
+    const waiting = this.#waiting;
     for (let woken = 0; woken < TURNS_PER_YIELD && waiting.length > 0 && this.#turnsLeft > 0; woken++) {
       const next = waiting.first!;
+      const { turns } = this;
       next.resume();
-      if (this.#turnsLeft <= 0 && waiting.last === next) waiting.pop();
+      if (this.#turnsLeft <= 0 && this.turns === turns && waiting.last === next) waiting.pop();
       else waiting.shift();
     }
   }

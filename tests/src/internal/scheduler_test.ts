@@ -272,3 +272,47 @@ Deno.test("ActorSystem lets timers fire in a storm of restarts without end", asy
     assertLess(1, starts);
   }
 });
+
+interface Work extends Message {
+  type: "work";
+}
+interface Rest extends Message {
+  type: "rest";
+}
+
+for (const feeder of ["itself", "a sender that waits for room"]) {
+  for (const isAsync of [false, true]) {
+    Deno.test({
+      name: `an actor answers soon beside ${
+        isAsync ? "an async" : "a plain"
+      } one that gets endless work from ${feeder}`,
+      permissions: "none",
+      async fn() {
+        const clock = new TurnClock();
+        clock.yield = async () => {
+          // As in a macrotask, the microtasks of the last budget are over.
+          for (let n = 0; n < 100; n++) await undefined;
+          clock.yields++;
+        };
+        const system = new ActorSystem({ clock: { ...clock, schedule: () => ({ cancel() {} }) } });
+        class Worker extends Actor<Work | Rest> {
+          work(msg: Work, ctx: Context<Work>): void | Promise<void> {
+            clock.time++;
+            if (feeder === "itself" && clock.yields < 300) ctx.address.trySend(msg);
+            if (isAsync) return Promise.resolve();
+          }
+          rest(): void {}
+        }
+        const [busy, other] = [1, 2].map(() => system.spawn(() => new Worker(), { capacity: 64 }));
+        const feeding = (async () => {
+          do await busy!.doSend({ type: "work" }); while (feeder !== "itself" && clock.yields < 300);
+        })();
+        while (clock.yields < 200) await undefined;
+        await other!.send({ type: "rest" });
+        assertLess(clock.yields, 206);
+        await feeding;
+        await system.shutdown();
+      },
+    });
+  }
+}
