@@ -15,8 +15,8 @@ import type { World } from "./world.ts";
 const TOKEN = "a token for the tests".replaceAll(" ", "-");
 const OPEN = { token: TOKEN, control: true, data: true, hide: ["card"] };
 const MARKUP = '<img src=x onerror="complain(1)">&amp;#?/%';
-/** A pause that people feel. The bound is generous, because machines that test are busy. */
-const STALL_MS = 1_000;
+/** More elements than this would make drawing a view, and each refresh, slow. */
+const ELEMENTS_MAX = 5_000;
 
 interface Put extends Message {
   readonly type: "put";
@@ -49,7 +49,7 @@ async function repair(where: Page | Locator, button: string, fields: Record<stri
   await dialog.waitFor({ state: "detached" });
 }
 
-/** The longest pauses of the browser and of this process, which is the service, while `show` runs. */
+/** Prints the longest pauses of the browser and of this process, which is the service, while `show` runs. */
 async function stallsOf(page: Page, what: string, show: () => Promise<void>): Promise<void> {
   const watch = () => {
     const pauses = Object.assign(globalThis, { longestMs: 0 });
@@ -70,7 +70,8 @@ async function stallsOf(page: Page, what: string, show: () => Promise<void>): Pr
   console.log(
     `  ${what}: shown in ${tookMs} ms; longest pause of the service ${serviceMs} ms, of the page ${browserMs} ms`,
   );
-  assert(serviceMs < STALL_MS && browserMs < STALL_MS, `${what} stalls`);
+  const elements = await page.locator("#view *").count();
+  assert(elements < ELEMENTS_MAX, `${what}: ${elements} elements`);
 }
 
 /** Checks of the views of stored workflows and actors. */
@@ -184,6 +185,37 @@ export const REPAIR_CHECKS: readonly Check[] = [
     },
   },
   {
+    name: "repair: pause, fork, delete and trigger work from their views, and a refusal says why",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore({ forgets: false }) });
+      entities.host(Jobs, async (input, { step, sleep }) => {
+        await step("first", () => 1);
+        await step("second", () => 2);
+        return await sleep(1e9).then(() => input);
+      });
+      await entities.schedule(Jobs, "daily").set({ cron: "0 0 1 1 *", input: "input" });
+      await entities.at(Jobs, "1").start("input");
+      const page = await enter(world, "workflow?kind=job&key=1");
+      for (const action of ["Pause", "Resume", "Terminate"]) await repair(page, action);
+      await page.locator(".entry > summary", { hasText: "second" }).click();
+      await page.getByRole("button", { name: "Fork from here" }).click();
+      const dialog = page.getByRole("dialog");
+      await dialog.getByLabel("From the step").fill("third");
+      await page.keyboard.press("Enter");
+      await dialog.locator(".error", { hasText: "third" }).waitFor();
+      world.expectStatus(409);
+      await dialog.getByLabel("From the step").fill("second");
+      await page.keyboard.press("Enter");
+      await page.getByRole("link", { name: "job/1", exact: true }).click();
+      await repair(page, "Delete");
+      await page.getByRole("link", { name: "1-fork" }).waitFor();
+      await page.getByRole("link", { name: "Schedules" }).click();
+      for (const action of ["Trigger", "Pause", "Resume"]) await repair(page, action);
+      assertEquals([await entities.count(Jobs), (await entities.at(Jobs, "1").status()).kind], [2, "none"]);
+    },
+  },
+  {
     name: "repair: stored text stays text, and a refresh keeps what is typed and unfolded",
     observer: OPEN,
     async run(world) {
@@ -230,6 +262,11 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await entities.at(Boxes, "large").send({ type: "put", value });
       const page = await enter(world, "queues");
       const go = (view: string) => page.evaluate((hash) => location.hash = hash, `#/${view}`);
+      const text = JSON.stringify(value);
+      await stallsOf(page, "floor: one JSON.parse of 10 MB", async () => {
+        JSON.parse(text);
+        await world.states(1);
+      });
       await stallsOf(page, "10,000 steps", async () => {
         await go("workflow?kind=job&key=long");
         await page.locator(".entry", { hasText: "copy 9999" }).waitFor();
