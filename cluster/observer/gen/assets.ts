@@ -2438,7 +2438,7 @@ body:not(.in-view) .view {
     max-width: none;
   }
 
-  .listing td:not(:first-child, :has(.badge, .tag, .lines, .error, .folded, .actions))::before {
+  .listing td:not(:first-child, [data-title="Status"], [data-title="Error"], :has(.tag, .folded, .actions))::before {
     color: var(--ink-soft);
     content: attr(data-title) " ";
   }
