@@ -27,10 +27,10 @@ export class EventAudit {
 
   /** Adds the events of a turn. */
   add(events: readonly PersistedEvent[], initial: InitialState): void {
-    for (const event of events) {
-      this.#events.push(event);
-      this.#length += event.text.length;
-    }
+    // Many actors get no further events, and `push` would reserve room for 17.
+    if (this.#events.length === 0) this.#events = [...events];
+    else for (const event of events) this.#events.push(event);
+    for (const { text } of events) this.#length += text.length;
     if (this.#length < Math.max(AUDITED_LENGTH_MAX, this.#from.text.length)) return;
     this.#replayed = this.#replay(this.#replayed ?? initial.decode(this.#from));
     this.#events = [];

@@ -37,7 +37,7 @@ export class InitialState {
   /** The objects that have fields, as opposed to empty dictionaries; the state itself is the first. */
   readonly #records: readonly Path[];
   readonly #names: FieldNames;
-  readonly #text: string;
+  readonly #encoded: EncodedState;
   readonly #fields: readonly Path[];
   readonly #getters: { readonly parent: Path; readonly name: string; readonly descriptor: PropertyDescriptor }[] = [];
   readonly #bare: Path[] = [];
@@ -45,10 +45,10 @@ export class InitialState {
   /** @throws {TypeError} If a sample cannot be stored. */
   constructor(sample: object, otherSamples: readonly object[]) {
     this.sample = sample;
-    this.#text = encodeState(sample, "the initial state").text;
+    this.#encoded = encodeState(sample, "the initial state");
     const fields = [...fieldsIn(sample)];
     for (const [path, value] of fields) if (isPresentTime(value)) this.drawn.push(path);
-    for (const other of otherSamples) this.learn(encodeState(other, "the initial state").text);
+    for (const other of otherSamples) this.encode(other, true);
     this.#fields = fields.map(([path]) => path);
     const objects = [[[], sample] as [Path, unknown], ...fields].filter(([, value]) => isFields(value));
     this.#records = objects.filter(([path, value]) => path.length === 0 || Object.keys(value as object).length > 0)
@@ -62,12 +62,19 @@ export class InitialState {
     }
   }
 
-  /** Takes note of the fields in which the initial state of one more actor, as JSON, differs from the sample. */
-  learn(text: string): void {
-    if (text === this.#text) return;
-    for (const path of differences(JSON.parse(this.#text), JSON.parse(text))) {
+  /**
+   * Encodes the initial state of one more actor, and takes note of the fields in which it differs from the sample. It
+   * was checked when it was copied, and needs another check only if a constructor `mayHaveChanged` it since.
+   */
+  encode(state: object, mayHaveChanged: boolean): EncodedState {
+    const usual = this.#encoded;
+    if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return usual;
+    const encoded = encodeState(state, "the initial state");
+    if (encoded.text === usual.text) return encoded;
+    for (const path of differences(JSON.parse(usual.text), JSON.parse(encoded.text))) {
       if (!this.#isDrawn(path)) this.drawn.push(path);
     }
+    return encoded;
   }
 
   /** A state of this kind with the given fields. */
@@ -126,7 +133,8 @@ export class InitialState {
 
   /** Watches the state of an actor that was never stored, while a handler runs. */
   watch(state: object): Watch {
-    const paths = [...this.drawn, ...this.#fields.slice(0, WATCHED_FIELDS_MAX).filter((path) => !this.#isDrawn(path))];
+    const fields = this.#fields.slice(0, WATCHED_FIELDS_MAX);
+    const paths = this.drawn.length === 0 ? fields : [...this.drawn, ...fields.filter((path) => !this.#isDrawn(path))];
     const restorers: (() => void)[] = [];
     const end = () => restorers.forEach((restore) => restore());
     const watch = { hasReadDrawn: false, hasAssigned: false, end };
@@ -156,7 +164,7 @@ export class InitialState {
   /**
    * Watching leaves objects in V8's slow form, and one such object makes `JSON.stringify` half as slow again for a
    * whole state. Enumerating an object that inherits from them restores the fast form, at a cost that only a large
-   * state repays.
+   * state or a busy actor repays.
    */
   speedUp(state: object): void {
     for (const path of this.#records) {

@@ -32,6 +32,9 @@ import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./s
 import { StateWriter } from "./state_writer.ts";
 import type { TurnContext } from "./turn_context.ts";
 
+/** After this many turns an actor is busy enough for `InitialState.speedUp` to pay. */
+const SLOW_TURNS = 100;
+
 /** What runs a loaded actor. */
 export interface ActorOwner {
   /** For tests: whether only what is stored outlives a turn. */
@@ -56,6 +59,8 @@ export class LoadedActor {
   #seenParts: SeenParts | undefined;
   /** The type of the last message that only read the initial state. Watching it again would triple its cost. */
   #readType: string | undefined;
+  /** Counts down from the last watched turn to the one that speeds the state up again. */
+  #slowTurns = 0;
 
   constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
     const { forgets } = owner;
@@ -166,6 +171,7 @@ export class LoadedActor {
   }
 
   #callHandler(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
+    if (this.#slowTurns > 0 && --this.#slowTurns === 0) this.#kind.initial.speedUp(this.#state);
     return !this.#writer.isStored && this.#kind.watchesNewActors && message.type !== this.#readType
       ? this.#callWatched(message, context, events)
       : this.#call(message, context, events);
@@ -189,6 +195,7 @@ export class LoadedActor {
   #callWatched(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
     const { initial } = this.#kind;
     const watch = initial.watch(this.#state);
+    this.#slowTurns = SLOW_TURNS;
     try {
       const result = this.#call(message, context, events);
       // A field of the actor may hold a drawn value, and reveal it unnoticed.

@@ -8,7 +8,7 @@ import { EVENTS_PER_SNAPSHOT_MAX, EVENTS_PER_SNAPSHOT_MIN, SMALL_STATE_LENGTH } 
 import { lengthOfRows } from "../store/rows.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
 import { EventAudit, unshareParts } from "./audit.ts";
-import { type PersistedEvent, stateOf } from "./durable_actor.ts";
+import { hasReadState, type PersistedEvent, stateOf } from "./durable_actor.ts";
 import { EXTENDED_VERSION, type HostedKind } from "./hosted_kind.ts";
 import type { FieldNames } from "./initial_state.ts";
 import type { Path } from "./paths.ts";
@@ -18,11 +18,12 @@ import {
   type EncodedState,
   encodeNotes,
   encodeSnapshot,
-  encodeState,
   type Notes,
   textOfState,
 } from "./state_codec.ts";
 import type { TurnContext } from "./turn_context.ts";
+
+const NO_PATHS: readonly Path[] = [];
 
 /** Knows what the store has of one actor's state, and writes what it lacks. */
 export class StateWriter {
@@ -35,7 +36,7 @@ export class StateWriter {
   #seq: number;
   /** Whether no event has led to its base state. */
   #isComplete: boolean;
-  #deleted: readonly Path[] = [];
+  #deleted: readonly Path[] = NO_PATHS;
   /** A state that senders may learn of, and that the store does not have yet. It goes with the next turn. */
   #owed: Pick<Turn, "state"> | Pick<Turn, "snapshot"> | undefined;
   /** The events since the last whole state, their characters, and those of that state. */
@@ -68,8 +69,7 @@ export class StateWriter {
     this.isStored = stored !== undefined;
     if (kind.isBuiltIn) this.#names = "loose";
     if (stored === undefined) {
-      this.whole = encodeState(stateOf(fresh), "the initial state");
-      kind.initial.learn(this.whole.text);
+      this.whole = kind.initial.encode(stateOf(fresh), hasReadState(fresh));
       return;
     }
     const { state, notes, length, hasEvents, since, upgrade } = stored;

@@ -265,12 +265,13 @@ export class Gate {
 
   /**
    * Senders that were answered together tend to send again together, and waiting for them halves the number of commits.
-   * They arrive in this macrotask, or in the next if the scheduler yields. So do turns that were announced.
+   * They arrive in this macrotask, or in the next if the scheduler yields. A turn that follows another may need
+   * one more.
    */
   async #gather(): Promise<void> {
-    for (let left = 2; left > 0 && (this.#turns < this.#expected || this.#followed.size > 0); left--) {
-      await this.#clock.yield();
-    }
+    let macrotasks = 0;
+    for (; macrotasks < 2 && this.#turns < this.#expected; macrotasks++) await this.#clock.yield();
+    for (; macrotasks < 3 && this.#followed.size > 0; macrotasks++) await this.#clock.yield();
     if (this.#followed.size > 0) this.#followed.clear();
   }
 

@@ -46,24 +46,26 @@ export function workflowRef(
     if (isDone) client.emit({ kind: "repaired", action, entity: kind, key, details });
     return isDone;
   };
-  const calls: Omit<WorkflowRef<unknown, unknown, AnyMessage>, "id" | "key" | "output"> = {
-    start: async (input, options) => {
+  return {
+    id: `/${stream}`,
+    key,
+    start: guarded(async (input, options) => {
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
       const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey);
       if (reply !== "in order") return reply;
       const joined = { name: "joined", ms: Math.min(options?.timeout ?? Infinity, QUEUE_JOIN_MS) } as const;
       await client.operate(stream, joined, options).catch(ignore("The start is stored; only its order is at stake"));
       return true;
-    },
-    send: async (msg, options) => void await deliver("deliver", msg, options),
-    ask: (msg, options) => {
+    }),
+    send: guarded(async (msg, options) => void await deliver("deliver", msg, options)),
+    ask: guarded((msg, options) => {
       return waitFor(client, stream, { ...options, messageType: `${msg?.type}` }, async (signal) => {
         const ticket = await deliver<number>("ask", msg, options);
         const poll = { message: { type: "isPending", ticket }, isReady: (isPending: unknown) => !isPending } as const;
         return await client.wait<StepResult>(stream, { name: "reply", ticket }, poll, signal);
       }) as Promise<never>;
-    },
-    result: (options) => {
+    }),
+    result: guarded((options) => {
       return waitFor(client, stream, { ...options, messageType: "result" }, async (signal) => {
         for (;;) {
           const summary = await client.wait<Summary>(stream, { name: "wait" }, POLL_RESULT, signal);
@@ -71,49 +73,49 @@ export function workflowRef(
           signal?.throwIfAborted();
         }
       });
-    },
-    status: (options) => client.operate(stream, { name: "status" }, options),
-    cancel: async (reason, options) => {
+    }),
+    status: guarded((options) => client.operate(stream, { name: "status" }, options)),
+    cancel: guarded(async (reason, options) => {
       const message = { type: "cancel", reason: reasonOf(reason, "cancelled"), early: options?.early } as const;
       // A node of format 1 replies with nothing.
       return await client.send<boolean | undefined>(stream, message, options) ??
         (await client.send<Summary>(stream, POLL_RESULT.message, options)).end?.refusal !== undefined;
-    },
-    retry: async ({ version } = {}) => {
+    }),
+    retry: guarded(async ({ version } = {}) => {
       // A node of an earlier release replies with nothing.
       if (version === undefined) return void repaired("retry", await client.operate(stream, { name: "retry" }) ?? true);
       const reply = await client.operate<true | string>(stream, { name: "move", version: checkKey(version) });
       if (reply !== true) throw new TypeError(`Cannot move /${stream} to version "${version}": ${reply}`);
       repaired("retry", true, { version });
-    },
-    terminate: async (given) => {
+    }),
+    terminate: guarded(async (given) => {
       const reason = reasonOf(given, "terminated");
       return repaired("terminate", await client.operate(stream, { name: "terminate", reason }), { reason });
-    },
-    skip: async (step, result) => {
+    }),
+    skip: guarded(async (step, result) => {
       const operation = { name: "skip", step, result: encodeValue(result, "the result") } as const;
       return repaired("skip", await client.operate(stream, operation), { step });
-    },
-    history: (options = {}) => {
+    }),
+    history: guarded((options = {}) => {
       return readTimeline((range) => client.operate(stream, { name: "history", ...range }, options), options);
-    },
-    pause: async () => repaired("pause", await client.operate(stream, { name: "pause" })),
-    resume: async () => repaired("resume", await client.operate(stream, { name: "resume" })),
-    fork: async (to, options = {}) => {
+    }),
+    pause: guarded(async () => repaired("pause", await client.operate(stream, { name: "pause" }))),
+    resume: guarded(async () => repaired("resume", await client.operate(stream, { name: "resume" }))),
+    fork: guarded(async (to, options = {}) => {
       if (typeof options !== "object") {
         throw new TypeError(`Cannot fork /${stream}: name the step as in { from: "ship" }`);
       }
       const isForked = await fork(client, stream, streamOf(kind, checkKey(to)), options.from);
       return repaired("fork", isForked, { to, ...optional("from", options.from) });
-    },
-    delete: async () => repaired("delete", await client.operate(stream, { name: "delete" })),
+    }),
+    delete: guarded(async () => repaired("delete", await client.operate(stream, { name: "delete" }))),
+    output: (options: OutputOptions = {}) => outputStream(client.outputs, kind, key, options) as never,
   };
-  const ref: Record<string, unknown> = { id: `/${stream}`, key };
-  for (const [name, call] of Object.entries<(...args: never[]) => Promise<unknown>>(calls)) {
-    ref[name] = (...args: never[]) => call(...args).catch(failCall);
-  }
-  ref["output"] = (options: OutputOptions = {}) => outputStream(client.outputs, kind, key, options);
-  return ref as unknown as WorkflowRef<unknown, unknown, AnyMessage>;
+}
+
+/** Passes the failures of a method through {@linkcode failCall}. */
+function guarded<F extends (...args: never[]) => Promise<unknown>>(method: F): F {
+  return ((...args) => method(...args).catch(failCall)) as F;
 }
 
 const POLL_RESULT = {
@@ -132,7 +134,9 @@ function reasonOf(reason: string | undefined, action: string): string {
 async function waitFor({ clock }: WorkflowClient, stream: string, options: WaitOptions, wait: Wait): Promise<unknown> {
   const { timeout = Infinity, signal } = options;
   signal?.throwIfAborted();
-  const waiting = timeout === Infinity && signal === undefined ? wait(undefined) : limited(clock, stream, options, wait);
+  const waiting = timeout === Infinity && signal === undefined
+    ? wait(undefined)
+    : limited(clock, stream, options, wait);
   const { value, refusal } = await (Try.current?.idle(waiting) ?? waiting);
   if (refusal !== undefined) throw rejectionFrom(refusal);
   return decodeValue(value);
