@@ -105,7 +105,7 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
       [await causeOf("date"), await causeOf("large"), await causeOf("infinite")],
       [
         "TypeError: Cannot store the state: value is an object of the class Date, which JSON cannot carry; convert it to plain data",
-        "RangeError: Cannot store the state of 17000011 characters: the limit is 16777216",
+        "RangeError: Cannot store the state of 17000011 characters: the limit is 16777216. Move the part that grows into a Collection",
         'RangeError: Cannot run "do" later: the delay must be a finite number of ms, but is Infinity',
       ],
     );

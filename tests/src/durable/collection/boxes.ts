@@ -106,6 +106,8 @@ export async function open(
 }
 
 /** A handler that sets the keys from 0 to `count` - 1. */
-export const fill = (count: number, value: (n: number) => unknown = (n) => ({ n })) => ({ rows }: Inside): void => {
-  for (let n = 0; n < count; n++) rows.set(n, value(n));
-};
+export function fill(count: number, value: (n: number) => unknown = (n) => ({ n })): (inside: Inside) => void {
+  return ({ rows }) => {
+    for (let n = 0; n < count; n++) rows.set(n, value(n));
+  };
+}
