@@ -19,6 +19,7 @@ export class Fleet implements AsyncDisposable {
   readonly #listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly #members: Map<string, Member> = new Map();
   readonly #serving: Promise<void> = this.#serve();
+  readonly #cuts: Set<() => void> = new Set();
   #turn = 0;
 
   constructor(database: string) {
@@ -30,7 +31,7 @@ export class Fleet implements AsyncDisposable {
     return `http://127.0.0.1:${this.#listener.addr.port}`;
   }
 
-  /** Starts a node, which gets connections once it serves. */
+  /** Starts a node. Once it serves, all connections are cut, so that it gets its share of them. */
   async start(id: string): Promise<void> {
     const config = new URL("../deno.json", import.meta.url).pathname;
     const seeds = [...this.#members.values()].map(({ addr }) => addr);
@@ -43,6 +44,7 @@ export class Fleet implements AsyncDisposable {
     }).spawn();
     const [port, addr] = (await toLines(child.stdout).getReader().read()).value!.split(" ");
     this.#members.set(id, { child, port: Number(port), addr: addr! });
+    for (const cut of this.#cuts) cut();
   }
 
   async kill(id: string): Promise<void> {
@@ -87,6 +89,9 @@ export class Fleet implements AsyncDisposable {
     const { port } = [...this.#members.values()][this.#turn++ % this.#members.size]!;
     using server = await Deno.connect({ hostname: "127.0.0.1", port });
     for (const conn of [client, server]) conn.setNoDelay();
-    await Promise.race([client.readable.pipeTo(server.writable), server.readable.pipeTo(client.writable)]);
+    const { promise: isOver, resolve: cut } = Promise.withResolvers<void>();
+    this.#cuts.add(cut);
+    const pipes = [client.readable.pipeTo(server.writable), server.readable.pipeTo(client.writable)];
+    await Promise.race([isOver, ...pipes]).finally(() => this.#cuts.delete(cut));
   }
 }
