@@ -56,7 +56,7 @@ async function openGateway(file: string): Promise<Handler> {
 function openBare(): Handler {
   const readers = new Set<WebSocket>();
   return (request) => {
-    const { socket, response } = Deno.upgradeWebSocket(request, { protocol: "cinema.1" });
+    const { socket, response } = Deno.upgradeWebSocket(request, { protocol: "cinema.1", idleTimeout: 0 });
     socket.onclose = () => readers.delete(socket);
     socket.onmessage = ({ data }) => {
       const { op, value } = JSON.parse(data);

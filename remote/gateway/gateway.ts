@@ -50,13 +50,13 @@ export interface GatewayOptions<U, A> {
  * @typeParam A The exposed kinds.
  */
 export interface Gateway<out A> extends AsyncDisposable {
+  /** Answers a request, at any path. Never rejects. */
+  fetch(this: void, request: Request): Promise<Response>;
   /**
-   * Answers a request, at any path. Never rejects.
-   *
-   * @param upgrade Accepts a WebSocket on a runtime other than Deno. See {@linkcode nodeHandlers} and
-   * {@linkcode bunHandlers}.
+   * The same, with a way to accept a WebSocket on a runtime other than Deno. {@linkcode nodeHandlers} and
+   * {@linkcode bunHandlers} use it.
    */
-  fetch(request: Request, upgrade?: Upgrade): Promise<Response>;
+  fetch(this: void, request: Request, upgrade: Upgrade): Promise<Response>;
   /**
    * Ends a user's sockets and event streams on this node. The clients come back, and pass `authenticate` and `allow`
    * again, so call it when you have taken a right away.

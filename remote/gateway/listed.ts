@@ -30,6 +30,9 @@ interface ExposeOptions {
 const OF_ACTORS = ["allow", "send", "live", "follow", "presence", "setPresence"];
 const OF_WORKFLOWS = ["allow", "start", "send", "ask", "cancel", "output"];
 
+/** What `accept()` makes without a schema: no fields of a message, and no value of any other kind. */
+const NOTHING = Object.freeze({});
+
 /** One exposed kind. */
 export class Listed {
   readonly kind: Kind;
@@ -59,7 +62,8 @@ export class Listed {
 
   /** The server's value for a client's. */
   async value(op: "start" | "setPresence", value: unknown, user: GatewayUser): Promise<unknown> {
-    return await this.options[op]!["~make"](value, user);
+    const made = await this.options[op]!["~make"](value, user);
+    return made === NOTHING ? undefined : made;
   }
 }
 
@@ -79,7 +83,7 @@ function problemIn(options: ExposeOptions, known: readonly string[]): string | u
 }
 
 function accept(schema?: StandardSchema, make?: (checked: unknown, user: GatewayUser) => unknown): AnyAccepted {
-  if (schema === undefined && make === undefined) return { "~make": () => Promise.resolve({}) };
+  if (schema === undefined && make === undefined) return { "~make": () => Promise.resolve(NOTHING) };
   if (typeof schema?.["~standard"]?.validate !== "function") {
     throw new TypeError("Cannot accept a value without a Standard Schema, such as one of Zod, Valibot or ArkType");
   }

@@ -18,6 +18,7 @@ export type {
   GatewayTools,
   GatewayUser,
   ListedMessages,
+  Made,
   OnlyMessages,
   SchemaResult,
   StandardSchema,

@@ -56,6 +56,9 @@ export interface Accepted<in U, out I, out F> {
   readonly "~input"?: [I];
 }
 
+/** Any value. As the bound of what `make` returns, it keeps the literal types, and does not make arrays read-only. */
+export type Made = Made[] | { [field: string]: Made } | Record<never, never> | null | undefined;
+
 /**
  * The types of message that clients may send, each with what `accept` has returned for it.
  *
@@ -85,7 +88,8 @@ export type OnlyMessages<D, M extends AnyMessage> =
 export type ListedMessages<D, M> = {
   readonly [K in keyof D]-?: readonly [
     // The type of an empty object in Zod has no room for `type`.
-    fields: D[K] extends { readonly "~input"?: [infer I] } ? I extends Record<string, never> ? unknown : I : never,
+    fields: D[K] extends { readonly "~input"?: [infer I] } ? I extends Record<string, never> | void ? unknown : I
+      : never,
     reply: [M] extends [never] ? void : Reply<Extract<M, { readonly type: K }>>,
   ];
 };
@@ -109,8 +113,8 @@ export interface Exposed<in U, out T> {
  * @typeParam U The user.
  */
 export interface GatewayTools<U> {
-  /** Accepts a message without fields. */
-  accept(this: void): Accepted<U, unknown, Record<never, never>>;
+  /** Accepts a message without fields, or the start of a workflow without an input. */
+  accept(this: void): Accepted<U, void, Record<never, never> & void>;
   /** Accepts what a schema gives. The schema of a message does not see its `type`. */
   accept<I, O>(this: void, schema: StandardSchema<I, O>): Accepted<U, I, O>;
   /**
@@ -118,7 +122,7 @@ export interface GatewayTools<U> {
    * may throw a `Rejection`. It runs again for each retry and must then give the same, so it must not read the clock or
    * draw an id.
    */
-  accept<I, O, F>(
+  accept<I, O, const F extends Made>(
     this: void,
     schema: StandardSchema<I, O>,
     make: (checked: O, user: U) => F | Promise<F>,

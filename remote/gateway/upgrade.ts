@@ -36,7 +36,8 @@ export function upgradeOnDeno(request: Request, listener: SocketListener): Respo
   }
   let upgraded;
   try {
-    upgraded = Deno.upgradeWebSocket(request, { protocol: SUBPROTOCOL });
+    // The gateway pings by itself, and Deno's timer would keep the process alive for 15 s after the close.
+    upgraded = Deno.upgradeWebSocket(request, { protocol: SUBPROTOCOL, idleTimeout: 0 });
   } catch {
     throw refusal(400, "The request is not a valid handshake of a WebSocket");
   }

@@ -1,9 +1,10 @@
 // What a page is promised, with the real client and the real gateway.
 
 import { assert, assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
+import type { Message } from "../../../mod.ts";
 import type { Client } from "../../../remote/gateway/browser/mod.ts";
 import { gateway } from "../../../remote/gateway/mod.ts";
-import type { Entities } from "../../../src/durable/mod.ts";
+import { type Entities, entity, workflow } from "../../../src/durable/mod.ts";
 import { Answers, asked, Log, Rooms, schema, SECRET } from "./kinds.ts";
 import { collect, Site, textsOf } from "./site.ts";
 
@@ -307,6 +308,12 @@ Deno.test("a page starts a workflow once, follows its output through a retry and
   assert(!JSON.stringify(page.wires.map(({ frames }) => frames)).includes(SECRET));
 });
 
+interface Move extends Message {
+  type: "move";
+  to: "up" | "down";
+  via: { stops: string[] };
+}
+
 /** Is only compiled. */
 async function _types(entities: Entities): Promise<void> {
   const line = schema<{ text: string }>(() => true);
@@ -325,6 +332,15 @@ async function _types(entities: Entities): Promise<void> {
       expose(Rooms, {});
       // @ts-expect-error the input is a string
       expose(Answers, { allow, start: accept(line) });
+      // @ts-expect-error it has fields
+      expose(Rooms, { allow, send: { say: accept() } });
+      // @ts-expect-error it has an input
+      expose(Answers, { allow, start: accept() });
+      expose(workflow<void>("job"), { allow, start: accept() });
+      expose(entity<Move>("game"), {
+        allow,
+        send: { move: accept(line, ({ text }) => ({ to: text ? "up" : "down", via: { stops: [text] } })) },
+      });
       return {
         room: expose(Rooms, {
           allow: (user) => user.age > 6,
@@ -337,6 +353,7 @@ async function _types(entities: Entities): Promise<void> {
       };
     },
   });
+  api.fetch satisfies Deno.ServeHandler;
   const client = {} as Client<NonNullable<typeof api["~kinds"]>>;
   const [room, answer] = [client.at("room", "r"), client.at("answer", "a")];
   (await room.send(say("a"))) satisfies number;
