@@ -30,6 +30,7 @@ const AT_A_TIME = 32;
 
 /** A workflow or an actor that does not fit the code. */
 export interface Misfit {
+  /** Its key. */
   readonly key: string;
   /** What the error or the report would say. */
   readonly error: string;

@@ -47,7 +47,7 @@ const Customers = entity<Rename>("customer");
 export const CARD = "4111111111111111";
 
 /** What the person on call is told. It says what is wanted, but not where anything is. */
-export const BRIEFING: string =
+export const BRIEFING =
   `You are on call for a shop. Five different things are stuck. The day shift has left these notes:
 
 - The missing tax rate was added an hour ago. Orders that stumbled over it only have to go on.

@@ -141,10 +141,6 @@ const steps: readonly Step[] = [
     name: "growth of a store, a short run",
     args: ["run", "--allow-read", "--allow-write", "bench/durable_growth.ts", "--smoke"],
   },
-  {
-    name: "collections, a short run",
-    args: ["run", "--no-check", "--allow-read", "--allow-write", "--allow-env", "bench/collections.ts", "--smoke"],
-  },
   // The peers have a configuration and a lock of their own, so that nobody else downloads them.
   {
     name: "peers and Savina, types",

@@ -149,7 +149,11 @@ export const LAYERS: readonly Layer[] = [
     packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "protobufjs", "node:process", "node:sqlite"],
   },
   // It drives a browser: a project of its own.
-  { path: "tests/browser/", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "playwright-core", "postgres"] },
+  {
+    path: "tests/browser/",
+    files: ANYTHING,
+    packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "playwright-core", "postgres"],
+  },
   {
     path: "tests/postgres/",
     files: ANYTHING,

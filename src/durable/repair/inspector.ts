@@ -77,6 +77,7 @@ export interface StateOptions {
 export interface InspectedState {
   /** `"none"`: nothing is stored. `"held"`: the running code cannot read it, and `error` says why. */
   readonly kind: "none" | "stored" | "held";
+  /** What cannot be read. */
   readonly error?: string;
   /**
    * The state as JSON has it, or its part at `path`. Of a held actor it is the last whole state as it was stored,
@@ -99,12 +100,15 @@ export interface InspectedEvent {
   readonly seq: number;
   /** When it happened, in ms since 1970. */
   readonly at: number;
+  /** Its fields as they were stored. */
   readonly event: { readonly type: string; readonly [field: string]: unknown };
 }
 
 /** A stored row of a collection. */
 export interface InspectedRow {
+  /** Its key in the collection. */
   readonly key: CollectionKey;
+  /** Its value as it was stored. */
   readonly value: unknown;
 }
 
@@ -112,6 +116,7 @@ export interface InspectedRow {
 export interface PendingDelivery {
   /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}. */
   readonly id: string;
+  /** Which of the three it is. */
   readonly source: "timer" | "tell" | "projection";
   /** The name of the projection. */
   readonly projection?: string;
@@ -129,13 +134,18 @@ export interface PendingDelivery {
 export interface Trouble {
   /** The name of its kind. */
   readonly entity: string;
+  /** Its key. */
   readonly key: string;
   /** `"state"`: the actor is held, because its data cannot be read. */
   readonly source: PendingDelivery["source"] | "state";
-  /** See {@linkcode PendingDelivery}. A held actor has none of these three. */
+  /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}; absent for a held actor. */
   readonly id?: string;
+  /** The name of the projection that is stuck. */
   readonly projection?: string;
+  /** The type of the message or event that fails. */
   readonly messageType?: string;
+  /** How often it has failed since its shard was opened. */
   readonly tries: number;
+  /** The latest failure. */
   readonly error: string;
 }

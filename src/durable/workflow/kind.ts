@@ -436,8 +436,9 @@ export interface WorkflowStatus {
    * waits, the latest.
    */
   readonly waits?: string;
-  /** When that wait began, and its deadline, in ms since 1970. An earlier release may not have recorded the first. */
+  /** When that wait began, in ms since 1970. An earlier release may not have recorded it. */
   readonly since?: number;
+  /** The deadline of that wait, if it has one. */
   readonly until?: number;
   /** Whether it waits for {@linkcode WorkflowRef.resume}. */
   readonly isPaused?: boolean;

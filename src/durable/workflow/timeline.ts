@@ -29,12 +29,15 @@ export interface HistoryOptions extends SendOptions {
  * @typeParam R The result.
  */
 export interface WorkflowHistory<out I = unknown, out R = unknown> {
+  /** What it was started with. */
   readonly input: I;
   /** Absent until the code has returned. */
   readonly result?: R;
   /** The version of its code. */
   readonly version: string;
+  /** When it was started. */
   readonly startedAt?: number;
+  /** When it ended. */
   readonly endedAt?: number;
   /** How often it has called `again`. */
   readonly round: number;
@@ -81,9 +84,11 @@ export interface HistoryEntry {
     | "undoing"
     | "undone"
     | "dropped";
-  /** When the code asked for it, when its outcome was stored, and when it was undone. */
+  /** When the code asked for it. */
   readonly startedAt?: number;
+  /** When its outcome was stored. */
   readonly endedAt?: number;
+  /** When it was undone. */
   readonly undoneAt?: number;
   /** The deadline of a pending wait. */
   readonly until?: number;
@@ -113,6 +118,7 @@ export interface HistoryError {
 export interface HistoryFailure extends HistoryError {
   /** The number of that try, from 1. */
   readonly attempt: number;
+  /** When that try ended. */
   readonly at?: number;
   /** Whether it was a try of the undo. */
   readonly isUndo?: boolean;

@@ -1,11 +1,10 @@
 /**
- * What a collection costs at 1,000 and at 1,000,000 rows, on SQLite and on the PostgreSQL whose URL is the last
- * argument. The larger actor has 1 GB, and `deno task bench:collections` runs all of it under a heap of 256 MB.
+ * What a collection costs at 1,000 and at 1,000,000 rows, on SQLite and on PostgreSQL. The larger actor has 1 GB, and
+ * `deno task bench:collections` runs all of it under a heap of 256 MB.
  *
  * @module
  */
 
-import postgres from "postgres";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import {
   Collection,
@@ -13,11 +12,12 @@ import {
   type DurableContext,
   Entities,
   entity,
-  PostgresStore,
   SqliteStore,
   type Store,
 } from "@cinema/cinema/durable";
-import { expectHandled, times } from "./compare.ts";
+import { expectHandled, times } from "../../bench/compare.ts";
+import { inStore } from "./clients.ts";
+import { PostgresServer } from "./server.ts";
 
 const SIZES = [1_000, times(1_000_000, 2_000)];
 const TEXT_LENGTH = 1_000;
@@ -118,15 +118,5 @@ try {
 } finally {
   await Deno.remove(folder, { recursive: true });
 }
-const url = Deno.args.at(-1);
-if (url?.startsWith("postgres")) {
-  const sql = postgres(url, { onnotice: () => {} });
-  const schema = `bench_${Date.now()}`;
-  try {
-    await using store = await PostgresStore.open(sql, { schema });
-    await measure("PostgreSQL", store);
-  } finally {
-    await sql`drop schema if exists ${sql(schema)} cascade`;
-    await sql.end();
-  }
-}
+await using server = await PostgresServer.start();
+await inStore(({ store }) => measure("PostgreSQL", store), { url: server.url });
