@@ -24,8 +24,8 @@ import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
  * import { connect } from "@cinema/cinema/client";
  * import type { Gateway } from "@cinema/cinema/web";
  *
- * declare const api: Gateway<unknown>; // import type { api } from "./server.ts";
- * const client = connect<typeof api>("https://chat.example/api", () => "a fresh token");
+ * type Api = Gateway<unknown>; // in a program, the `typeof` of your gateway
+ * const client = connect<Api>("https://chat.example/api", () => "a fresh token");
  * // await client.at("room", "lobby").send({ type: "say", text: "Hello" });
  * client.close();
  * ```
