@@ -117,15 +117,18 @@ class Listener {
 
   constructor(handlerWait: HandlerWait, waiting: Waiting) {
     this.handlerWait = handlerWait;
-    this.fulfilled = (value) => {
+    // Assigned to the fields directly, V8 would allocate these as long-lived, and keep an ended actor alive with them.
+    const fulfilled = (value: unknown): void => {
       if (this.handlerWait === undefined) return;
       this.handlerWait.end();
       waiting.fulfilled(value);
     };
-    this.rejected = (error) => {
+    const rejected = (error: unknown): void => {
       if (this.handlerWait === undefined) return waiting.rejectedLate(error);
       this.handlerWait.end();
       waiting.rejected(error);
     };
+    this.fulfilled = fulfilled;
+    this.rejected = rejected;
   }
 }

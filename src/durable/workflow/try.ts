@@ -129,11 +129,12 @@ export class Try {
       const expire = () => {
         this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
       };
-      this.#startTimeout = () => {
+      const startTimeout = () => {
         this.#timer?.cancel();
         this.#timer = this.#host.clock.schedule(timeoutMs, expire);
       };
-      this.#startTimeout();
+      this.#startTimeout = startTimeout;
+      startTimeout();
     });
   }
 
@@ -273,7 +274,9 @@ class UserContext implements StepContext {
     this.idempotencyKey = idempotencyKey;
     this.attempt = (tries.failures ?? 0) + 1;
     this.saved = decodeValue(tries.saved);
-    this.save = (progress) => source.save(progress);
+    // V8 allocates a function that is written straight into an assignment to a field as long-lived. It would keep the
+    // whole run alive until a major collection.
+    this.save = source.save.bind(source);
     this.at = at;
     Object.defineProperty(this, "signal", UserContext.#lazySignal);
     Object.defineProperty(this, "output", UserContext.#lazyOutput);
