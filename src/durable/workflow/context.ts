@@ -45,12 +45,12 @@ interface ReceiveOptions {
 
 /** The context for the workflow with this key. */
 export function contextFor(
-  { key, scheduledAt }: Pick<WorkflowContext<never>, "key" | "scheduledAt">,
+  identity: Pick<WorkflowContext<never>, "key" | "scheduledAt">,
   sink: CommandSink,
 ): WorkflowContext<unknown, AnyMessage> {
+  // Without the spread, V8 comes to allocate this literal as long-lived, and it keeps the ended replay in memory.
   return {
-    key,
-    scheduledAt,
+    ...identity,
     step: (name, run, options) => {
       if (options !== undefined) warnOfUnknown(OPTIONS.step, options);
       const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options ?? {};

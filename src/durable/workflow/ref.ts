@@ -46,9 +46,10 @@ export function workflowRef(
     if (isDone) client.emit({ kind: "repaired", action, entity: kind, key, details });
     return isDone;
   };
+  const identity = { id: `/${stream}`, key };
+  // Without the spread, V8 comes to allocate this literal as long-lived, and it keeps all these functions in memory.
   return {
-    id: `/${stream}`,
-    key,
+    ...identity,
     start: guarded(async (input, options) => {
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
       const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey);
