@@ -141,12 +141,14 @@ export function migrateRow(
   if (!Object.hasOwn(collections, name)) return text;
   const what = `the result of migrations[${index}].collections.${name}`;
   const converter = (value: unknown): unknown => collections[name]!(value, decodeKey(key));
-  const migrated = converter(JSON.parse(text));
-  if (migrated === undefined) throw new TypeError(`Cannot use ${what}: it is undefined; return the new value`);
-  const old: unknown = JSON.parse(text);
+  const [old, given]: unknown[] = [JSON.parse(text), JSON.parse(text)];
+  const migrated = converter(given);
   if (isFields(migrated)) checkResult(migrated, what);
-  if (isFields(migrated) && isFields(old)) {
-    const removed = Object.keys(old).filter((field) => migrated[field] === undefined);
+  else if (migrated === undefined || (typeof migrated !== "object" && JSON.stringify(given) !== JSON.stringify(old))) {
+    throw new TypeError(`Cannot use ${what}: it is ${migrated}; return the whole new value`);
+  }
+  if (isFields(old)) {
+    const removed = Object.keys(old).filter((field) => !isFields(migrated) || migrated[field] === undefined);
     // Encoding reads the fields of an old value that has become a part of the new one.
     if (removed.length > 0) checkDropped((fields) => JSON.stringify(converter(fields)), old, removed, what);
   }

@@ -144,7 +144,12 @@ export class Loading {
       if (queued !== undefined) await queued;
     }
     const lengthMax = isLarge ? PAGE_LENGTH : SMALL_LOAD_LENGTH;
-    const rows = await read(lengthMax);
+    const rows = (await read(lengthMax)).map(({ key, version, text }) => ({ key: own(key), version, text: own(text) }));
     return { rows, isCut: rows.reduce((length, { text }) => length + text.length, 0) >= lengthMax };
   }
+}
+
+/** A copy of a string. A store cuts its rows out of one long reply, which any of them would keep in memory. */
+function own(text: string): string {
+  return `${text} `.slice(0, -1);
 }

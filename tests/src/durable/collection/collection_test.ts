@@ -341,6 +341,8 @@ Deno.test("A converter gets the key, and one that loses a field unseen leaves it
   await old.run(fill(1));
   await using wrong = await open(store, { migrations: [{ collections: { rows: (row) => ({ n: row.m }) } }] });
   await assertRejects(() => wrong.run(all), ActorHeldError, "it lacks n");
+  await using slip = await open(store, { migrations: [{ collections: { rows: (row) => row.n *= row.m = 2 } }] });
+  await assertRejects(() => slip.run(all), ActorHeldError, "it is 0; return the whole new value");
   await using right = await open(store, { migrations: [{ collections: { rows: (row, id) => ({ id, row }) } }] });
   assertEquals(await right.run(all), [[0, { id: 0, row: { n: 0 } }]]);
 });
