@@ -3,6 +3,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { WAITS_MAX } from "../../../../src/durable/limits.ts";
 import { MemoryStore } from "../../../../src/durable/mod.ts";
+import { backendOf } from "../../../../src/durable/store/store.ts";
 import { History } from "../../../../src/durable/workflow/history.ts";
 import { addOpen, isOpen, type Open, removeOpen, withWaits } from "../../../../src/durable/workflow/open.ts";
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
@@ -94,5 +95,22 @@ test("a workflow takes one commit for its start and one for each step, and is un
     await clock.advance(1);
     assertEquals([await job.result(), await job.start(1)], [3, false]);
     assertEquals(reads.filter((method) => method === "load").length, 2);
+  }, { store });
+});
+
+test("on a shared store, waiting for the result of a running workflow takes no round trip", async () => {
+  const commits: number[] = [];
+  const counted = interceptedStore(new MemoryStore({ forgets: false }), {
+    commit: (commit, { turns }) => (commits.push(turns), commit()),
+  });
+  const store = { ...counted, "~engine": { ...backendOf(counted), exclusive: undefined } };
+  const answer = Promise.withResolvers<number>();
+  await live((_, { step }) => step("a", () => answer.promise), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    const result = job.result();
+    await clock.advance(1);
+    answer.resolve(3);
+    assertEquals([await result, commits], [3, [2, 1]]);
   }, { store });
 });
