@@ -39,12 +39,16 @@ export function times(count: number, least = 1): number {
 const RUNS = isSmoke ? 1 : 7;
 const WARMUP = isSmoke ? 0 : 2;
 
+/** Every comparison that has been registered, for `guard/`. */
+export const comparisons: Comparison[] = [];
+
 /**
  * Registers a benchmark that runs both sides in turns. The table of `deno bench` shows the time of one run of Cinema;
  * the summary below it the medians of both sides, in ns an operation, and the median of the ratios of neighbouring
  * runs: a machine whose speed drifts does so for both.
  */
 export function compare(comparison: Comparison): void {
+  comparisons.push(comparison);
   const { name, operations, floor, cinema, prepare, median: isMedian = false, subject = "cinema" } = comparison;
   const { runs = RUNS } = isSmoke ? {} : comparison;
   const warmup = runs === RUNS ? WARMUP : 0;
@@ -76,7 +80,8 @@ export function expectHandled(handled: number, expected: number): void {
   if (handled !== expected) throw new Error(`Cannot trust the run: ${handled} of ${expected} messages were handled`);
 }
 
-async function nsPerOperation(run: Side, operations: number, isMedian: boolean): Promise<number> {
+/** Times one run: the mean of its operations, or the median of its laps. */
+export async function nsPerOperation(run: Side, operations: number, isMedian: boolean): Promise<number> {
   const laps: number[] = [];
   const start = performance.now();
   let last = start;
