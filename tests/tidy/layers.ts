@@ -142,6 +142,14 @@ export const LAYERS: readonly Layer[] = [
     except: ["tests/", "examples/"],
     packages: ["comedy", "effect", "moleculer", "nact", "xstate"],
   },
+  // Other systems, to measure beside: a project of its own.
+  {
+    path: "bench/durable_peers/npm/",
+    files: ["bench/durable_peers/"],
+    packages: ["@dbos-inc/", "@restatedev/", "@temporalio/", "cloudflare:", "node:", "pg"],
+  },
+  // It needs a PostgreSQL, as the tests do.
+  { path: "bench/durable_peers/", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "node:", "postgres"] },
   { path: "bench/savina/", files: ["bench/", "mod.ts"], packages: ["effect", "nact"] },
   {
     path: "bench/",

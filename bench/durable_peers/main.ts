@@ -1,0 +1,74 @@
+/**
+ * Durable actors and workflows beside plain SQL, workerd, Restate, Temporal and DBOS, on Linux:
+ *
+ *     deno task bench:durable-peers                                # everything
+ *     deno task bench:durable-peers rooms cinema workerd           # one part, on some systems
+ *     deno task bench:durable-peers workflows postgres --rounds=5
+ *
+ * This file finds out which systems can run, installs the peers into `npm/`, and starts `rounds.ts` without a network.
+ *
+ * @module
+ */
+
+import { succeed, whyNoServer } from "../../tests/postgres/binaries.ts";
+import { optionsOf } from "./options.ts";
+import { NODE, NPM, type System } from "./systems.ts";
+
+const HERE = import.meta.dirname!;
+
+/**
+ * Runs a command in a network namespace that has only loopback. Restate checks for updates and has no switch for that,
+ * so names are resolved there too.
+ */
+const ISOLATED = [
+  ...["unshare", "--net", "--mount", ...Deno.uid() === 0 ? [] : ["--map-current-user", "--keep-caps"]],
+  "sh",
+  "-ec",
+  'ip link set lo up; for file in hosts resolv.conf; do mount -n --bind "$0/$file" "/etc/$file"; done; exec "$@"',
+  `${HERE}/etc`,
+];
+
+if (Deno.build.os !== "linux") throw new Error(`Cannot compare on ${Deno.build.os}: it needs Linux`);
+const options = optionsOf(Deno.args);
+const noNamespace = await failureOf([...ISOLATED, "true"]);
+
+const systems: System[] = [];
+for (const system of options.systems) {
+  const why = await whyNot(system);
+  if (why === undefined) systems.push(system);
+  else console.log(`${system.title} is left out: ${why}`);
+}
+if (systems.length === 0) Deno.exit(1);
+
+if (systems.some(({ isPeer }) => isPeer)) {
+  console.error("Installing the peers");
+  await succeed("npm", ["install", "--no-save", "--no-audit", "--ignore-scripts"], { cwd: NPM });
+}
+await succeed(Deno.execPath(), ["cache", ...["rounds", "cinema", "floor"].map((name) => `${HERE}/${name}.ts`)]);
+
+const [command, ...args] = [
+  ...noNamespace === undefined ? ISOLATED : [],
+  // workerd keeps files open for each object.
+  ...["sh", "-ec", 'ulimit -n "$(ulimit -Hn)"; exec "$@"', "sh"],
+  ...[Deno.execPath(), "run", "--quiet", "--allow-all", `${HERE}/rounds.ts`],
+  ...[...systems.map(({ id }) => id), ...options.parts, ...Deno.args.filter((arg) => arg.startsWith("--"))],
+];
+const rounds = new Deno.Command(command!, { args }).spawn();
+for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, () => rounds.kill(signal));
+Deno.exit((await rounds.status).code);
+
+async function whyNot({ id, isPeer, isOnPostgres }: System): Promise<string | undefined> {
+  if (isPeer && noNamespace !== undefined) return `no network namespace can be made for it (${noNamespace})`;
+  if (isPeer && id !== "workerd" && await failureOf([NODE, "-e", "process.exit(+!process.features.typescript)"])) {
+    return "it needs Node.js 22.18 or later, on PATH or named in the variable NODE";
+  }
+  if (id === "temporal" && await failureOf(["temporal", "--version"])) {
+    return '"temporal" is not on PATH (conda-forge calls it "temporalio-cli")';
+  }
+  return isOnPostgres && whyNoServer();
+}
+
+/** Why a command fails; undefined if it succeeds. */
+function failureOf([command, ...args]: readonly string[]): Promise<string | undefined> {
+  return succeed(command!, args).then(() => undefined, (error: Error) => error.message.trim());
+}

@@ -1,0 +1,56 @@
+/**
+ * The figures as tables in Markdown, one for each kind of storage.
+ *
+ * @module
+ */
+
+import { table } from "../peers/table.ts";
+import type { System } from "./systems.ts";
+import { median } from "./workloads.ts";
+
+const ROWS = {
+  "change": "a change of one key: ms",
+  "change in process": "the same in process",
+  "changes": "changes of 1,000 keys: per s",
+  "changes in process": "the same in process",
+  "warm room": "a change at 100,000 rows: ms",
+  "cold room": "the same with a cold load",
+  "workflow": "a workflow of three steps: ms",
+  "workflow in process": "the same in process",
+  "workflows": "such workflows: per s",
+  "workflows in process": "the same in process",
+  "restart": "restart to first answer: ms",
+  "rest": "memory at rest: MB",
+  "peak": "peak memory under load: MB",
+} as const;
+
+/** What is measured. */
+export type Figure = keyof typeof ROWS;
+
+/** The samples of one system. A system that has given a wrong answer, or none, keeps no figure. */
+export type Samples = Map<Figure, number[]> | "failed";
+
+/** Each cell has the median, and in brackets Cinema's median divided by it. */
+export function report(samples: ReadonlyMap<System, Samples>): string {
+  const figureOf = (system: System | undefined, figure: Figure): number | "failed" | undefined => {
+    const own = system && samples.get(system);
+    return own === "failed" ? own : own?.has(figure) ? median(own.get(figure)!) : undefined;
+  };
+  return [...Map.groupBy(samples.keys(), ({ isOnPostgres }) => isOnPostgres).values()].map((systems) => {
+    const cinema = systems.find(({ id }) => id.startsWith("cinema"));
+    const rows = (Object.keys(ROWS) as Figure[]).map((figure) => ({
+      name: ROWS[figure],
+      cells: systems.map((system) => {
+        const [value, base] = [figureOf(system, figure), figureOf(cinema, figure)];
+        if (typeof value !== "number") return value ?? "";
+        if (system === cinema || typeof base !== "number") return digits(value, 3);
+        return `${digits(value, 3)} (${digits(base / value, 2)})`;
+      }),
+    }));
+    return table(systems.map(({ title }) => title), rows.filter(({ cells }) => cells.some((cell) => cell !== "")));
+  }).join("\n\n");
+}
+
+function digits(value: number, count: number): string {
+  return value.toLocaleString("en-US", { minimumSignificantDigits: count, maximumSignificantDigits: count });
+}

@@ -1,0 +1,162 @@
+/**
+ * The load process. It runs one system at a time: first without data, to fill the rooms, and then once in each round,
+ * on the data that it has left. `main.ts` starts it.
+ *
+ * @module
+ */
+
+import { strictEqual } from "node:assert";
+import { delay } from "@std/async";
+import { succeed } from "../../tests/postgres/binaries.ts";
+import { PostgresServer } from "../../tests/postgres/server.ts";
+import { optionsOf } from "./options.ts";
+import { type Figure, report, type Samples } from "./report.ts";
+import { Running } from "./running.ts";
+import type { System } from "./systems.ts";
+import { Rooms, WORKLOADS } from "./workloads.ts";
+
+const ROUNDS = 3;
+/** Unless `--rounds` is given, no further round begins that would end later. */
+const BUDGET_MS = 290_000;
+/** A system that takes longer for one round is taken to hang. */
+const ROUND_MS_MAX = 300_000;
+const STARTS_PER_ROUND = 3;
+/** PostgreSQL's own defaults, which the tests change for speed. */
+const DURABLE = ["fsync=on", "full_page_writes=on", "max_wal_size=1GB"];
+
+/** A system with its data. The small rooms warm up the code that loads and changes the large ones. */
+interface Contender {
+  readonly system: System;
+  readonly place: string;
+  readonly rooms: { readonly small: Rooms; readonly large: Rooms } | undefined;
+  starts: number;
+}
+
+const { systems, parts, rounds } = optionsOf(Deno.args);
+if (systems.some(({ isPeer }) => isPeer) && Deno.networkInterfaces().some(({ name }) => name !== "lo")) {
+  throw new Error("Cannot start peers where they can reach a network: use `deno task bench:durable-peers`");
+}
+const interruption = new AbortController();
+for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, () => interruption.abort());
+const samples = new Map<System, Samples>(systems.map((system) => [system, new Map()]));
+
+const root = await Deno.makeTempDir({ prefix: "cinema-peers-" });
+try {
+  if (await succeed("stat", ["--file-system", "--format=%T", root]) === "tmpfs") {
+    throw new Error(`Cannot measure in ${root}: it is in memory, where a flush is free. Set TMPDIR to a disk`);
+  }
+  const needsPostgres = systems.some(({ isOnPostgres }) => isOnPostgres);
+  await using postgres = needsPostgres ? await PostgresServer.start({ settings: DURABLE }) : undefined;
+  const contenders: Contender[] = [];
+  for (const system of systems) contenders.push(await contenderOf(system, postgres));
+
+  await inTurns("set-up", contenders, setUp);
+  await inTurns("only round", contenders.filter(({ system }) => system.isSlow), measure);
+  const others = contenders.filter(({ system }) => !system.isSlow);
+  let done = 0;
+  while (done < (rounds ?? ROUNDS)) {
+    const ms = await inTurns(`round ${++done}`, others.reverse(), measure);
+    if (rounds === undefined && performance.now() + ms > BUDGET_MS) break;
+  }
+  console.log(`${report(samples)}\n\nIn brackets: Cinema's figure divided by this one.`);
+  console.log(`Rounds: ${done}, in ${seconds()} s. Load average: ${Deno.loadavg()[1]!.toFixed(1)}.`);
+} finally {
+  await Deno.remove(root, { recursive: true });
+}
+
+async function contenderOf(system: System, postgres: PostgresServer | undefined): Promise<Contender> {
+  const name = system.id.replace("-", "_");
+  const place = system.isOnPostgres ? new URL(name, postgres!.url).href : `${root}/${name}`;
+  await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
+  const hasRooms = parts.includes("rooms") && !system.lacks?.includes("rooms");
+  const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, 100_000) } : undefined;
+  return { system, place, rooms, starts: 0 };
+}
+
+/** Does the same with each contender that has not failed, and returns the ms that this took. */
+async function inTurns(name: string, contenders: readonly Contender[], work: typeof measure): Promise<number> {
+  const start = performance.now();
+  for (const contender of contenders) {
+    const { system } = contender;
+    if (samples.get(system) === "failed") continue;
+    console.error(`${seconds().padStart(4)} s  ${name}: ${system.title}`);
+    try {
+      await work(contender);
+    } catch (error) {
+      interruption.signal.throwIfAborted();
+      console.error(`${system.title} has failed:`, error);
+      samples.set(system, "failed");
+      Deno.exitCode = 1;
+    }
+    // The next system must not pay for the writes of this one.
+    await succeed("sync", ["--file-system", root]);
+  }
+  return performance.now() - start;
+}
+
+/** Starts a system, waits for its first answer, lets `use` work with it, and ends it. */
+async function withRunning(contender: Contender, use?: (running: Running) => Promise<void>): Promise<void> {
+  const { system, place } = contender;
+  interruption.signal.throwIfAborted();
+  const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(ROUND_MS_MAX)]);
+  await using running = new Running(system, place, signal);
+  try {
+    if (contender.starts === 0 && system.register) await running.ready(system.register);
+    let total: unknown;
+    const ms = await running.ready(async () => total = await running.call("counter/add", "starts", 1));
+    strictEqual(total, ++contender.starts);
+    if (contender.starts > 1 && parts.includes("restart")) record(system, "restart", ms);
+    await use?.(running);
+  } catch (error) {
+    console.error(running.log);
+    throw signal.aborted ? signal.reason : error;
+  }
+}
+
+function setUp(contender: Contender): Promise<void> {
+  return withRunning(contender, async ({ call }) => {
+    for (const rooms of Object.values(contender.rooms ?? {})) await rooms.fill(call);
+  });
+}
+
+async function measure(contender: Contender): Promise<void> {
+  const { system, rooms } = contender;
+  // The peers take long to start and to stop, and beside that their noise is small.
+  if (parts.includes("restart") && !system.isPeer) {
+    for (let n = 1; n < STARTS_PER_ROUND; n++) await withRunning(contender);
+  }
+  await withRunning(contender, async (running) => {
+    // Cinema on PostgreSQL takes its shards a second after the start.
+    await delay(1_100);
+    await running.settle();
+    const hasMemory = parts.includes("memory");
+    if (hasMemory) record(system, "rest", running.megabytes().now);
+
+    for (const [one, part] of [["change", "changes"], ["workflow", "workflows"]] as const) {
+      if (!(hasMemory || parts.includes(part)) || system.lacks?.some((lack) => lack === part)) continue;
+      for (const name of [one, part]) {
+        const id = `${name}-${contender.starts}`;
+        record(system, name, await WORKLOADS[name](running.call, id));
+        if (system.lacks?.includes("in process")) continue;
+        record(system, `${name} in process`, await running.call("local/run", `${id}-local`, name) as number);
+      }
+    }
+    if (hasMemory) record(system, "peak", running.megabytes().peak);
+
+    if (rooms === undefined) return;
+    await running.settle();
+    await rooms.small.measure(running.call);
+    const { coldMs, warmMs } = await rooms.large.measure(running.call);
+    record(system, "cold room", ...coldMs);
+    record(system, "warm room", warmMs);
+  });
+}
+
+function record(system: System, figure: Figure, ...values: number[]): void {
+  const own = samples.get(system)!;
+  if (own !== "failed") own.set(figure, [...own.get(figure) ?? [], ...values]);
+}
+
+function seconds(): string {
+  return (performance.now() / 1_000).toFixed(0);
+}

@@ -1,0 +1,85 @@
+/**
+ * The systems that are compared, and how each is started.
+ *
+ * @module
+ */
+
+import { Client } from "./client.ts";
+
+/** Where the peers' programs and packages are. */
+export const NPM: string = import.meta.dirname + "/npm";
+/** The Node.js on which the peers' SDKs run. */
+export const NODE: string = Deno.env.get("NODE") ?? "node";
+
+/** A column of the table. */
+export interface System {
+  /** Its name on the command line. */
+  readonly id: string;
+  readonly title: string;
+  /** Whether it keeps its data in PostgreSQL, rather than in a folder. */
+  readonly isOnPostgres?: true;
+  /** Whether it is somebody else's program, which is installed from npm and must not reach the network. */
+  readonly isPeer?: true;
+  /** Whether it has time for one round only. */
+  readonly isSlow?: true;
+  /** What it cannot do, or is not asked to. Only a library can run a workload in its own process. */
+  readonly lacks?: readonly ("workflows" | "rooms" | "in process")[];
+  /** Its processes, given the URL of its database or its folder. */
+  readonly commands: (place: string) => string[][];
+  /** Completes the first start. Rejects while the processes are not ready. */
+  readonly register?: () => Promise<unknown>;
+}
+
+/** On each kind of storage Cinema comes first, and the others are compared with it. */
+export const SYSTEMS: readonly System[] = [
+  { id: "cinema-sqlite", title: "Cinema on SQLite", commands: onDeno("cinema.ts") },
+  { id: "plain-sqlite", title: "plain SQLite", commands: onDeno("floor.ts") },
+  {
+    id: "workerd",
+    title: "workerd",
+    isPeer: true,
+    lacks: ["workflows", "in process"],
+    commands: (folder) => [[
+      `${NPM}/node_modules/@cloudflare/workerd-linux-${Deno.build.arch === "x86_64" ? "64" : "arm64"}/bin/workerd`,
+      ...["serve", `${NPM}/workerd.capnp`, `--directory-path=data=${folder}`],
+    ]],
+  },
+  {
+    id: "restate",
+    title: "Restate",
+    isPeer: true,
+    lacks: ["in process"],
+    commands: (folder) => [[
+      `${NPM}/node_modules/@restatedev/restate-server-linux-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}` +
+      "/bin/restate-server",
+      ...["--config-file", `${NPM}/restate.toml`, "--no-logo", "--base-dir", folder],
+    ], [NODE, `${NPM}/restate.ts`]],
+    async register() {
+      using admin = new Client(25_002);
+      return await admin.post("/deployments", { uri: "http://127.0.0.1:25003" });
+    },
+  },
+  {
+    id: "temporal",
+    title: "Temporal",
+    isPeer: true,
+    isSlow: true,
+    lacks: ["rooms", "in process"],
+    commands: (folder) => [[
+      ...["temporal", "server", "start-dev", "--headless", "--disable-config-file", "--disable-config-env"],
+      ...["--ip", "127.0.0.1", "--port", "25005", "--http-port", "25006", "--metrics-port", "25007"],
+      ...["--db-filename", `${folder}/temporal.db`, "--log-level", "error"],
+      ...["--sqlite-pragma", "journal_mode=WAL", "--sqlite-pragma", "synchronous=FULL"],
+      ...["--dynamic-config-value", "frontend.enableServerVersionCheck=false"],
+      // In its favour: by default it looks for new tasks 20 times a second, which makes a step take 100 ms.
+      ...["--dynamic-config-value", "history.transferProcessorMaxPollRPS=1000"],
+    ], [NODE, `${NPM}/temporal.ts`, folder]],
+  },
+  { id: "cinema-postgres", title: "Cinema on PostgreSQL", isOnPostgres: true, commands: onDeno("cinema.ts") },
+  { id: "plain-postgres", title: "plain SQL", isOnPostgres: true, commands: onDeno("floor.ts") },
+  { id: "dbos", title: "DBOS", isOnPostgres: true, isPeer: true, commands: (url) => [[NODE, `${NPM}/dbos.ts`, url]] },
+];
+
+function onDeno(file: string): System["commands"] {
+  return (place) => [[Deno.execPath(), "run", "--quiet", "--allow-all", `${import.meta.dirname}/${file}`, place]];
+}

@@ -1,0 +1,133 @@
+/**
+ * What every system is asked to do. Each answer is checked, and each loop ends by its count or by its time. The file
+ * runs in the load process, and on Deno or Node.js in the process of a library.
+ *
+ * @module
+ */
+
+import { deepStrictEqual, strictEqual } from "node:assert";
+
+/** A line of a chat room: about 90 characters of JSON. */
+export interface Line {
+  readonly n: number;
+  readonly from: string;
+  readonly at: number;
+  readonly text: string;
+}
+
+/** What each system implements, named `kind/method`. Every change is on disk before it is answered. */
+export interface Operations {
+  /** Returns the new total. */
+  "counter/add"(key: string, n: number): Promise<number>;
+  /** A workflow of three steps, which returns `(n + 1) * 2 + 3`. */
+  "three/run"(key: string, n: number): Promise<number>;
+  /** Returns the new number of lines. */
+  "room/append"(key: string, lines: Line[]): Promise<number>;
+  /** Returns the last lines, the oldest first. */
+  "room/last"(key: string, count: number): Promise<Line[]>;
+}
+
+/** Calls an operation, over HTTP or directly. */
+export type Call = (operation: keyof Operations | "local/run", key: string, body: unknown) => Promise<unknown>;
+
+/** The workloads that a library also runs in its own process. Each warms up, and returns its figure. */
+export const WORKLOADS: Record<"change" | "changes" | "workflow" | "workflows", Workload> = {
+  async change(call, id) {
+    let total = 0;
+    const add = async () => strictEqual(await call("counter/add", id, 1), ++total);
+    await loop({ count: 500, ms: 300 }, add);
+    // Temporal allows a workflow 2,000 updates.
+    return (await loop({ count: 1_400, ms: 800, least: 20 }, add)).medianMs;
+  },
+  async changes(call, id) {
+    const totals = Array.from({ length: KEYS }, (): number[] => []);
+    const add = async (n: number) => {
+      totals[n % KEYS]!.push(await call("counter/add", `${id}-${n % KEYS}`, 1) as number);
+    };
+    await loop({ count: 5_000, ms: 500, least: KEYS, inFlight: IN_FLIGHT }, add);
+    const { perSecond } = await loop({ count: 100_000, ms: 1_000, inFlight: IN_FLIGHT }, add);
+    for (const each of totals) deepStrictEqual(each.toSorted((a, b) => a - b), each.map((_, n) => n + 1));
+    return perSecond;
+  },
+  async workflow(call, id) {
+    await loop({ count: 200, ms: 300 }, runThree(call, `${id}-warm`));
+    return (await loop({ count: 1_000, ms: 800, least: 10 }, runThree(call, id))).medianMs;
+  },
+  async workflows(call, id) {
+    await loop({ count: 1_000, ms: 300, inFlight: IN_FLIGHT }, runThree(call, `${id}-warm`));
+    return (await loop({ count: 2_000, ms: 2_000, inFlight: IN_FLIGHT }, runThree(call, id))).perSecond;
+  },
+};
+
+type Workload = (call: Call, id: string) => Promise<number>;
+
+const KEYS = 1_000;
+const IN_FLIGHT = 64;
+const LINES_PER_CALL = 1_000;
+
+/** Chat rooms of one size, and how many lines each must have. */
+export class Rooms {
+  readonly #size: number;
+  readonly #rooms: { readonly key: string; count: number }[];
+
+  constructor(name: string, rooms: number, size: number) {
+    this.#size = size;
+    this.#rooms = Array.from({ length: rooms }, (_, n) => ({ key: `${name}-${n}`, count: 0 }));
+  }
+
+  /** Brings each room to its size. */
+  async fill(call: Call): Promise<void> {
+    await Promise.all(this.#rooms.map(async (room, n) => {
+      while (room.count < this.#size) await this.#append(call, n, Math.min(LINES_PER_CALL, this.#size - room.count));
+    }));
+  }
+
+  /** After a restart: the ms of the first change to each room, and the median of the later changes. */
+  async measure(call: Call): Promise<{ coldMs: number[]; warmMs: number }> {
+    const append = (n: number) => this.#append(call, n % this.#rooms.length, 1);
+    const { times: coldMs } = await loop({ count: this.#rooms.length, ms: Infinity }, append);
+    const { medianMs: warmMs } = await loop({ count: 500, ms: 400, least: 20 }, append);
+    for (const { key, count } of this.#rooms) deepStrictEqual(await call("room/last", key, 5), lines(count - 5, 5));
+    return { coldMs, warmMs };
+  }
+
+  async #append(call: Call, n: number, count: number): Promise<void> {
+    const room = this.#rooms[n]!;
+    strictEqual(await call("room/append", room.key, lines(room.count, count)), room.count += count);
+  }
+}
+
+/** The value in the middle. */
+export function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+}
+
+function lines(first: number, length: number): Line[] {
+  return Array.from({ length }, (_, offset) => {
+    const n = first + offset;
+    return { n, from: `user-${n % 50}`, at: 1_790_000_000_000 + n, text: `hello, this is chat message ${n}` };
+  });
+}
+
+function runThree(call: Call, id: string): (n: number) => Promise<void> {
+  return async (n) => strictEqual(await call("three/run", `${id}-${n}`, n), (n + 1) * 2 + 3);
+}
+
+/** Starts up to `count` operations. After `ms` it starts no more, provided that it has started `least`. */
+async function loop(
+  { count, ms, least = 1, inFlight = 1 }: { count: number; ms: number; least?: number; inFlight?: number },
+  operation: (n: number) => Promise<void>,
+): Promise<{ times: number[]; medianMs: number; perSecond: number }> {
+  const times: number[] = [];
+  const start = performance.now();
+  let next = 0;
+  await Promise.all(Array.from({ length: inFlight }, async () => {
+    while (next < count && (next < least || performance.now() - start < ms)) {
+      const before = performance.now();
+      await operation(next++);
+      times.push(performance.now() - before);
+    }
+  }));
+  const perSecond = times.length / (performance.now() - start) * 1_000;
+  return { times, medianMs: median(times), perSecond };
+}
