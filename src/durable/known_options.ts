@@ -7,7 +7,7 @@ import type { KnownOptions } from "../internal/check_options.ts";
 
 /** By call. */
 export const OPTIONS: Readonly<
-  Record<"actor" | "workflow" | "step" | "receive" | "call" | "start" | "tell", KnownOptions>
+  Record<"actor" | "workflow" | "step" | "receive" | "call" | "start" | "tell" | "startByRef", KnownOptions>
 > = {
   actor: { call: "host() of an actor", names: ["idleTimeout", "migrations"] },
   workflow: {
@@ -35,6 +35,16 @@ export const OPTIONS: Readonly<
     instead: each(["tries", "retries", "retry"], () => "the option tries of the child's steps, or a new key each time"),
   },
   start: { call: "start()", names: [], instead: { timeout: "the timeout of the kind, or call()", undo: "call()" } },
+  startByRef: {
+    call: "start() of a workflow's address",
+    names: ["timeout", "signal"],
+    instead: {
+      ...each(["delay", "startAt", "runAt"], () => "sleep() at the beginning of the workflow"),
+      ...each(["priority", "group"], (name) => `{ queue: { ${name} } } in host()`),
+      cron: "entities.schedule(kind, name).set({ cron })",
+      idempotencyKey: "entities.at(kind, key, { idempotencyKey })",
+    },
+  },
   tell: { call: "tell() of a workflow", names: [] },
 };
 

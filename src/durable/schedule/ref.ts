@@ -3,10 +3,16 @@
  * @module
  */
 
+import { randomUuid } from "../../random.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { Routes } from "../host/routes.ts";
 import { checkKey } from "../kind.ts";
-import { CRON_LENGTH_MAX, SCHEDULE_INPUT_LENGTH_MAX, SCHEDULE_NAME_LENGTH_MAX } from "../limits.ts";
+import {
+  CRON_LENGTH_MAX,
+  OPERATION_TIMEOUT_MS,
+  SCHEDULE_INPUT_LENGTH_MAX,
+  SCHEDULE_NAME_LENGTH_MAX,
+} from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
 import { decodeValue, encodeValue } from "../workflow/values.ts";
 import { Calendar } from "./calendar.ts";
@@ -36,7 +42,10 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
     name,
     set: async (schedule, options) => {
       const plan = planOf(schedule);
-      if (await actor.send({ type: "set", plan }, options)) return;
+      // A process calls it at its start, when a shard may be changing hands. The key lets it be sent to the next owner.
+      const keyed = KeyedRef.of<SchedulerMessage>(routes, stream, randomUuid());
+      const timeout = options?.timeout ?? OPERATION_TIMEOUT_MS;
+      if (await keyed.send({ type: "set", plan }, { ...options, timeout })) return;
       throw new RangeError(`Cannot use "${plan.cron}" as a cron text: it names no time in the future`);
     },
     pause: (options) => actor.send({ type: "pause" }, options),

@@ -61,7 +61,7 @@ export interface Schedule<in out I> {
   readonly name: string;
   /**
    * Creates the schedule, or replaces its options. With the same options it changes nothing, so every process may call
-   * it at its start. A paused schedule stays paused.
+   * it at its start. A paused schedule stays paused. By default it waits for 30 s, which outlasts the death of a node.
    *
    * @throws {TypeError | RangeError} If an option is wrong, or the cron text has no instant in the future.
    */

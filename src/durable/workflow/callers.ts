@@ -1,5 +1,5 @@
 /**
- * The child's side of `call`. A call that starts the child owns it, and may cancel it. Any other only waits for it.
+ * The child's side of `call`. A child that a call has started is cancelled when its last call is withdrawn.
  * @module
  */
 
@@ -7,7 +7,7 @@ import type { TurnContext } from "../actor/turn_context.ts";
 import { streamOf } from "../store/turn.ts";
 import { callIdOf, type JournalTurn, pendingCallOf } from "./calls.ts";
 import type { StepResult } from "./commands.ts";
-import type { History } from "./history.ts";
+import { type History, isClosed } from "./history.ts";
 import type { Call, FindCycle, Start, Withdraw } from "./requests.ts";
 import { reuseOf } from "./reuse.ts";
 import { tellEnd, type Watcher, watcherId } from "./watchers.ts";
@@ -43,13 +43,13 @@ export function withdraw(
   if (!history.isStarted) {
     persist({ type: "cancelledEarly", reason });
     journal.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
-  } else if (!isOwner(history, caller)) dismiss(turn, caller, { refusal: { text: reason } });
+  } else if (!mayCancel(history, caller)) dismiss(turn, caller, { refusal: { text: reason } });
   else if (terminates) {
     journal.terminate({ type: "terminate", reason }, ctx);
     // Its run learns of that, and aborts the steps.
     journal.resume({ type: "resume" }, ctx);
   } else if (timedOutAt !== undefined) journal.timeOut({ type: "timeOut", at: timedOutAt, reason }, ctx);
-  else if (history.cancel === undefined) journal.cancel({ type: "cancel", reason }, ctx);
+  else if (history.cancel === undefined) journal.cancelByTell({ type: "cancelByTell", reason }, ctx);
 }
 
 /**
@@ -96,6 +96,16 @@ function dismiss({ ctx, self, history, persist }: JournalTurn, caller: Watcher, 
   const watcher = history.watchers?.[id];
   if (watcher !== undefined || history.undoneBy === id) persist({ type: "unwatched", id });
   release(ctx, self.kind, watcher ?? caller, outcome);
+}
+
+/** Whether the workflow runs only for this call. Once it is ending anyway, the call that started it waits for that. */
+function mayCancel(history: History, caller: Watcher): boolean {
+  const { parent, watchers = {}, result } = history;
+  const id = watcherId(caller);
+  if (!parent?.isCall || watchers[id] === undefined) return false;
+  if (isOwner(history, caller) && isClosed(history) && result === undefined) return true;
+  for (const other in watchers) if (other !== id && watchers[other]!.isCall) return false;
+  return true;
 }
 
 function isOwner({ parent }: History, caller: Watcher): boolean {

@@ -41,6 +41,9 @@ export interface JournalTurn {
   persist(event: EventOf<History>): void;
 }
 
+/** More than a history can hold. */
+const ENTRIES_PER_ROUND = 2 ** 24;
+
 /** Whether the entry is a command for another workflow or an actor. */
 export function isOutgoing(entry: Entry): entry is { readonly asked: Outgoing } {
   return "asked" in entry && "to" in entry.asked;
@@ -49,20 +52,24 @@ export function isOutgoing(entry: Entry): entry is { readonly asked: Outgoing } 
 /** Sends the commands among these new entries. All but the calls are complete with that. */
 export function sendCommands(turn: JournalTurn, entries: readonly Entry[]): void {
   const outcomes: Settlement[] = [];
+  const { round, entries: { length } } = turn.history;
+  let order = round * ENTRIES_PER_ROUND + length - entries.length;
   for (const { asked } of entries.filter(isOutgoing)) {
     // One that was cancelled at once has its outcome already.
     if (!isOpen(turn.history.open, asked.name)) continue;
-    send(turn, asked);
+    send(turn, asked, order++);
     if (asked.kind !== "call") outcomes.push({ name: asked.name });
   }
   if (outcomes.length > 0) turn.persist({ type: "settled", outcomes, now: Math.floor(turn.ctx.now) });
 }
 
-function send({ ctx, self, history }: JournalTurn, command: Outgoing): void {
+function send({ ctx, self, history }: JournalTurn, command: Outgoing, order: number): void {
   const { to, text, timeout } = command;
   const target = { name: to.kind };
-  const from = { "~from": streamOf(self.kind, self.key) };
-  const start = { input: text, sentAt: ctx.now, parentTrace: history.trace, parentStartedAt: history.startedAt };
+  const source = { stream: streamOf(self.kind, self.key), order };
+  const from = { "~from": source.stream };
+  const { trace: parentTrace, startedAt: parentStartedAt } = history;
+  const start = { input: text, sentAt: ctx.now, source, parentTrace, parentStartedAt };
   switch (command.kind) {
     case "call": {
       const ancestors = [self, ...history.ancestors?.filter(({ kind }) => kind !== self.kind) ?? []];
@@ -74,7 +81,7 @@ function send({ ctx, self, history }: JournalTurn, command: Outgoing): void {
     case "tell":
       return ctx.tell({ ...target, ...command.toWorkflow && { "~workflow": true } }, to.key, JSON.parse(text!));
     case "cancel":
-      return cancelByTell(ctx, to, text!);
+      return cancelByTell(ctx, to, text!, source);
   }
 }
 
@@ -89,10 +96,11 @@ export function withdrawCalls({ ctx, self, history }: JournalTurn, { names, reas
   }
 }
 
-/** Deals with pending calls when the code has ended. `isNew` says that it, or the workflow, has ended in this turn. */
-export function closeCalls(turn: JournalTurn, isNew: boolean): void {
+/** Deals with pending calls when the code has ended. With `withdraws`, their children are told to end. */
+export function closeCalls(turn: JournalTurn, withdraws: boolean): void {
   const { ctx, history, persist } = turn;
-  if (isNew) withdrawCalls(turn, { names: history.open.map(({ name }) => name), reason: history.end!.refusal!.text });
+  const reason = history.end!.refusal?.text ?? history.leftoversCancel!;
+  if (withdraws) withdrawCalls(turn, { names: history.open.map(({ name }) => name), reason });
   // No advance will take these any more.
   while (history.arrivals?.length) {
     persist({ type: "settled", outcomes: nextArrivals(history, Infinity), now: Math.floor(ctx.now) });

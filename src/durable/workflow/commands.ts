@@ -94,8 +94,14 @@ export interface TicketReply extends StepResult {
   readonly ticket: number;
 }
 
-/** What happens to the code: a command has completed, or the workflow was cancelled for a reason. */
-export type Stimulus = { readonly settled: Settlement } | { readonly cancelled: string };
+/** A cancel, with its reason. One that `keepsResult` came after the result, and ends only what is still running. */
+export interface Cancellation {
+  readonly cancelled: string;
+  readonly keepsResult?: true | undefined;
+}
+
+/** What happens to the code: a command has completed, or the workflow was cancelled. */
+export type Stimulus = { readonly settled: Settlement } | Cancellation;
 
 /** An entry of the history. `at` is when it was stored, in ms since 1970, unless an earlier release has done that. */
 export type Entry = ({ readonly asked: Command } | Stimulus) & { readonly at?: number | undefined };

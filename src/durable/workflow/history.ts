@@ -65,6 +65,14 @@ export interface Hold {
 export interface EarlyCancel {
   readonly reason: string;
   readonly until?: number | undefined;
+  /** If a workflow has sent it, it does not apply to a later start by that workflow. */
+  readonly source?: Source | undefined;
+}
+
+/** The workflow that has issued a command, and a number that grows with each of its commands. */
+export interface Source {
+  readonly stream: string;
+  readonly order: number;
 }
 
 /**
@@ -123,6 +131,8 @@ export class History {
   declare earlyCancel: EarlyCancel | undefined;
   /** The result of code that has returned while steps are still running. */
   declare result: StepResult | undefined;
+  /** Why what the code had left running at its result was cancelled. The result stands. */
+  declare leftoversCancel: string | undefined;
   declare held: Hold | undefined;
   /** By {@linkcode taskKey}. */
   declare tries: Record<string, Tries> | undefined;
@@ -250,6 +260,11 @@ export class History {
     this.cancel = reason;
     this.entries.push({ cancelled: reason, at: now });
     unset(this, "held", "result");
+  }
+  leftoversCancelled({ reason, now }: { reason: string; now: number }): void {
+    this.leftoversCancel = reason;
+    this.entries.push({ cancelled: reason, keepsResult: true, at: now });
+    unset(this, "held");
   }
   cancelledEarly(cancel: EarlyCancel): void {
     this.isExtended = true;
@@ -503,6 +518,7 @@ export interface Summary extends Labels {
   readonly failure?: StepFailure | undefined;
   readonly isTerminated?: boolean | undefined;
   readonly timedOut?: string | undefined;
+  readonly leftoversCancel?: string | undefined;
 }
 
 /** The summary of a history. */
@@ -534,6 +550,7 @@ export function summaryOf(history: History): Summary {
     failure,
     isTerminated,
     timedOut: history.timedOut,
+    leftoversCancel: history.leftoversCancel,
     shown,
     tags,
   };

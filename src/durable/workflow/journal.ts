@@ -29,7 +29,7 @@ import {
 } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
 import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
-import { History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
+import { type EarlyCancel, History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
 import { hasWork, isOpen, withWaits } from "./open.ts";
@@ -84,7 +84,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // ------------------------------------------------------------------------------------------------- from clients
 
   start(request: Request.Start, ctx: TurnContext): boolean | "in order" {
-    const { input, trace: starter, sentAt = Infinity, parent, parentTrace, ancestors, scheduledAt } = request;
+    const { input, trace: starter, parent, parentTrace, ancestors, scheduledAt } = request;
     const { isStarted, earlyCancel, inbox, watchers } = this.#history;
     if (isStarted) {
       // A client learns of it from the reply.
@@ -107,7 +107,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
         scheduledAt,
         now: Math.floor(ctx.now),
       });
-      if (earlyCancel !== undefined && sentAt <= (earlyCancel.until ?? Infinity)) {
+      if (earlyCancel !== undefined && appliesTo(earlyCancel, request)) {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
       } else this.#host.admission.enter(this, ctx);
     });
@@ -142,20 +142,30 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return unanswered?.includes(ticket) || inbox.some((item) => envelopeOf(item).ticket === ticket);
   }
 
-  cancel({ reason, early = false }: Request.Cancel, ctx: TurnContext): boolean {
-    const { isStarted, end, result, cancel, held, entries, earlyCancel } = this.#history;
+  cancel({ reason, early = false, source }: Request.Cancel, ctx: TurnContext): boolean {
+    const { isStarted, end, result, cancel, held, entries, earlyCancel, calls, leftoversCancel } = this.#history;
     if (!isStarted) {
       // Without `early`, the caller may have been told of a start that an actor has stored and not yet delivered.
       const isForAnyStart = early || (earlyCancel !== undefined && earlyCancel.until === undefined);
-      this.persist({ type: "cancelledEarly", reason, until: isForAnyStart ? undefined : ctx.now + CLOCK_SKEW_MS });
+      this.persist({
+        type: "cancelledEarly",
+        reason,
+        until: isForAnyStart ? undefined : ctx.now + CLOCK_SKEW_MS,
+        // It replaces the cancel of another sender, which applies to a start by this one.
+        source: earlyCancel === undefined || earlyCancel.source?.stream === source?.stream ? source : undefined,
+      });
       ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
       return isForAnyStart;
     }
     if (end !== undefined) return end.refusal !== undefined;
-    if (held === undefined && result !== undefined) return false;
+    if (held === undefined && result !== undefined) {
+      // Steps end by themselves, but a child may wait for ever.
+      if (calls !== undefined) this.cancelByTell({ type: "cancelByTell", reason }, ctx);
+      return false;
+    }
     if (held === undefined && cancel !== undefined) return true;
     // Code that has done nothing has nothing to clean up, and code that is held while it cleans up cannot.
-    const type = entries.length === 0 || cancel !== undefined ? "cancelled" : "cancelRequested";
+    const type = entries.length === 0 || (cancel ?? leftoversCancel) !== undefined ? "cancelled" : "cancelRequested";
     this.#change(ctx, () => this.persist({ type, reason: cancel ?? reason, now: Math.floor(ctx.now) }));
     this.#happened(ctx);
     return true;
@@ -249,8 +259,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#accept({ message }, true, ctx);
   }
 
-  cancelByTell({ reason }: Request.CancelByTell, ctx: TurnContext): void {
-    this.cancel({ type: "cancel", reason, early: true }, ctx);
+  cancelByTell({ reason, source }: Request.CancelByTell, ctx: TurnContext): void {
+    const { result, leftoversCancel } = this.#history;
+    if (result === undefined) return void this.cancel({ type: "cancel", reason, early: true, source }, ctx);
+    if (leftoversCancel !== undefined) return;
+    this.#change(ctx, () => this.persist({ type: "leftoversCancelled", reason, now: Math.floor(ctx.now) }));
+    this.#happened(ctx);
   }
 
   // -------------------------------------------------------------------------------------- from parents and children
@@ -304,7 +318,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   dismiss({ startedAt, reason }: Request.Dismiss, ctx: TurnContext): void {
-    if (startedAt === this.#history.startedAt) this.cancel({ type: "cancel", reason }, ctx);
+    if (startedAt === this.#history.startedAt) this.cancelByTell({ type: "cancelByTell", reason }, ctx);
   }
 
   timeOut({ at = 0, reason }: Request.TimeOut, ctx: TurnContext): void {
@@ -314,6 +328,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
       type: "ranOutOfTime",
       reason: reason ?? `The workflow has timed out after ${history.timeoutMs} ms`,
     });
+    // Children that were cancelled before end their retries now.
+    if (history.end !== undefined && history.calls !== undefined) closeCalls(this.#turn(ctx), true);
     // After downtime, the code first gets the deadlines that came earlier. The cancel follows its reaction.
     if (!isListening(history) || overdue(history.open, at - 1).length === 0) this.#cancelIfTimedOut(ctx);
     this.#happened(ctx);
@@ -322,7 +338,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #cancelIfTimedOut(ctx: TurnContext): void {
     const { timedOut: reason, cancel } = this.#history;
     // A second cancel would drop the code of a workflow that is held while it cleans up.
-    if (reason !== undefined && cancel === undefined) this.cancel({ type: "cancel", reason }, ctx);
+    if (reason !== undefined && cancel === undefined) this.cancelByTell({ type: "cancelByTell", reason }, ctx);
   }
 
   // ---------------------------------------------------------------------------------------------------- from itself
@@ -596,10 +612,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
     change();
-    this.#host.admission.changed(this, isOver, ctx);
     if (history.calls !== undefined && history.end !== undefined) {
       closeCalls(this.#turn(ctx), history.isOver ? !isOver : end === undefined);
     }
+    // The outcome of its last call may have ended the workflow.
+    this.#host.admission.changed(this, isOver, ctx);
     const dueAt = wakeAt(history);
     if (dueAt !== wokenAt) {
       if (dueAt === Infinity) ctx.cancelLater("wake");
@@ -619,6 +636,11 @@ export class Journal extends DurableActor<JournalMessage, History> {
       ctx.open("write its row").run = runRowOf(history, status);
     }
   }
+}
+
+function appliesTo({ until = Infinity, source }: EarlyCancel, start: Request.Start): boolean {
+  const isLater = source !== undefined && source.stream === start.source?.stream && source.order < start.source.order;
+  return !isLater && (start.sentAt ?? Infinity) <= until;
 }
 
 function beginningOf(history: History): Beginning {

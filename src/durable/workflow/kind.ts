@@ -242,9 +242,9 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    */
   readonly backoff?: ((attempt: number, error: unknown) => number | undefined) | undefined;
   /**
-   * Whether a cancel of the workflow, or a `Rejection` that ends it, aborts the `signal` and ends the retries. The
-   * step's effect is then unknown, so `undo` is called with `undefined`, once the try has ended or after one more
-   * `timeout`. By default a step that has begun is finished.
+   * Whether a cancel of the workflow, or a `Rejection` that ends it, aborts the `signal` and ends the retries. `undo`
+   * is called once the try has ended, or after one more `timeout`. It gets what the try has still returned, or else
+   * `undefined`: the step's effect is then unknown. By default a step that has begun is finished.
    *
    * @default {false}
    */
@@ -344,7 +344,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   status(options?: SendOptions): Promise<WorkflowStatus>;
   /**
    * Makes the pending calls of its code throw a {@linkcode CancelledError}, and undoes the completed steps once the
-   * code has cleaned up. `result()` then rejects with a `Rejection` that has this reason.
+   * code has cleaned up. `result()` then rejects with a `Rejection` that has this reason. A result stands: if a child
+   * is still running then, only what the code has left running is cancelled.
    *
    * @returns `false` if the workflow has its result already or, without `early`, has not begun. A start that a durable
    * actor has stored and not yet delivered is cancelled all the same.

@@ -7,10 +7,12 @@ import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
+import { warnOfUnknown } from "../../internal/check_options.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { encode } from "../actor/storable.ts";
 import { checkKey, typeIn } from "../kind.ts";
+import { OPTIONS } from "../known_options.ts";
 import { QUEUE_JOIN_MS } from "../limits.ts";
 import { type OutputOptions, outputStream } from "../output/reader.ts";
 import { streamOf } from "../store/turn.ts";
@@ -51,6 +53,7 @@ export function workflowRef(
   return {
     ...identity,
     start: guarded(async (input, options) => {
+      if (options !== undefined) warnOfUnknown(OPTIONS.startByRef, options);
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
       const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey);
       if (reply !== "in order") return reply;

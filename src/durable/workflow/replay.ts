@@ -10,6 +10,7 @@ import { streamOf } from "../store/turn.ts";
 import { Activations } from "./activations.ts";
 import type { Withdrawn } from "./calls.ts";
 import {
+  type Cancellation,
   type Command,
   COMMANDS,
   type Deadline,
@@ -343,6 +344,12 @@ export class Replay implements CommandSink {
     if (known.kind === "receive" && !isEqual(known.match, (make(name) as Selector).match)) {
       return this.#fail(`its code asks for "${name}" with another match than before`);
     }
+    if ("to" in known && !sendsTheSame(known, make(name) as Outgoing)) {
+      return this.#fail(
+        `its code asks for "${name}" with ${kind === "tell" ? "another message" : "other input"} than before: ` +
+          "get values that vary, such as Date.now(), from a step, and give code that sends something else a new version",
+      );
+    }
     this.#at++;
     return known;
   }
@@ -385,7 +392,7 @@ export class Replay implements CommandSink {
 
   #deliver(stimulus: Stimulus, isNew: boolean): Promise<void> | undefined {
     if (this.#failure !== undefined) return undefined;
-    if ("cancelled" in stimulus) return this.#cancel(stimulus.cancelled);
+    if ("cancelled" in stimulus) return this.#cancel(stimulus);
     const { name, value, refusal, ticket } = stimulus.settled;
     const pending = this.#steps.get(name) ?? this.#waits.get(name);
     if (pending === undefined) {
@@ -430,13 +437,14 @@ export class Replay implements CommandSink {
     return true;
   }
 
-  #cancel(reason: string): Promise<void> | undefined {
+  #cancel({ cancelled: reason, keepsResult }: Cancellation): Promise<void> | undefined {
     this.#hasSeenCancel = true;
     // The cancel is the way out for a workflow that these would hold.
     this.#activations.forgive();
     if (this.#cancelledSteps !== undefined) return undefined;
-    this.#verdict = { kind: "ended", refusal: { text: reason } };
-    return this.#unwind();
+    if (!keepsResult) this.#verdict = { kind: "ended", refusal: { text: reason } };
+    else if (this.#verdict?.kind !== "ended") return this.#fail("its code does not return where it returned before");
+    return this.#unwind(reason);
   }
 
   /** Runs an activation, and deals with the pending commands if the main function has ended in it. */
@@ -447,7 +455,8 @@ export class Replay implements CommandSink {
   readonly #afterActivation = (): Promise<void> | undefined => {
     this.#findLostMessages();
     if (this.#verdict === undefined || this.#failure !== undefined) return undefined;
-    if (this.#verdict.refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind();
+    const { refusal } = this.#verdict;
+    if (refusal !== undefined && this.#cancelledSteps === undefined) return this.#unwind(refusal.text);
     return void this.#drop(this.#waits);
   };
 
@@ -461,15 +470,15 @@ export class Replay implements CommandSink {
   }
 
   /** Rejects all pending commands, so that each branch of the code can clean up. */
-  #unwind(): Promise<void> | undefined {
+  #unwind(reason: string): Promise<void> | undefined {
     this.#cancelledSteps = this.steps.size;
     const names = [...this.#steps].filter(([, { kind }]) => kind === "call").map(([name]) => name);
-    if (names.length > 0) this.#withdrawn = { names, reason: this.#verdict!.refusal!.text };
+    if (names.length > 0) this.#withdrawn = { names, reason };
     this.#drop(this.#steps);
     this.#drop(this.#waits);
     if (this.#dropped === undefined) return undefined;
     const pending = [...this.#dropped.values()];
-    return this.#activate(() => this.#interrupt(pending, this.#verdict!.refusal!.text));
+    return this.#activate(() => this.#interrupt(pending, reason));
   }
 
   #interrupt(commands: Iterable<Pending>, reason: string): void {
@@ -492,15 +501,15 @@ export class Replay implements CommandSink {
   /** Returns the verdict, unless the code has left an error unhandled, or steps undone. */
   async #checkEnd(verdict: Verdict): Promise<Verdict | undefined> {
     const errors = this.#activations.hasErrors ? await this.#activations.unhandled() : [];
-    const isUndone = verdict.refusal !== undefined;
+    const isCancelled = this.#cancelledSteps !== undefined;
     for (const error of errors) {
       if (isFailure(error)) return this.#fail("a part of its code that nothing awaits has failed", error);
-      if (isUndone) continue;
+      if (isCancelled) continue;
       const step = this.#refused?.get(error as object);
       const what = step === undefined ? "a part of it that has thrown" : `the step "${step}", which was refused`;
       return this.#fail(`its code does not await ${what}`, error);
     }
-    const name = isUndone || this.#sleepers().length === 0
+    const name = isCancelled || this.#sleepers().length === 0
       ? undefined
       : await this.#findUnawaitedStep(SLEEPS_AHEAD_MAX);
     if (name === undefined) return verdict;
@@ -530,6 +539,12 @@ export class Replay implements CommandSink {
     await copy.#activate(() => copy.#interrupt(pending, "The workflow has returned"));
     return (await copy.#activations.unhandled()).length > 0 ? first : undefined;
   }
+}
+
+/** Whether a command has the input or the message that was stored. In a fork, that may have the key of the original. */
+function sendsTheSame(stored: Command & Outgoing, { text }: Outgoing): boolean {
+  if (stored.text === text || stored.kind === "cancel" || stored.copiedFrom !== undefined) return true;
+  return isEqual(decodeValue(stored.text), decodeValue(text));
 }
 
 function isEndless({ ms, until }: Deadline): boolean {

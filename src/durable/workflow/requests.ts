@@ -10,7 +10,7 @@ import type { AnsweredId } from "../store/turn.ts";
 import type { Withdrawn } from "./calls.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
 import type { ForkOrigin, ForkPage } from "./fork.ts";
-import type { Hold, StepFailure, Summary, Tries } from "./history.ts";
+import type { Hold, Source, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import type { TimelinePage, TimelineRange } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
@@ -53,6 +53,7 @@ export interface Progress {
  */
 export interface Start extends Message<boolean | "in order"> {
   readonly type: "start";
+  readonly source?: Source | undefined;
   /** The stream that has told it. It must follow `type`, where `StartOrder` looks for it. */
   readonly "~from"?: string | undefined;
   readonly input?: string | undefined;
@@ -91,6 +92,7 @@ export interface IsPending extends Message<boolean> {
 /** Cancels the workflow. The reply says whether it is, or will be, undone. */
 export interface Cancel extends Message<boolean> {
   readonly type: "cancel";
+  readonly source?: Source | undefined;
   readonly reason: string;
   readonly early?: boolean | undefined;
 }
@@ -116,9 +118,10 @@ export interface DeliverByTell extends Message {
   readonly type: "deliverByTell";
   readonly message: AnyMessage;
 }
-/** A cancel that is `early`. */
+/** A cancel that is `early`. If the workflow has its result, it ends what the code has left running. */
 export interface CancelByTell extends Message {
   readonly type: "cancelByTell";
+  readonly source?: Source | undefined;
   readonly reason: string;
 }
 /** Pauses the workflow, or lets it go on. The reply is `false` if that changes nothing. */

@@ -136,7 +136,8 @@ export class Run implements StepRunnerOwner {
   wake(history: History | undefined): void {
     this.#first = undefined;
     this.#isWoken = this.#hasUnread = true;
-    this.#isInterrupted ||= history?.cancel !== undefined || history?.pausedAt !== undefined;
+    this.#isInterrupted ||= (history?.cancel ?? history?.leftoversCancel) !== undefined ||
+      history?.pausedAt !== undefined;
     this.#wake?.();
   }
 
@@ -279,7 +280,8 @@ export class Run implements StepRunnerOwner {
     if (this.#hasUnread) return true;
     const isUndoing = end?.refusal !== undefined;
     this.#isInterrupted = false;
-    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps, this.#summary.timedOut !== undefined);
+    const endsRetries = (this.#summary.timedOut ?? this.#summary.leftoversCancel) !== undefined;
+    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps, endsRetries);
     // Children undo themselves before the steps that came before them are undone.
     if (isUndoing && this.#summary.calls === undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
       await this.record({ type: "finish" });

@@ -75,10 +75,10 @@ export class StepRunner implements TaskHost {
   /** See `History.admitted`. Steps wait until a change of it is stored. */
   #admitted: number | undefined;
   #admitting: Promise<unknown> | undefined;
-  /** How many of the steps the workflow no longer needs; undefined unless it is being undone. */
+  /** How many of the steps the workflow no longer needs; undefined unless its code has got a `CancelledError`. */
   #cancelledSteps: number | undefined;
-  /** Whether a timeout has passed, so that those steps are not tried again. */
-  #hasTimedOut = false;
+  /** Whether those steps are not tried again, as after a timeout. */
+  #endsRetries = false;
   /** The steps that the code has requested, by name. */
   #steps: ReadonlyMap<string, Step> | undefined;
   /** Names of steps that are in the history, and may have to begin. */
@@ -95,8 +95,11 @@ export class StepRunner implements TaskHost {
   readonly #active: Set<string> = new Set();
   /** The steps that wait for the end of a stored back-off. */
   #asleep: Set<Task> | undefined;
-  /** The steps without an outcome that have `abortOnCancel` and have begun, or that a timeout has given up. */
-  #abortable: Set<Step> | undefined;
+  /**
+   * The `order` of the steps without an outcome that have `abortOnCancel` and have begun, or that a timeout has given
+   * up. By name, because each replay makes new `Step` objects.
+   */
+  #abortable: Map<string, number> | undefined;
   #ended: Ended[] = [];
   /** Why steps are held, by name. */
   #heldSteps: Map<string, HeldError> | undefined;
@@ -242,8 +245,8 @@ export class StepRunner implements TaskHost {
   }
 
   /** Starts the steps that have no outcome, as far as there is room. The first `cancelledSteps` are not needed. */
-  begin(cancelledSteps: number | undefined, hasTimedOut: boolean): void {
-    this.#hasTimedOut = hasTimedOut;
+  begin(cancelledSteps: number | undefined, endsRetries: boolean): void {
+    this.#endsRetries = endsRetries;
     this.#cancelledSteps = cancelledSteps;
     if (cancelledSteps !== undefined) this.#dropCancelled(cancelledSteps);
     const steps: Step[] = [];
@@ -371,20 +374,20 @@ export class StepRunner implements TaskHost {
       const step = this.#steps!.get(name)!;
       if (step.order < count && !this.#hasUndo(step)) this.#settle(name, { refusal: { text: message } });
     }
-    for (const { order, command: { name } } of this.#abortable ?? []) {
+    for (const [name, order] of this.#abortable ?? []) {
       const task = this.#tasks.get(name);
       if (order >= count || task === undefined || task.isUndo) continue;
       task.giveUp(new CancelledError("The workflow no longer needs this step"));
       this.#heldSteps?.delete(name);
     }
-    if (this.#hasTimedOut) this.#tasks.forEach((task) => task && this.#endRetries(task));
+    if (this.#endsRetries) this.#tasks.forEach((task) => task && this.#endRetries(task));
   }
 
   #endRetries(task: Task): void {
     const step = this.#steps!.get(task.step);
     if (step === undefined || task.isUndo || task.isOver || step.order >= (this.#cancelledSteps ?? 0)) return;
     task.endRetries();
-    if (task.isOver) (this.#abortable ??= new Set()).add(step);
+    if (task.isOver) (this.#abortable ??= new Map()).set(task.step, step.order);
   }
 
   #settle(step: string, result: Omit<Settlement, "name">): boolean {
@@ -404,7 +407,7 @@ export class StepRunner implements TaskHost {
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     this.#tasks.set(name, undefined);
     const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
-    if (abortOnCancel) (this.#abortable ??= new Set()).add(step);
+    if (abortOnCancel) (this.#abortable ??= new Map()).set(name, order);
     if (!isGivenUp && !isAborted() && tries?.refusal === undefined) {
       const task = this.#start({
         step: name,
@@ -417,7 +420,7 @@ export class StepRunner implements TaskHost {
         tries,
         isResumed,
       });
-      if (this.#hasTimedOut) this.#endRetries(task);
+      if (this.#endsRetries) this.#endRetries(task);
       result = await task.ended;
       tries = task.tries;
       for (const one of task.kept) kept.push(one);
@@ -432,11 +435,11 @@ export class StepRunner implements TaskHost {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
       if (this.#hasUndo(step)) await this.#runUndo(step, { saved: tries?.saved }, isGivenUp, kept);
-      const count = Math.min(triesMax, this.#hasTimedOut ? tries?.failures ?? 1 : Infinity);
+      const count = Math.min(triesMax, this.#endsRetries ? tries?.failures ?? 1 : Infinity);
       const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
       result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true } };
     }
-    this.#abortable?.delete(step);
+    this.#abortable?.delete(name);
     this.#ended.push({ outcome: { name, ...result }, kept });
     this.#owner.stepChanged();
   }

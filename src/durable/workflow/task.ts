@@ -90,6 +90,8 @@ export class Task implements TryOwner {
   #tries: Tries;
   #kept: Map<string, AnsweredId> | undefined;
   #try: Try | undefined;
+  /** The try that `giveUp` has aborted. */
+  #lastTry: Try | undefined;
   #running: Promise<unknown> | undefined;
   /** What it waits for between tries, or the end of its quarantine. */
   #timer: ClockTimer | undefined;
@@ -153,10 +155,11 @@ export class Task implements TryOwner {
     return true;
   }
 
-  /** Aborts the current try, and ends the task as if that had been the last. */
+  /** Aborts the current try, and ends the task as if that had been the last. A result that it still returns counts. */
   giveUp(reason: Error): void {
     if (this.#isOver) return;
     this.#abort(reason);
+    this.#lastTry = this.#try;
     if (this.#try !== undefined) this.#linger(this.#try);
     this.#finish(undefined);
   }
@@ -290,8 +293,26 @@ export class Task implements TryOwner {
   #finish(result: StepResult | undefined): void {
     this.#isOver = true;
     if (this.#lingering?.size) return void (this.#outcome = { result });
+    result ??= this.#lateResult();
     this.#isGivenUp = result === undefined;
     this.#end(result);
+  }
+
+  /** The result of the aborted try. Code that returns nothing may just have obeyed its signal. */
+  #lateResult(): StepResult | undefined {
+    const attempt = this.#lastTry;
+    if (attempt?.returned === undefined || attempt.fault !== undefined) return undefined;
+    try {
+      return this.#resultOf(attempt.returned);
+    } catch (error) {
+      return void this.#host.report(this, error);
+    }
+  }
+
+  /** @throws {HeldError} If the value cannot be stored. */
+  #resultOf(value: unknown): StepResult {
+    // What an undo returns is of no interest.
+    return this.isUndo ? {} : storable(() => ({ value: encodeValue(value, `the result of "${this.step}"`) }));
   }
 
   /** Keeps an aborted try from running beside the undo or whatever follows the step, for one more `timeout`. */
@@ -378,8 +399,7 @@ export class Task implements TryOwner {
       const call = () => attempt.run(run, timeout);
       const value = await (handling === undefined ? call() : handling.run(call));
       if (attempt.fault !== undefined) throw attempt.fault;
-      // What an undo returns is of no interest.
-      const result = this.isUndo ? {} : storable(() => ({ value: encodeValue(value, `the result of "${this.step}"`) }));
+      const result = this.#resultOf(value);
       handling?.succeeded();
       return result;
     } catch (error) {

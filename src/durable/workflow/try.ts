@@ -49,6 +49,7 @@ export class Try {
   #saves: Set<(reason: Error) => void> | undefined;
   #fault: HeldError | undefined;
   #code: PromiseLike<unknown> | undefined;
+  #returned: unknown;
   #hasPermit = true;
   /** For how many workflows it waits. */
   #waits = 0;
@@ -68,6 +69,11 @@ export class Try {
   /** Resolves when its code has ended, if that is a promise and the try was aborted. */
   get aborted(): PromiseLike<unknown> | undefined {
     return this.#abortedBy && this.#code?.then(undefined, ignore("The try has its outcome already"));
+  }
+
+  /** What the promise of its code has resolved with, also after an abort. */
+  get returned(): unknown {
+    return this.#returned;
   }
 
   /** Whether its code has looked at the signal. */
@@ -117,6 +123,7 @@ export class Try {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
       promise.then((value) => {
+        this.#returned = value;
         if (this.#abortedBy !== undefined) this.#owner.succeededLate();
         if (this.#output === undefined) resolve(value);
         else this.#output.finish().then(() => resolve(value), reject);

@@ -314,6 +314,40 @@ test("random trees with cancels and terminations all end within the limits, and 
   }
 });
 
+test("random trees whose steps fail or hang all end at their timeouts, and undo what they must", async () => {
+  const Trees = workflow<number>("tree");
+  for (let seed = 1; seed <= (maxPoints === Infinity ? 300 : 6); seed++) {
+    const clock = new ManualClock();
+    await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+    await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: seed % 3 > 0 }) });
+    const [begun, taken] = [new Set<string>(), new Set<string>()];
+    entities.host(Trees, async (n, { key, step, call, sleep, receive }) => {
+      const random = new SeededRandom(n);
+      const below = (n: number) => Math.floor(random.next() * n);
+      await step("take", () => void (begun.add(key), taken.add(key)), { undo: () => taken.delete(key) });
+      const parts = Array.from({ length: 1 + below(3) }, (_, at): Promise<unknown> => {
+        const [kind, ms, abortOnCancel] = [below(key.length < 3 ? 6 : 4), 1 + below(3_000), below(2) === 0];
+        const options = { abortOnCancel, ...below(2) > 0 && { undo: () => {} }, backoff: () => ms * 10 };
+        if (kind === 0) return step("fail", () => Promise.reject(new Error("Down")), options);
+        if (kind === 1) return step("hang", () => new Promise<void>(() => {}), { ...options, timeout: ms });
+        if (kind < 4) return kind === 2 ? sleep(ms) : receive("never" as never);
+        return call(Trees, `${key}${at}`, below(1e9), { timeout: kind === 4 ? ms : Infinity });
+      });
+      await (below(2) === 0 ? Promise.all(parts) : Promise.race([...parts, sleep(below(3_000))]));
+    }, { timeout: 2_000, queue: { limit: 1 + seed % 4 } });
+    for (const n of [0, 1, 2]) await entities.at(Trees, `${n}`).start(seed * 3 + n);
+    await clock.advance(seed * 397 % 3_000);
+    await entities.at(Trees, "0").cancel();
+    await clock.advance(10 * MINUTE);
+    for (const key of begun) {
+      const { kind } = await entities.at(Trees, key).status();
+      assertEquals(kind, taken.has(key) ? "done" : "undone", `seed ${seed}, key ${key}`);
+    }
+    const { running, waiting } = await entities.queue(Trees);
+    assertEquals([running, waiting], [0, 0], `seed ${seed}`);
+  }
+});
+
 test("the limit holds for a cluster whose nodes are killed, and a node without the option finishes the queue", async () => {
   await using nodes = new Nodes(new MemoryStore({ forgets: false }));
   const record = new Record();

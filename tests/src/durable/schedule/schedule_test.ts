@@ -198,6 +198,21 @@ test("on a cluster each instant runs once: set by all nodes, through a death, an
   assertEquals([...runs.values()].sort(), keys);
 });
 
+test("set() outlasts the death of the node that has the schedule, before or while it is sent", async () => {
+  for (const isSentFirst of [false, true]) {
+    await using nodes = new Nodes();
+    const host = (entities: Entities) => entities.host(Jobs, () => Promise.resolve());
+    await nodes.start("a", host);
+    const other = await nodes.start("b", host);
+    const setAll = () => Promise.all([..."abcdefgh"].map((name) => other.schedule(Jobs, name).set(hourly)));
+    await nodes.run(setAll());
+    const early = isSentFirst ? setAll() : undefined;
+    nodes.network.kill("a");
+    nodes.stop("a");
+    await Promise.all([early ?? setAll(), nodes.clock.advance(30_000)]);
+  }
+});
+
 test("a story that leaves a schedule running is told to end it", async () => {
   const run = async (entities: Entities) => {
     entities.host(Jobs, () => Promise.resolve());

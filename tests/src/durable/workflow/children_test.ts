@@ -144,14 +144,92 @@ story(
   ["pack", "next", "pack"],
 );
 
-story("a child that is cancelled before its first step wakes its parent", (entities) => {
+story("a child that is cancelled before its first step wakes its parent", async (entities) => {
   entities.host(Parcels, async (n, ctx) => (await act(ctx, "pack"), n));
-  entities.host(Orders, async (n, { key, call, cancel }) => {
-    await cancel(Parcels, key, "Not wanted");
-    return await call(Parcels, key, n);
-  });
-  return run(entities);
+  entities.host(Orders, (n, { call, cancel }) => n === 0 ? cancel(Parcels, "p", "Not wanted") : call(Parcels, "p", n));
+  await run(entities, "0", 0);
+  return await run(entities);
 }, "Not wanted");
+
+test("a cancel does not reach what the same workflow starts afterwards", async () => {
+  await live(async (n, { call, start, cancel, sleep }) => {
+    if (n === 2) return await sleep(1).then(() => "ran");
+    await Promise.all([cancel(Jobs, "b"), start(Jobs, "b", 2), start(Jobs, "c", 2), cancel(Jobs, "c")]);
+    await cancel(Jobs, "d");
+    return await call(Jobs, "d", 2);
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(HOUR);
+    const kinds = await Promise.all([..."abcd"].map(async (key) => (await at(entities, key).status()).kind));
+    assertEquals(kinds, ["done", "done", "undone", "done"]);
+  });
+});
+
+test("a shared child is cancelled with the last of its callers", async () => {
+  for (const [cancelled, expected] of [["a", "undone done done"], ["ab", "undone undone undone"]] as const) {
+    await live((n, { call, sleep }) => n === 1 ? call(Jobs, "c", 2) : sleep(HOUR), async (_, clock, entities) => {
+      for (const key of "ab") await at(entities, key).start(1).then(() => clock.advance(1));
+      for (const key of cancelled) await at(entities, key).cancel().then(() => clock.advance(1));
+      await clock.advance(HOUR);
+      const kinds = await Promise.all([..."abc"].map(async (key) => (await at(entities, key).status()).kind));
+      assertEquals(kinds.join(" "), expected);
+    });
+  }
+});
+
+story(
+  "a timeout ends the losers of a race, and the result stands",
+  async (entities) => {
+    entities.host(Parcels, async (_, ctx) => (await act(ctx, "pack"), await ctx.receive("note"), 0));
+    entities.host(Orders, async (n, ctx) => {
+      if (n === 2) return "next";
+      await act(ctx, "charge");
+      const child = ctx.call(Parcels, "p", 1).finally(() => ctx.step("clean up", () => {}));
+      const failing = ctx.step("fail", () => Promise.reject(new Error("Down")), { backoff: () => 9 * HOUR });
+      return await Promise.race([child, failing, ctx.sleep(HOUR).then(() => "late")]);
+    }, { timeout: 2 * HOUR, queue: { limit: 1 } });
+    const results = [await run(entities), await run(entities, "2", 2)];
+    const { kind, step } = await entities.at(Orders, "1").status();
+    return [...results, kind, step];
+  },
+  ["late", "next", "done", "clean up"],
+  ["charge", "pack", "undo pack"],
+);
+
+test("a cancel, a parent's cancel and a replacement end the children that have lost a race", async () => {
+  for (const how of ["cancel", "parent", "replace"]) {
+    const queue = { group: (n: unknown) => `${n}`, groupLimit: 1, busy: "replace" } as const;
+    await live(async (n, { key, call, sleep, receive }) => {
+      if (n === 1) return await call(Jobs, "b", 2);
+      if (n === 3) return await receive("note");
+      return key === "new" || await Promise.race([call(Jobs, "c", 3), sleep(1).then(() => "late")]);
+    }, async (job, clock, entities) => {
+      await job.start(1);
+      await clock.advance(HOUR);
+      if (how === "cancel") assertEquals(await at(entities, "b").cancel(), false);
+      else await (how === "parent" ? job.cancel() : at(entities, "new").start(2));
+      await clock.advance(HOUR);
+      const kinds = await Promise.all([..."abc"].map(async (key) => (await at(entities, key).status()).kind));
+      assertEquals(kinds, [how === "parent" ? "undone" : "done", "done", "undone"], how);
+      assertEquals(await at(entities, "b").result(), "late");
+    }, { options: { queue } });
+  }
+});
+
+test("code that sends something else in a replay is held, but the order of fields may change", async () => {
+  for (const verb of ["call", "start", "tell"] as const) {
+    const world = newWorld();
+    const code = (sent: object): Code => async (n, ctx) => {
+      await Promise.all([n === 1 && Reflect.apply(ctx[verb], undefined, [Jobs, "b", sent]), ctx.sleep(HOUR)]);
+    };
+    await live(code(NOTE), (job, clock) => job.start(1).then(() => clock.advance(1)), world);
+    await live(code({ ...NOTE, text: "other" }), async (job, clock) => {
+      await clock.advance(2 * HOUR);
+      assertMatch((await job.status()).error!, new RegExp(`"${verb} job/b" with .* than before.*Date.now`));
+    }, world);
+    await live(code({ text: "", type: "note" }), (job) => job.result(), world);
+  }
+});
 
 story("a call only waits for a workflow that somebody else has started", async (entities) => {
   entities.host(Parcels, async (n, { sleep }) => (await sleep(2 * HOUR), n));

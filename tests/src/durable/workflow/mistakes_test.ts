@@ -91,15 +91,33 @@ test("new calls refuse unknown options, and released ones warn once", async () =
   console.warn = (text) => warnings.push(text);
   try {
     const code: Code = (_, { step }) => step("s", () => 1, { retries: 3, abortOncancel: true } as never);
-    await live(code, async (job) => (await job.start(1), job.result()), { options: { limit: 1 } as never });
+    await live(code, async (job) => (await job.start(1, { delay: 1 } as never), job.result()), {
+      options: { limit: 1 } as never,
+    });
   } finally {
     console.warn = warn;
   }
   assertEquals(warnings, [
     'host() of a workflow has no option "limit": use { queue: { limit } }. It is ignored.',
+    `start() of a workflow's address has no option "delay": use sleep() at the beginning of the workflow. It is ignored.`,
     'step() has no option "retries": use tries, which counts the first too. It is ignored.',
     'step() has no option "abortOncancel": use abortOnCancel. It is ignored.',
   ]);
+});
+
+test("the undo gets what an aborted try still returns, before earlier steps are undone", async () => {
+  const [world, undone] = [newWorld(), [] as unknown[]];
+  const undo = (result: unknown) => undone.push(result);
+  await live(async (_, { step }) => {
+    await step("first", () => "first", { undo });
+    await step("book", () => delay(world.clock, 500).then(() => "booking"), { abortOnCancel: true, undo });
+  }, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(100);
+    await job.cancel();
+    await clock.advance(1_000);
+    assertEquals([(await job.status()).kind, undone], ["undone", ["booking", "first"]]);
+  }, world);
 });
 
 test("the undo waits for a try that was aborted, for one more timeout", async () => {
