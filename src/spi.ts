@@ -69,4 +69,5 @@ export { typeOf } from "./mailbox.ts";
 export { PoolAddr, type PoolWorker } from "./pool.ts";
 export { type Random, systemRandom } from "./random.ts";
 export { decide, type RestartHistory } from "./supervision.ts";
+export { refuseUnknown } from "./internal/check_options.ts";
 export { textOf } from "./internal/error_text.ts";

@@ -4,7 +4,15 @@
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import { backgroundClock, type Clock, durableStoresOf, ignore, Inspection, systemClock } from "../../src/spi.ts";
+import {
+  backgroundClock,
+  type Clock,
+  durableStoresOf,
+  ignore,
+  Inspection,
+  refuseUnknown,
+  systemClock,
+} from "../../src/spi.ts";
 import type { ClusterEvent, ClusterNode } from "../mod.ts";
 import { Access, type ObserverRequestInfo } from "./access.ts";
 import { Broadcast, eventOf } from "./broadcast.ts";
@@ -49,7 +57,8 @@ export interface ObserverOptions {
    */
   readonly data?: boolean | undefined;
   /**
-   * The fields of stored data whose values are never shown, at any depth. A string matches a whole name in any case.
+   * The fields of stored data whose values are never shown, at any depth. A string matches a whole name in any case,
+   * and is no path.
    * The list also applies to the names of tags, steps and collections, but not to keys or the text of errors.
    *
    * @default {[]}
@@ -90,6 +99,12 @@ export interface Observer extends Disposable {
   [Symbol.dispose](): void;
 }
 
+const KNOWN_OPTIONS = {
+  call: "observer()",
+  names: ["cluster", "token", "control", "data", "hide", "name", "history", "share", "clock"],
+  instead: { hidden: "hide", redact: "hide", mask: "hide" },
+};
+
 /** The data of the last event of a stream. */
 type EndReason = ObserverEnd["reason"];
 
@@ -116,7 +131,7 @@ type EndReason = ObserverEnd["reason"];
  *
  * @throws {RangeError} When the token has fewer than 16 or more than 1,000 characters.
  * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII, or `control` or
- * `data` is set without a token.
+ * `data` is set without a token, or with an unknown option.
  *
  * @example
  * ```ts
@@ -171,6 +186,8 @@ class ObserverServer {
     this.#access = new Access(token);
     const control = isSwitchedOn(options, "control");
     const disclosure = new Disclosure(isSwitchedOn(options, "data"), options.hide ?? []);
+    // A misspelled `hide` would show what it was meant to hide.
+    if (control || disclosure.isOn) refuseUnknown(KNOWN_OPTIONS, options);
     const inspection = new Inspection(system);
     const troubles = new Troubles(() => this.end("system"));
     const lag = new LagMeter(clock);

@@ -3,13 +3,14 @@
  * @module
  */
 
-import { keepDistinct, keepStart } from "../../src/spi.ts";
+import { keepDistinct, keepStart, textOf } from "../../src/spi.ts";
 import { ERROR_CHARS_MAX, NAME_CHARS_MAX } from "./limits.ts";
 
 /** What was thrown, as text. */
 export function errorText(error: unknown): string {
   try {
-    return keepStart(String(error), ERROR_CHARS_MAX);
+    const text = String(error);
+    return keepStart(text === "[object Object]" ? textOf(error) : text, ERROR_CHARS_MAX);
   } catch {
     // Any value can be thrown, including one that cannot be converted to a string.
     return "(what was thrown cannot be shown)";

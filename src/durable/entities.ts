@@ -8,7 +8,7 @@ import type { SendOptions } from "../addr.ts";
 import type { Clock } from "../clock.ts";
 import { CinemaError } from "../errors.ts";
 import { checkNumber } from "../internal/check_number.ts";
-import { warnOfUnknown } from "../internal/check_options.ts";
+import { refuseUnknown, warnOfUnknown } from "../internal/check_options.ts";
 import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
@@ -436,6 +436,7 @@ export class Entities implements AsyncDisposable {
 
   /** Lists the names of the schedules of a kind of workflow, as {@linkcode Entities.keys} lists keys. */
   async *schedules(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
+    refuseUnknown(OPTIONS.schedules, options);
     const { prefix = "", after } = options;
     const range = {
       prefix: streamOf(kind.name, prefix),
@@ -450,6 +451,7 @@ export class Entities implements AsyncDisposable {
    * @throws {TypeError} If the kind has no queue.
    */
   async queue(kind: Kind, options?: SendOptions): Promise<QueueStatus> {
+    refuseUnknown(OPTIONS.queue, options);
     const mayHaveOne = this.#builtIns.has(QUEUES.name) || (this.#isClustered && !this.#hosted.has(kind.name));
     const status = mayHaveOne ? await queueStatus(this.#home, kind.name, options) : undefined;
     if (status !== undefined) return status;

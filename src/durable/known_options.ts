@@ -5,10 +5,15 @@
 
 import type { KnownOptions } from "../internal/check_options.ts";
 
+type Call =
+  | ("actor" | "workflow" | "step" | "receive" | "call" | "start" | "startByRef" | "tell")
+  | ("skip" | "history" | "fork" | "output" | "follow" | "query" | "queue" | "schedules" | "schedule" | "trigger")
+  | ("state" | "events" | "rows" | "pending");
+
+const SEND = ["timeout", "signal"];
+
 /** By call. */
-export const OPTIONS: Readonly<
-  Record<"actor" | "workflow" | "step" | "receive" | "call" | "start" | "tell" | "startByRef", KnownOptions>
-> = {
+export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   actor: { call: "host() of an actor", names: ["idleTimeout", "migrations"] },
   workflow: {
     call: "host() of a workflow",
@@ -46,6 +51,21 @@ export const OPTIONS: Readonly<
     },
   },
   tell: { call: "tell() of a workflow", names: [] },
+  skip: { call: "skip()", names: ["isUndo"] },
+  history: { call: "history()", names: ["from", "limit", ...SEND] },
+  fork: { call: "fork()", names: ["from"], instead: each(["step", "at", "startStep"], () => "from") },
+  output: { call: "output()", names: ["after", "signal"] },
+  follow: { call: "follow()", names: ["after", "last", "signal"] },
+  query: { call: "query()", names: SEND },
+  queue: { call: "queue()", names: SEND },
+  schedules: { call: "schedules()", names: ["prefix", "after", "limit"] },
+  schedule: { call: "This call of a schedule", names: SEND },
+  trigger: { call: "trigger()", names: ["idempotencyKey", ...SEND] },
+  // An item of `omitted` can be passed as it is, with its `total`.
+  state: { call: "state()", names: ["path", "from", "maxLength", "total"] },
+  events: { call: "events()", names: ["after", "limit"] },
+  rows: { call: "rows()", names: ["after", "limit"] },
+  pending: { call: "pending()", names: ["limit"] },
 };
 
 function each(names: readonly string[], advice: (name: string) => string): Record<string, string> {

@@ -8,6 +8,7 @@ import type { AnyDurable, DurableHandlers } from "../durable/actor/durable_actor
 import { HostedKind, type HostOptions } from "../durable/actor/hosted_kind.ts";
 import type { Hostable } from "../durable/entities.ts";
 import { type Entity, isWorkflow, type Kind } from "../durable/kind.ts";
+import { OPTIONS } from "../durable/known_options.ts";
 import { PAGE_ROWS } from "../durable/limits.ts";
 import { actorMisfit, workflowMisfit } from "../durable/repair/misfits.ts";
 import { shardOf } from "../durable/store/shard_of.ts";
@@ -23,6 +24,7 @@ import {
 import { streamOf } from "../durable/store/turn.ts";
 import type { Workflow, WorkflowCode, WorkflowOptions } from "../durable/workflow/kind.ts";
 import { type AnyCode, Versions } from "../durable/workflow/versions.ts";
+import { refuseUnknown } from "../internal/check_options.ts";
 import type { AnyMessage } from "../message.ts";
 
 /** How many are read together: enough to hide the round trips, and few enough to spare a database that is in use. */
@@ -36,10 +38,22 @@ export interface Misfit {
   readonly error: string;
 }
 
+/** Options of {@linkcode checkHistories}, besides those of `host`. */
+export interface CheckOptions extends ProgressOptions {
+  /**
+   * Whether the store may have nothing of the kind, as before its first deployment.
+   *
+   * @default {false}
+   */
+  readonly allowEmpty?: boolean | undefined;
+}
+
 /**
  * The unfinished workflows of a kind that this code would hold, in the order of their keys. Pass the code and the
  * options as you would to `host`. It replays each history, runs no step, and neither claims nor changes the store.
  * `onProgress` gets the number of those that were checked.
+ *
+ * @throws {TypeError} If the store has nothing of the kind, as with a mistyped path or a renamed kind.
  *
  * @example
  * ```ts
@@ -65,25 +79,27 @@ export function checkHistories<I, R, M extends AnyMessage>(
   store: Store,
   kind: Workflow<I, R, M>,
   code: WorkflowCode<I, R, M>,
-  options?: WorkflowOptions<I, R, M> & ProgressOptions,
+  options?: WorkflowOptions<I, R, M> & CheckOptions,
 ): Promise<Misfit[]>;
 /**
  * The stored actors of a kind that this code could not read: their states, events, timers and rows of collections. It
- * runs the migrations and the methods of events, in memory, and no handler.
+ * runs the migrations, the methods of events, the constructor and `started()`, in memory, and no handler.
  */
 export function checkHistories<M extends AnyMessage>(
   store: Store,
   kind: Entity<M>,
   make: () => Hostable<M> & DurableHandlers<M>,
-  options?: HostOptions & ProgressOptions,
+  options?: HostOptions & CheckOptions,
 ): Promise<Misfit[]>;
 export async function checkHistories(
   store: Store,
   kind: Kind,
   code: unknown,
-  options: ProgressOptions = {},
+  options: CheckOptions = {},
 ): Promise<Misfit[]> {
-  const { signal, onProgress } = options;
+  const { names } = isWorkflow(kind) ? OPTIONS.workflow : OPTIONS.actor;
+  refuseUnknown({ call: "checkHistories()", names: [...names, "signal", "onProgress", "allowEmpty"] }, options);
+  const { signal, onProgress, allowEmpty = false } = options;
   const { name } = kind;
   const source = await sourceOf(store, name);
   // The overloads have checked the types.
@@ -96,6 +112,12 @@ export async function checkHistories(
   for (;;) {
     signal?.throwIfAborted();
     const page = await source.keys(name, { prefix: "", after, limit: PAGE_ROWS });
+    if (page.length === 0 && after === undefined && !allowEmpty) {
+      throw new TypeError(
+        `Cannot check "${name}": the store has nothing of that kind. Is it the right store, and the stored name? ` +
+          "For a new kind, pass allowEmpty: true",
+      );
+    }
     const journals = isWorkflow(kind) ? await source.shardOf("").journals(name, after) : [];
     const ended = new Set(journals.filter(({ hasEnded }) => hasEnded).map(({ key }) => key));
     const keys = page.filter((key) => !ended.has(key));

@@ -35,7 +35,7 @@
  * @module
  */
 
-export { checkHistories, type Misfit } from "./check_histories.ts";
+export { checkHistories, type CheckOptions, type Misfit } from "./check_histories.ts";
 export { distantStore, type StoreLink } from "./intercepted_store.ts";
 export { given, type GivenActor, type Handled, type SentMessage, type WhenOptions } from "./given.ts";
 export { killEverywhere, type KillOptions, type Story } from "./kill_everywhere.ts";

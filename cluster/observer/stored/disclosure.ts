@@ -48,6 +48,13 @@ export class Disclosure {
     if (!Array.isArray(hide) || !hide.every((rule) => typeof rule === "string" || rule instanceof RegExp)) {
       throw new TypeError('hide must be a list of field names and regular expressions, such as ["card", /token/i]');
     }
+    const path = hide.find((rule) => typeof rule === "string" && /[.[*]/.test(rule));
+    if (path !== undefined) {
+      throw new TypeError(
+        `hide takes no paths or wildcards, but has ${quoted(`${path}`)}: name only the field, which is hidden at any ` +
+          "depth, or use a regular expression for a name with such a character",
+      );
+    }
     this.isOn = isOn;
     this.hidesAny = hide.length > 0;
     this.#names = new Set(hide.filter((rule) => typeof rule === "string").map((name) => name.toLowerCase()));

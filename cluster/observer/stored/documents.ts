@@ -110,6 +110,8 @@ export interface TimelineEntry {
   readonly startedAt?: number | undefined;
   readonly endedAt?: number | undefined;
   readonly undoneAt?: number | undefined;
+  readonly hasUndo?: boolean | undefined;
+  readonly isUndoSkipped?: boolean | undefined;
   readonly until?: number | undefined;
   readonly result?: Excerpt | undefined;
   readonly error?: string | undefined;
@@ -135,6 +137,7 @@ export interface WorkflowDocument extends Omit<WorkflowRow, "startedAt"> {
   readonly startedAt?: number | undefined;
   readonly round: number;
   readonly forkOf?: string | undefined;
+  readonly forks?: readonly string[] | undefined;
   readonly held?: ThrownError | undefined;
   readonly input?: Excerpt | undefined;
   readonly result?: Excerpt | undefined;

@@ -31,9 +31,7 @@ export class Query {
   /** Refuses a parameter that is not among `names`. */
   constructor(values: URLSearchParams, names: readonly string[]) {
     const unknown = [...values.keys()].find((name) => !names.includes(name));
-    if (unknown !== undefined) {
-      throw new RouteError(400, `There is no parameter ${quoted(unknown)} here: use ${names.join(", ") || "none"}`);
-    }
+    if (unknown !== undefined) throw unknownError(unknown, names);
     this.#values = values;
   }
 
@@ -43,6 +41,7 @@ export class Query {
       throw new RouteError(400, `Expected a JSON object with the fields ${names.join(", ")}`);
     }
     const pairs = Object.entries(fields).flatMap(([name, value]) => {
+      if (!names.includes(name)) throw unknownError(name, names);
       const items: unknown[] = [value].flat();
       if (items.length > 0 && items.every((item) => typeof item !== "object")) {
         return items.map((item) => [name, `${item}`]);
@@ -83,16 +82,23 @@ export class Query {
     return this.#parsed(name, "true or false", (text) => text === "true" ? true : text === "false" ? false : undefined);
   }
 
-  /** A time in ms since 1970. */
+  /** A time in ms since 1970. A number must have 12 or 13 digits, or be 0: others are in another unit. */
   time(name: string, now: number): number | undefined {
-    return this.#parsed(name, "an age such as 30m, 2h or 7d, an ISO date, or ms since 1970", (text) => {
-      const [, amount, unit] = /^(\d+) ?([smhd])$/.exec(text) ?? [];
-      if (unit !== undefined) return now - Number(amount) * UNIT_MS[unit]!;
-      if (/^\d+$/.test(text)) return Number(text);
-      // Without a zone, the result would depend on that of the server.
-      const iso = /^\d{4}-\d\d-\d\d[T ][\d:.]+$/.test(text) ? `${text}Z` : text;
-      return /^\d{4}-\d\d-\d\d/.test(iso) && !Number.isNaN(Date.parse(iso)) ? Date.parse(iso) : undefined;
-    });
+    return this.#parsed(
+      name,
+      "an age such as 30m, 2h or 7d, an ISO date such as 2026-12-25, or ms (not seconds) since 1970",
+      (text) => {
+        const [, amount, unit] = /^(\d+) ?([smhd])$/.exec(text) ?? [];
+        if (unit !== undefined) return now - Number(amount) * UNIT_MS[unit]!;
+        if (/^\d+$/.test(text)) return /^(0|[1-9]\d{11,12})$/.test(text) ? Number(text) : undefined;
+        // `Date` takes 31 February for a day in March.
+        const day = text.slice(0, 10);
+        if (!/^\d{4}-\d\d-\d\d$/.test(day) || new Date(day).toJSON()?.slice(0, 10) !== day) return undefined;
+        // Without a zone, the result would depend on that of the server.
+        const iso = /^\d{4}-\d\d-\d\d[T ][\d:.]+$/.test(text) ? `${text}Z` : text;
+        return Number.isNaN(Date.parse(iso)) ? undefined : Date.parse(iso);
+      },
+    );
   }
 
   /** The fields and indexes that lead to a part of a value. */
@@ -115,6 +121,11 @@ export class Query {
     if (value === undefined) throw new RouteError(400, `"${name}" must be ${rule}, but is ${quoted(text)}`);
     return value;
   }
+}
+
+function unknownError(name: string, names: readonly string[]): RouteError {
+  const advice = name === "tags" && names.includes("tag") ? 'tag, as in "customer=ada"' : names.join(", ") || "none";
+  return new RouteError(400, `There is no parameter ${quoted(name)} here: use ${advice}`);
 }
 
 /** A string, a number, or a list of those, from JSON. */

@@ -28,6 +28,8 @@ interface Action {
   readonly names: readonly string[];
   /** Why it may not apply. */
   readonly unless: string;
+  /** Whether it is a mistake if it applies to none of many, as with a misspelled step. */
+  readonly mustApply?: boolean;
   /** Checks the arguments, and returns what makes the change and says whether that has applied. */
   prepare(given: Arguments): (ref: Ref) => Promise<boolean>;
 }
@@ -45,11 +47,14 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     },
   },
   skip: {
-    names: ["step", "result"],
-    unless: "it is not at that step",
+    names: ["step", "result", "isUndo"],
+    unless: 'it is not at that step. To skip an undo, and only then, add "isUndo": true',
+    mustApply: true,
     prepare({ query, result }) {
       const step = query.required("step");
-      return (ref) => ref.skip(step, result);
+      const isUndo = query.flag("isUndo") ?? false;
+      if (isUndo && result !== undefined) throw new RouteError(400, 'An undo has no "result"');
+      return (ref) => ref.skip(step, result, { isUndo });
     },
   },
   cancel: {
@@ -121,7 +126,7 @@ export async function repair(
     throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${action.unless}`);
   }
   const matching = new Filter(kind, Query.of(filter, FILTER_NAMES), disclosure);
-  return changeAll(await confirmedKeys(matching, query.integer("count")), async (key) => {
+  return changeAll(await confirmedKeys(matching, query.integer("count")), action, async (key) => {
     const ref = refOf(key);
     // A long repair must not cancel a workflow that has recovered meanwhile.
     return matching.stillMatches(rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }))) && await change(ref);
@@ -169,6 +174,7 @@ async function confirmedKeys(filter: Filter, confirmed: number | undefined): Pro
 
 async function* changeAll(
   keys: readonly string[],
+  { mustApply, unless }: Action,
   change: (key: string) => Promise<boolean>,
 ): AsyncIterator<RepairProgress> {
   const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0 };
@@ -185,6 +191,10 @@ async function* changeAll(
         }
       }),
     );
+  }
+  if (mustApply && counts.total > 0 && counts.unchanged === counts.total) {
+    Object.assign(counts, { unchanged: 0, failed: counts.total });
+    errors.push({ key: keys[0]!, error: `Like all the others, ${unless}` });
   }
   yield { ...counts, errors, isOver: true };
 }

@@ -30,6 +30,9 @@ export function isStoredRoute(segment: string): boolean {
   return segment.endsWith(".json");
 }
 
+/** These give stored keys, names, errors and stacks, also of what is in no trouble. Any of them can be a secret. */
+const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actor", "schedules"].map((name) => `${name}.json`);
+
 const PAGE_NAMES = ["after", "limit"];
 const PART_NAMES = ["value", "path", "offset"];
 
@@ -79,9 +82,11 @@ export class StoredRoutes implements Disposable {
       const query = new Query(values, ["kind", ...names]);
       return await read(await census.kind(query.required("kind"), type), query, disclosure);
     };
-    // Keys can be secrets, such as those of sessions, and these two routes give all of them.
-    if ((segment === "workflows.json" || segment === "keys.json") && !control && !disclosure.isOn) {
-      throw new RouteError(403, "This observer does not list its store: that needs its option data or control");
+    if (STORE_ROUTES.includes(segment) && !control && !disclosure.isOn) {
+      throw new RouteError(
+        403,
+        "This observer does not show what is in its store: that needs its option data or control",
+      );
     }
     switch (segment) {
       case "kinds.json": {

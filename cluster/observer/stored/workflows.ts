@@ -68,7 +68,7 @@ export async function readWorkflow(
   const excerpt = (id: string, chars = EXCERPT_CHARS) => shown.excerpt(id, values.get(id), chars);
   // Fields are named one by one, so that a new one with stored data cannot slip through.
   const { step, done, tries, retryAt, waits, since, until, isTerminated, parent } = status;
-  const { version, startedAt, endedAt, round, forkOf, held, inbox, total, isForgotten } = history;
+  const { version, startedAt, endedAt, round, forkOf, forks, held, inbox, total, isForgotten } = history;
   return {
     ...{
       kind: kind.name,
@@ -84,12 +84,25 @@ export async function readWorkflow(
       isTerminated,
       parent,
     },
-    ...{ version, startedAt, endedAt, round, forkOf, held, inbox, total, isForgotten, tags: shown.tags(status.tags) },
+    ...{
+      version,
+      startedAt,
+      endedAt,
+      round,
+      forkOf,
+      forks,
+      held,
+      inbox,
+      total,
+      isForgotten,
+      tags: shown.tags(status.tags),
+    },
     ...{ input: excerpt("input"), result: excerpt("result"), shown: excerpt("shown") },
     entries: history.entries.map((entry) => {
       const { index, kind, name, status, startedAt, endedAt, undoneAt, until, error, tries, failures, target } = entry;
       const result = excerpt(`entry ${index}`, EXCERPT_ROW_CHARS);
-      return { index, kind, name, status, startedAt, endedAt, undoneAt, until, error, tries, failures, target, result };
+      const undo = { undoneAt, hasUndo: entry.hasUndo, isUndoSkipped: entry.isUndoSkipped };
+      return { index, kind, name, status, startedAt, endedAt, ...undo, until, error, tries, failures, target, result };
     }),
   };
 }

@@ -4,6 +4,8 @@
  * @module
  */
 
+import { refuseUnknown } from "../../internal/check_options.ts";
+import { OPTIONS } from "../known_options.ts";
 import type { SendOptions } from "../../addr.ts";
 import type { ClockTimer } from "../../clock.ts";
 import { CinemaError } from "../../errors.ts";
@@ -215,6 +217,7 @@ export class Feeds {
    * is rolled back, and this rejects with a `MessageRefusedError`.
    */
   async query(kind: Kind, key: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
+    refuseUnknown(OPTIONS.query, options);
     const { system, home } = this.#host;
     const { timeout = runtimeOf(system).askTimeoutMs, signal } = options;
     const send: Mailboxes["send"] = (stream, copy) =>

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { refuseUnknown } from "../../internal/check_options.ts";
+import { OPTIONS } from "../known_options.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import type { Kind } from "../kind.ts";
 import { PAGE_ROWS } from "../limits.ts";
@@ -45,6 +47,7 @@ export function followStream<E>(
   key: string,
   options: FollowOptions,
 ): ReadableStream<Followed<E>> {
+  refuseUnknown(OPTIONS.follow, options);
   const { signal } = options;
   let subscription: EventSubscription | undefined;
   let forget: (() => void) | undefined;

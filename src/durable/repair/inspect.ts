@@ -3,6 +3,8 @@
  * @module
  */
 
+import { refuseUnknown } from "../../internal/check_options.ts";
+import { OPTIONS } from "../known_options.ts";
 import { checkNumber } from "../../internal/check_number.ts";
 import type { EntitiesHome } from "../host/home.ts";
 import { PAGE_ROWS } from "../limits.ts";
@@ -38,14 +40,18 @@ export function inspect(client: WorkflowClient, home: EntitiesHome, stream: stri
   return {
     id: `/${stream}`,
     key: keyOf(stream),
-    state: async ({ path = [], from = 0, maxLength = Infinity } = {}) => {
+    state: async (options = {}) => {
+      refuseUnknown(OPTIONS.state, options);
+      const { path = [], from = 0, maxLength = Infinity } = options;
       if (!Array.isArray(path)) throw new TypeError(`Cannot read /${stream} at "${path}": path must be an array`);
       checkNumber("from", from, { isWhole: true });
       checkNumber("maxLength", maxLength, { min: 1, orInfinity: true });
       const length = maxLength === Infinity ? undefined : maxLength;
       return await ask({ name: "inspect", part: "state", path: path.map(String), from, maxLength: length });
     },
-    events: ({ after: first, limit } = {}) => {
+    events: (options = {}) => {
+      refuseUnknown(OPTIONS.events, options);
+      const { after: first, limit } = options;
       if (first !== undefined) checkNumber("after", first, { isWhole: true });
       return atMost(
         limit,
@@ -53,7 +59,9 @@ export function inspect(client: WorkflowClient, home: EntitiesHome, stream: stri
           paged<InspectedEvent, number>((after = first) => ask({ name: "inspect", part: "events", after, limit })),
       );
     },
-    rows: (collection, { after: key, limit } = {}) => {
+    rows: (collection, options = {}) => {
+      refuseUnknown(OPTIONS.rows, options);
+      const { after: key, limit } = options;
       if (!isCollectionName(collection)) {
         throw new TypeError(
           `Cannot read the rows of /${stream}: ${JSON.stringify(collection)} is not a collection's name`,
@@ -66,7 +74,10 @@ export function inspect(client: WorkflowClient, home: EntitiesHome, stream: stri
         );
       });
     },
-    pending: ({ limit } = {}) => atMost(limit, pending),
+    pending: (options = {}) => {
+      refuseUnknown(OPTIONS.pending, options);
+      return atMost(options.limit, pending);
+    },
     retry: (id) => repair("retry", id),
     drop: (id) => repair("drop", id),
   };

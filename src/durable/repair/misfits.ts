@@ -4,7 +4,7 @@
  */
 
 import { systemClock } from "../../clock.ts";
-import { isHandled } from "../actor/durable_actor.ts";
+import { callHook, hasHook, hasReadState, isHandled, makeWith, restoreState } from "../actor/durable_actor.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import { HeldBy } from "../actor/recovery.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
@@ -12,9 +12,10 @@ import { decodeKey, END, NEXT } from "../store/row_keys.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
 import { describe, HeldError } from "../workflow/errors.ts";
-import { type History, summaryOf } from "../workflow/history.ts";
+import { type History, summaryOf, taskKey } from "../workflow/history.ts";
 import { Journal, type JournalHost } from "../workflow/journal.ts";
 import { replayHistory } from "../workflow/replay_history.ts";
+import { removedUndoError } from "../workflow/step_runner.ts";
 import type { Versions } from "../workflow/versions.ts";
 import { readActor } from "./read_actor.ts";
 
@@ -41,8 +42,13 @@ export function workflowMisfit(name: string, versions: Versions): Judge {
 export function actorMisfit(kind: HostedKind): Judge {
   const sample = kind.make();
   return async (stream, store) => {
-    const { loaded, error, warnings } = await readActor(kind, stream, store);
+    const { loaded, state, error, warnings } = await readActor(kind, stream, store);
     if (error !== undefined || warnings.length > 0) return error ?? warnings[0];
+    try {
+      if (state !== undefined) start(kind, state);
+    } catch (cause) {
+      return `Its constructor or started() fails on its state: ${describe(cause)}`;
+    }
     for (const { text, version = 0 } of loaded.timers) {
       const message = kind.messages.read(JSON.parse(text), version);
       if (message !== undefined && !isHandled(sample, message)) {
@@ -55,6 +61,14 @@ export function actorMisfit(kind: HostedKind): Judge {
     }
     return undefined;
   };
+}
+
+/** Runs the code that a load runs before the first handler. */
+function start(kind: HostedKind, state: object): void {
+  const fresh = kind.make();
+  const actor = hasReadState(fresh) ? makeWith(state, kind.make) : fresh;
+  restoreState(actor, state);
+  if (hasHook(actor, "started")) callHook(actor, "started");
 }
 
 async function unreadableRow(
@@ -87,6 +101,9 @@ async function holdOf(key: string, history: History, versions: Versions): Promis
   const misplaced = (error: HeldError) => void (stray ??= error);
   const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: end !== undefined };
   const replay = await replayHistory(versions, stored, { key, clock: systemClock, misplaced });
+  for (const [name, { undo }] of replay.steps) {
+    if (undo === undefined && history.tries?.[taskKey(name, true)] !== undefined) return removedUndoError(name);
+  }
   if (end !== undefined) return undefined;
   for (const entry of entries.slice(heard)) if (!("asked" in entry)) await replay.deliver(entry);
   for (const { outcome } of arrivals) await replay.deliver({ settled: outcome });

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { refuseUnknown } from "../../internal/check_options.ts";
+import { OPTIONS } from "../known_options.ts";
 import { randomUuid } from "../../random.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { Routes } from "../host/routes.ts";
@@ -38,32 +40,38 @@ export function scheduleRef(routes: Routes, kind: string, name: string): Schedul
   }
   const stream = streamOf(SCHEDULES.name, streamOf(kind, name));
   const actor = KeyedRef.of<SchedulerMessage>(routes, stream);
+  const send: typeof actor.send = async (message, options) => {
+    refuseUnknown(OPTIONS.schedule, options);
+    return await actor.send(message as never, options) as never;
+  };
   return {
     name,
     set: async (schedule, options) => {
       const plan = planOf(schedule);
+      refuseUnknown(OPTIONS.schedule, options);
       // A process calls it at its start, when a shard may be changing hands. The key lets it be sent to the next owner.
       const keyed = KeyedRef.of<SchedulerMessage>(routes, stream, randomUuid());
       const timeout = options?.timeout ?? OPERATION_TIMEOUT_MS;
       if (await keyed.send({ type: "set", plan }, { ...options, timeout })) return;
       throw new RangeError(`Cannot use "${plan.cron}" as a cron text: it names no time in the future`);
     },
-    pause: (options) => actor.send({ type: "pause" }, options),
-    resume: (options) => actor.send({ type: "resume" }, options),
+    pause: (options) => send({ type: "pause" }, options),
+    resume: (options) => send({ type: "resume" }, options),
     trigger: async ({ idempotencyKey, ...options } = {}) => {
+      refuseUnknown(OPTIONS.trigger, options);
       if (idempotencyKey !== undefined) checkKey(idempotencyKey);
       return await KeyedRef.of<SchedulerMessage>(routes, stream, idempotencyKey).send({ type: "trigger" }, options);
     },
     backfill: async (first, last, options) => {
       const [from, to] = [timeOf(first), timeOf(last)];
       if (from > to) throw new RangeError("Cannot backfill a range that ends before it begins");
-      return await actor.send({ type: "backfill", from, to }, options);
+      return await send({ type: "backfill", from, to }, options);
     },
     status: async (options) => {
-      const status = await actor.send({ type: "status" }, options);
+      const status = await send({ type: "status" }, options);
       return status && { ...status, input: decodeValue(status.input) };
     },
-    delete: (options) => actor.send({ type: "remove" }, options),
+    delete: (options) => send({ type: "remove" }, options),
   };
 }
 

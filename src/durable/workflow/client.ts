@@ -16,7 +16,7 @@ import { OPERATION_TIMEOUT_MS, POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS
 import type { OutputsHost } from "../output/reader.ts";
 import type { ActorOperation } from "../repair/operations.ts";
 import { kindOf } from "../store/turn.ts";
-import type { ForkOrigin, ForkPage } from "./fork.ts";
+import type { ForkNote, ForkOrigin, ForkPage } from "./fork.ts";
 import type { JournalMessage } from "./requests.ts";
 import type { TimelineRange } from "./timeline_pages.ts";
 
@@ -40,6 +40,9 @@ export type Operation =
   | { readonly name: "pause" | "resume" | "delete" }
   | { readonly name: "readFork"; readonly from: string | undefined; readonly after: number }
   | { readonly name: "writeFork"; readonly origin: ForkOrigin; readonly page: ForkPage }
+  | { readonly name: "noteFork"; readonly note: ForkNote; readonly endedAt: number | undefined }
+  /** Like `skip`, for only the step or only its undo. An older node must not take it for either. */
+  | { readonly name: "skipOnly"; readonly step: string; readonly result: string | undefined; readonly isUndo: boolean }
   | { readonly name: "terminate"; readonly reason: string }
   | { readonly name: "skip"; readonly step: string; readonly result: string | undefined };
 

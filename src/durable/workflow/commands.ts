@@ -62,6 +62,11 @@ export type Command =
     readonly copiedFrom?: string | undefined;
   };
 
+/** Whether the code that has issued it had an undo for it. A step of format 1 may have had one. */
+export function hasUndo(command: Command): boolean {
+  return (command.kind === "step" || command.kind === "call") && !command.noUndo;
+}
+
 /** A result or a rejection. `value` is the text of `encodeValue`, and absent if the result is `undefined`. */
 export interface StepResult {
   readonly value?: string | undefined;
@@ -79,6 +84,8 @@ export interface Settlement extends StepResult {
   readonly ticket?: number | undefined;
   /** Whether an operator has provided it. */
   readonly isSkipped?: true | undefined;
+  /** Whether the step was given up, and an operator has skipped its undo. */
+  readonly isUndoSkipped?: true | undefined;
 }
 
 /** The outcome of a step that the workflow no longer needs, and that never ran. */

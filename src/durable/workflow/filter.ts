@@ -41,11 +41,12 @@ export interface Selection {
 const FIELDS: readonly (keyof WorkflowFilter)[] = ["status", "tags", "since", "until", "isPaused", "isFailing"];
 
 /**
- * Translates a filter. `others` are the further options that it may have.
+ * Translates a filter. `others` are the further options that it may have. A virtual clock begins at 0, so only in
+ * real time can a time be too early.
  *
  * @throws {TypeError} If it is invalid.
  */
-export function selectionOf(filter: WorkflowFilter, others: readonly string[]): Selection {
+export function selectionOf(filter: WorkflowFilter, others: readonly string[], isRealTime: boolean): Selection {
   const known = [...FIELDS, ...others];
   if (!isPlain(filter)) {
     throw refusal(`the filter must be an object, as in { status: "held" }, but is ${shown(filter)}`);
@@ -66,8 +67,8 @@ export function selectionOf(filter: WorkflowFilter, others: readonly string[]): 
     statuses,
     tags,
     without,
-    since: timeOf("since", since),
-    end: { startedAt: timeOf("until", until), stream: "" },
+    since: timeOf("since", since, isRealTime),
+    end: { startedAt: timeOf("until", until, isRealTime), stream: "" },
   };
 }
 
@@ -88,10 +89,14 @@ function tagsOf({ tags = {} }: WorkflowFilter): string[] {
 }
 
 /** A whole number that every store can compare. Starts are whole, so rounding up changes no result. */
-function timeOf(name: string, time: number | Date): number {
+function timeOf(name: string, time: number | Date, isRealTime: boolean): number {
   const ms = time instanceof Date ? time.getTime() : time;
   if (typeof ms !== "number" || Number.isNaN(ms)) {
     throw refusal(`${name} must be a valid Date or ms since 1970, but is ${shown(ms)}`);
+  }
+  // Seconds since 1970, and dates such as 20261225, are in this range.
+  if (isRealTime && ms >= 1e7 && ms < 1e11) {
+    throw refusal(`${name} is in ${new Date(ms).getUTCFullYear()}: pass a Date or ms since 1970, not seconds`);
   }
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER));
 }

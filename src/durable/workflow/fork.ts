@@ -7,12 +7,14 @@
 import { Rejection } from "../../errors.ts";
 import { randomUuid } from "../../random.ts";
 import { PAGE_LENGTH } from "../limits.ts";
-import { keyOf } from "../store/turn.ts";
+import { keyOf, streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
-import { type Command, COMMANDS, type Entry, isNotBegun, lengthOfEntry } from "./commands.ts";
+import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry } from "./commands.ts";
 import { type History, taskKey } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import { wasForgotten } from "./retention.ts";
+import type { TimelinePage } from "./timeline_pages.ts";
+import type { Address } from "./watchers.ts";
 
 /** Identifies one call of `fork`, and names the original. */
 export interface ForkOrigin {
@@ -33,6 +35,20 @@ export interface ForkPage {
   readonly labels: Labels;
   /** Tells the original from a later workflow with its key. */
   readonly endedAt: number | undefined;
+  /** The first of the copied steps that has an undo. Every fork that copies such a step has this one. */
+  readonly undoable: string | undefined;
+}
+
+/**
+ * What the original knows of one call of `fork`. That is `"begun"` before the first page is written, and then `"made"`,
+ * or `"dropped"` if the key was taken.
+ */
+export interface ForkNote {
+  readonly id: string;
+  /** The key of the fork. */
+  readonly to: string;
+  readonly state: "begun" | "made" | "dropped";
+  readonly undoable?: string | undefined;
 }
 
 /** The pages that a journal has got so far. */
@@ -54,7 +70,27 @@ export function forkPage(key: string, history: History, from: string | undefined
   let to = after;
   for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(all[to]!) + key.length;
   const entries = all.slice(after, to).map((entry) => copyOf(entry, key));
-  return { after, total: all.length, entries, heard, input, scheduledAt, labels: { shown, tags }, endedAt };
+  const undoable = after === 0 ? firstUndoable(all) : undefined;
+  return { after, total: all.length, entries, heard, input, scheduledAt, labels: { shown, tags }, endedAt, undoable };
+}
+
+/**
+ * Lets a fork begin, unless another has the same steps: either could undo what the other relies on.
+ *
+ * @throws {Rejection} If it cannot begin.
+ */
+export function checkBegin(history: History, { id, to, undoable }: ForkNote, endedAt: number | undefined): void {
+  if (!history.isOver || history.endedAt !== endedAt) refuse("it was deleted meanwhile");
+  if (undoable === undefined) return;
+  // Of two calls with one key, only one can start it.
+  const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
+  const owner = history.forks?.find((other) => other.undoable !== undefined && isRival(other));
+  if (owner === undefined) return;
+  const remedy = owner.state === "made" ? "Fork that one instead" : "If that has not begun, fork to its key again";
+  refuse(
+    `"${undoable}" has an undo, and belongs to its fork "${owner.to}", which may undo it. ` +
+      `${remedy}, or fork from "${undoable}" to run that again`,
+  );
 }
 
 /** Forks the workflow `source` to `target`. Returns `false` if that key was started already. */
@@ -65,15 +101,26 @@ export async function fork(
   from: string | undefined,
 ): Promise<boolean> {
   const origin = { id: randomUuid(), key: keyOf(source) };
-  let first: ForkPage | undefined;
-  for (let after = 0; after !== first?.total;) {
-    const page = await client.operate<ForkPage>(source, { name: "readFork", from, after });
-    first ??= page;
-    if (page.endedAt !== first.endedAt || page.total !== first.total) refuse("it was deleted meanwhile");
-    if (!await client.operate<boolean>(target, { name: "writeFork", origin, page })) return false;
-    after += page.entries.length;
+  const read = (after: number) => client.operate<ForkPage>(source, { name: "readFork", from, after });
+  let page = await read(0);
+  const { endedAt, total, undoable } = page;
+  const note = (state: ForkNote["state"]) =>
+    client.operate(source, { name: "noteFork", note: { id: origin.id, to: keyOf(target), state, undoable }, endedAt });
+  const taken = await client.operate<TimelinePage | null>(target, { name: "history", from: 0, limit: 0 });
+  if (taken !== null) {
+    // An earlier call may have ended before it could say so.
+    if (taken.forkOf === origin.key) await note("made");
+    return false;
   }
-  return true;
+  await note("begun");
+  while (await client.operate<boolean>(target, { name: "writeFork", origin, page })) {
+    const after = page.after + page.entries.length;
+    if (after === total) return await note("made").then(() => true);
+    page = await read(after);
+    if (page.endedAt !== endedAt || page.total !== total) refuse("it was deleted meanwhile");
+  }
+  await note("dropped");
+  return false;
 }
 
 /**
@@ -98,6 +145,35 @@ export function labelInFork(label: string, key: string, known: Command | undefin
   return new RegExp(`^(${pattern})(?:#\\d+)?$`).exec(known.name)?.[1] ?? label;
 }
 
+/**
+ * Where the commands of a fork go. Keys of children are often made of the workflow's own, so its code asks for `2/c`
+ * where the copied history has started `1/c`. Whatever it later sends to the first is meant for the second.
+ */
+export class CopiedTargets {
+  readonly #targets: Map<string, Address> = new Map();
+
+  /** Notes that the code has asked for `wanted`, and got the copied command. */
+  note(wanted: Command, copied: Command): void {
+    if ("to" in wanted && "to" in copied) this.#targets.set(streamOf(wanted.to.kind, wanted.to.key), copied.to);
+  }
+
+  /** A new command, with the target that it has had so far. */
+  redirect(command: Command): Command {
+    if (!("to" in command)) return command;
+    return { ...command, to: this.#targets.get(streamOf(command.to.kind, command.to.key)) ?? command.to };
+  }
+}
+
+function firstUndoable(entries: readonly Entry[]): string | undefined {
+  const refused = refusedIn(entries);
+  return entries.filter((entry) => "asked" in entry).find(({ asked }) => hasUndo(asked) && !refused.has(asked.name))
+    ?.asked.name;
+}
+
+function refusedIn(entries: readonly Entry[]): Set<string> {
+  return new Set(entries.flatMap((entry) => "settled" in entry && entry.settled.refusal ? entry.settled.name : []));
+}
+
 function refuse(why: string): never {
   throw new Rejection(`Cannot fork the workflow: ${why}`);
 }
@@ -109,9 +185,11 @@ function refuse(why: string): never {
 function copiedBefore(history: History, from: string): { readonly all: Entry[]; readonly heard: number } {
   const { entries } = history;
   const named = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
-  const heard = named(from) < 0 ? named(`~${from}`) : named(from);
+  const find = (name: string) => named(name) < 0 ? named(`~${name}`) : named(name);
+  const heard = find(from) < 0 ? find(from.replace(/#1$/, "")) : find(from);
   if (wasForgotten(history)) refuse("its history was removed. Without from, a fork starts over with the same input");
   if (heard < 0) refuse(`it has no step "${from}"; see its history()`);
+  if (find(`${from}#2`) >= 0) refuse(`it has "${from}" more than once: say which, as in "${from}#1" or "${from}#2"`);
   const all = entries.slice(0, heard);
   const undone = new Set(history.undone);
   /** Whether each pending command is a step. */
@@ -130,7 +208,7 @@ function copiedBefore(history: History, from: string): { readonly all: Entry[]; 
   for (const [name, isStep] of pending) {
     if (!isStep) refuse(`"${name.replace(/^~/, "")}" has no result to copy: fork from that`);
   }
-  const refused = new Set(all.map((entry) => "settled" in entry && entry.settled.refusal && entry.settled.name));
+  const refused = refusedIn(all);
   for (const entry of all) {
     const name = "asked" in entry ? entry.asked.name : undefined;
     if (name === undefined || refused.has(name)) continue;

@@ -7,7 +7,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { WriteToken } from "../output/actor.ts";
 import type { Arrival } from "./calls.ts";
 import { COMMANDS, type Deadline, type Entry, type Selector, type Settlement, type StepResult } from "./commands.ts";
-import type { ForkCopy, ForkOrigin } from "./fork.ts";
+import type { ForkCopy, ForkNote, ForkOrigin } from "./fork.ts";
 import { type Envelope, envelopeOf } from "./inbox.ts";
 import type { Labels, Tags } from "./labels.ts";
 import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
@@ -158,6 +158,7 @@ export class History {
   /** Where it was forked from, and before that, the pages that have arrived. */
   declare origin: ForkOrigin | undefined;
   declare copy: ForkCopy | undefined;
+  declare forks: ForkNote[] | undefined;
   declare isForgotten: boolean | undefined;
   /** The workflow that has called or started it. */
   declare parent: Watcher | undefined;
@@ -223,9 +224,9 @@ export class History {
     this.end = { refusal: { text: reason } };
     unset(this, "held", "result");
   }
-  wasUndone({ name, now }: { name: string; now?: number }): void {
+  wasUndone({ name, now, isSkipped }: { name: string; now?: number; isSkipped?: true | undefined }): void {
     const key = taskKey(name, true);
-    if (now !== undefined) (this.log ??= {})[key] = { ...this.log[key], endedAt: now };
+    if (now !== undefined) (this.log ??= {})[key] = { ...this.log[key], endedAt: now, isSkipped };
     this.undone.push(name);
     forgetTries(this, name);
   }
@@ -351,6 +352,15 @@ export class History {
     this.heard = heard;
     this.origin = origin;
     unset(this, "copy");
+  }
+  /** A fork of this workflow has begun, was made, or has found its key taken. */
+  forkNoted({ note }: { note: ForkNote }): void {
+    this.isExtended = true;
+    const { id, to, state } = note;
+    const forks = this.forks ?? [];
+    if (state === "made") this.forks = forks.map((other) => other.to === to ? { ...other, state } : other);
+    else if (state === "dropped") this.forks = forks.filter((other) => other.id !== id);
+    else if (!forks.some((other) => other.id === id)) this.forks = [...forks, note];
   }
   tokenIssued({ token }: { token: WriteToken }): void {
     this.isExtended = true;

@@ -28,7 +28,7 @@ import {
   withdrawCalls,
 } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
-import { type ForkPage, forkPage, isNextPage } from "./fork.ts";
+import { checkBegin, type ForkPage, forkPage, isNextPage } from "./fork.ts";
 import { type EarlyCancel, History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
@@ -224,6 +224,13 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   readFork({ from, after }: Request.ReadFork, ctx: TurnContext): ForkPage {
     return forkPage(ctx.key, this.#history, from, after);
+  }
+
+  noteFork({ note, endedAt }: Request.NoteFork): true {
+    if (note.state === "begun") checkBegin(this.#history, note, endedAt);
+    const isUnderWay = this.#history.forks?.some(({ to, state }) => to === note.to && state === "begun");
+    if (note.state === "begun" || isUnderWay) this.persist({ type: "forkNoted", note });
+    return true;
   }
 
   writeFork({ origin, page }: Request.WriteFork, ctx: TurnContext): boolean {
@@ -470,10 +477,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
     if (!this.#history.givenUp.includes(name)) this.persist({ type: "gaveUp", name });
   }
 
-  undo({ name, spent }: Request.Undo, ctx: TurnContext): void {
+  undo({ name, isSkipped, spent }: Request.Undo, ctx: TurnContext): void {
     // Steps are undone one at a time, so only the latest can be reported twice.
     if (this.#history.undone.at(-1) === name) return;
-    this.#change(ctx, () => this.persist({ type: "wasUndone", name, now: Math.floor(ctx.now) }), spent);
+    this.#change(ctx, () => this.persist({ type: "wasUndone", name, isSkipped, now: Math.floor(ctx.now) }), spent);
   }
 
   finish(_: Request.Finish, ctx: TurnContext): void {

@@ -366,9 +366,10 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   terminate(reason?: string): Promise<boolean>;
   /**
    * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
-   * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step.
+   * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step. With
+   * `isUndo`, it skips only the undo, or with `false` only the step.
    */
-  skip(step: string, result?: unknown): Promise<boolean>;
+  skip(step: string, result?: unknown, options?: { readonly isUndo?: boolean | undefined }): Promise<boolean>;
   /**
    * Its input, and what its code has asked for, with times, tries, results and errors. Resolves with `undefined` if it
    * has not begun. It runs no code.
@@ -385,7 +386,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * Starts the workflow `key` with the input of this one and its history before the step `from`, and runs the current
    * code from there. Without `from`, it starts over. Resolves with `false` if that key was already started.
    *
-   * @throws {Rejection} If this workflow has not ended, has no such step, or has undone an earlier one.
+   * @throws {Rejection} If this workflow has not ended, has no such step, has undone an earlier one, or has passed an
+   * earlier one with an `undo` on to another fork.
    */
   fork(key: string, options?: { readonly from?: string | undefined }): Promise<boolean>;
   /**

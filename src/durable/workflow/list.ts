@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { Clock } from "../../clock.ts";
+import { type Clock, systemClock } from "../../clock.ts";
 import { backoffMs } from "../../internal/backoff.ts";
 import { checkNumber } from "../../internal/check_number.ts";
 import { Delay } from "../../internal/delay.ts";
@@ -96,7 +96,7 @@ export class WorkflowList {
   /** See `Entities.list`. */
   async *list(options: ListOptions): AsyncIterableIterator<ListedWorkflow> {
     const { after, limit = Infinity, signal } = options;
-    const selection = selectionOf(options, OPTIONS);
+    const selection = selectionOf(options, OPTIONS, this.#clock === systemClock);
     checkNumber("limit", limit, { isWhole: true, orInfinity: true });
     const start = after === undefined ? selection.end : placeOf(this.#kind, after);
     await this.#waitForIndex(options);
@@ -107,7 +107,7 @@ export class WorkflowList {
   /** See `Entities.count`. */
   async count(options: CountOptions): Promise<number> {
     const { signal } = options;
-    const selection = selectionOf(options, OPTIONS);
+    const selection = selectionOf(options, OPTIONS, this.#clock === systemClock);
     await this.#waitForIndex(options);
     const { statuses, tags, without, since, end } = selection;
     let total = 0;

@@ -7,7 +7,7 @@ import type { SendOptions } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock } from "../../clock.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
-import { warnOfUnknown } from "../../internal/check_options.ts";
+import { refuseUnknown, warnOfUnknown } from "../../internal/check_options.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { encode } from "../actor/storable.ts";
@@ -96,12 +96,18 @@ export function workflowRef(
       const reason = reasonOf(given, "terminated");
       return repaired("terminate", await client.operate(stream, { name: "terminate", reason }), { reason });
     }),
-    skip: guarded(async (step, result) => {
-      const operation = { name: "skip", step, result: encodeValue(result, "the result") } as const;
-      return repaired("skip", await client.operate(stream, operation), { step });
+    skip: guarded(async (step, given, options) => {
+      refuseUnknown(OPTIONS.skip, options);
+      const [result, isUndo] = [encodeValue(given, "the result"), options?.isUndo];
+      const isDone = await client.operate<boolean>(
+        stream,
+        isUndo === undefined ? { name: "skip", step, result } : { name: "skipOnly", step, result, isUndo },
+      );
+      return repaired("skip", isDone, isUndo ? { step, part: "undo" } : { step });
     }),
-    history: guarded((options = {}) => {
-      return readTimeline((range) => client.operate(stream, { name: "history", ...range }, options), options);
+    history: guarded(async (options = {}) => {
+      refuseUnknown(OPTIONS.history, options);
+      return await readTimeline((range) => client.operate(stream, { name: "history", ...range }, options), options);
     }),
     pause: guarded(async () => repaired("pause", await client.operate(stream, { name: "pause" }))),
     resume: guarded(async () => repaired("resume", await client.operate(stream, { name: "resume" }))),
@@ -109,11 +115,15 @@ export function workflowRef(
       if (typeof options !== "object") {
         throw new TypeError(`Cannot fork /${stream}: name the step as in { from: "ship" }`);
       }
+      refuseUnknown(OPTIONS.fork, options);
       const isForked = await fork(client, stream, streamOf(kind, checkKey(to)), options.from);
       return repaired("fork", isForked, { to, ...optional("from", options.from) });
     }),
     delete: guarded(async () => repaired("delete", await client.operate(stream, { name: "delete" }))),
-    output: (options: OutputOptions = {}) => outputStream(client.outputs, kind, key, options) as never,
+    output: (options: OutputOptions = {}) => {
+      refuseUnknown(OPTIONS.output, options);
+      return outputStream(client.outputs, kind, key, options) as never;
+    },
   };
 }
 

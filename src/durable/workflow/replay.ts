@@ -23,7 +23,7 @@ import {
 } from "./commands.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
-import { labelInFork } from "./fork.ts";
+import { CopiedTargets, labelInFork } from "./fork.ts";
 import { isEqual } from "./inbox.ts";
 import { combined, type LabelChanges } from "./labels.ts";
 import { LostMessages } from "./lost_messages.ts";
@@ -105,6 +105,7 @@ export class Replay implements CommandSink {
   readonly #counts: Map<string, number> = new Map();
   /** The workflows that it has called. */
   #called: Set<string> | undefined;
+  #copiedTargets: CopiedTargets | undefined;
   /** The commands that the code waits for, by name. */
   readonly #steps: Map<string, Pending> = new Map();
   readonly #waits: Map<string, Pending> = new Map();
@@ -333,7 +334,7 @@ export class Replay implements CommandSink {
       return this.#fail(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
     }
     if (known === undefined) {
-      const entry = { asked: make(name) };
+      const entry = { asked: this.#copiedTargets?.redirect(make(name)) ?? make(name) };
       this.#fresh.push(entry);
       this.#log.push(entry);
       return entry.asked;
@@ -350,6 +351,7 @@ export class Replay implements CommandSink {
           "get values that vary, such as Date.now(), from a step, and give code that sends something else a new version",
       );
     }
+    if (known.copiedFrom !== undefined) (this.#copiedTargets ??= new CopiedTargets()).note(make(name), known);
     this.#at++;
     return known;
   }

@@ -9,7 +9,7 @@ import type { OutputStatus } from "../output/reader.ts";
 import type { AnsweredId } from "../store/turn.ts";
 import type { Withdrawn } from "./calls.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
-import type { ForkOrigin, ForkPage } from "./fork.ts";
+import type { ForkNote, ForkOrigin, ForkPage } from "./fork.ts";
 import type { Hold, Source, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import type { TimelinePage, TimelineRange } from "./timeline_pages.ts";
@@ -149,6 +149,12 @@ export interface WriteFork extends Message<boolean> {
   readonly origin: ForkOrigin;
   readonly page: ForkPage;
 }
+/** Tells the original, which has ended at `endedAt`, how far a fork has come. */
+export interface NoteFork extends Message<true> {
+  readonly type: "noteFork";
+  readonly note: ForkNote;
+  readonly endedAt: number | undefined;
+}
 /** A workflow calls this one. The reply is that of a start. */
 export interface Call extends Message<Reply<Start>> {
   readonly type: "call";
@@ -272,6 +278,7 @@ export interface GiveUp extends Message {
 /** A step was undone. */
 export interface Undo extends Message {
   readonly type: "undo";
+  readonly isSkipped?: true | undefined;
   readonly name: string;
   readonly spent: readonly AnsweredId[];
 }
@@ -314,7 +321,7 @@ export interface Forget extends Message {
 /** Everything that a journal is sent: by clients, by other durable actors, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
-  | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork)
+  | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork | NoteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (TakeSlot | Dismiss | EnterQueue | TimeOut)

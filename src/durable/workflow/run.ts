@@ -165,8 +165,8 @@ export class Run implements StepRunnerOwner {
   }
 
   /** Completes a running step manually. Resolves once that is stored, or with `false` if there is no such step. */
-  async skip(step: string, value: string | undefined): Promise<boolean> {
-    const stored = this.#steps.skip(step, value);
+  async skip(step: string, value: string | undefined, isUndo: boolean | undefined): Promise<boolean> {
+    const stored = this.#steps.skip(step, value, isUndo);
     // If the code is held, the step may have been the reason.
     if (stored !== undefined && this.#codeError !== undefined) this.wake(undefined);
     return await stored ?? false;

@@ -205,8 +205,12 @@ export class StepRunner implements TaskHost {
     this.rejectSkips(reason);
   }
 
-  /** Completes a running step manually, and resolves once that is stored. Returns nothing if there is no such step. */
-  skip(step: string, value: string | undefined): Promise<boolean> | undefined {
+  /**
+   * Completes a running step or undo manually, and resolves once that is stored. Returns nothing if there is none.
+   * Without `isUndo`, it takes either.
+   */
+  skip(step: string, value: string | undefined, isUndo: boolean | undefined): Promise<boolean> | undefined {
+    if (isUndo !== undefined && this.#tasks.get(step)?.isUndo !== isUndo) return undefined;
     if (!this.#settle(step, { value, isSkipped: true })) return undefined;
     const stored = Promise.withResolvers<boolean>();
     (this.#skips ??= new Map()).set(step, stored);
@@ -403,7 +407,7 @@ export class StepRunner implements TaskHost {
     const kept: AnsweredId[] = [];
     const isResumed = order < this.#resumedSteps;
     let tries = this.#storedTries(name, false);
-    let result: StepResult | undefined;
+    let result: Omit<Settlement, "name"> | undefined;
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     this.#tasks.set(name, undefined);
     const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
@@ -434,10 +438,12 @@ export class StepRunner implements TaskHost {
     if (result === undefined) {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
-      if (this.#hasUndo(step)) await this.#runUndo(step, { saved: tries?.saved }, isGivenUp, kept);
+      const isUndoSkipped = this.#hasUndo(step)
+        ? await this.#runUndo(step, { saved: tries?.saved }, isGivenUp, kept)
+        : undefined;
       const count = Math.min(triesMax, this.#endsRetries ? tries?.failures ?? 1 : Infinity);
       const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
-      result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true } };
+      result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true }, isUndoSkipped };
     }
     this.#abortable?.delete(name);
     this.#ended.push({ outcome: { name, ...result }, kept });
@@ -460,21 +466,21 @@ export class StepRunner implements TaskHost {
     const kept: AnsweredId[] = [];
     const isResumed = this.#isUndoResumed;
     this.#isUndoResumed = false;
-    await this.#runUndo(step, this.#settled!.get(name)!, isResumed, kept);
-    await this.#owner.record({ type: "undo", name, spent: kept });
+    const isSkipped = await this.#runUndo(step, this.#settled!.get(name)!, isResumed, kept);
+    await this.#owner.record({ type: "undo", name, isSkipped, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
     this.#isUndoing = false;
     this.#owner.stepChanged();
   }
 
-  /** The undo gets the `value` of its step, or begins with what that has `saved`. */
+  /** The undo gets the `value` of its step, or begins with what that has `saved`. Returns whether it was skipped. */
   async #runUndo(
     step: Step,
     { value, saved }: StepResult & Pick<Tries, "saved">,
     isResumed: boolean,
     kept: AnsweredId[],
-  ): Promise<void> {
+  ): Promise<true | undefined> {
     const { command: { name, id }, undo, timeout, backoff } = step;
     // It is not one of the steps that a cancel drops.
     this.#active.delete(name);
@@ -489,8 +495,9 @@ export class StepRunner implements TaskHost {
       tries: this.#storedTries(name, true) ?? { saved },
       isResumed,
     });
-    await task.ended;
+    const result: Omit<Settlement, "name"> | undefined = await task.ended;
     for (const one of task.kept) kept.push(one);
+    return result?.isSkipped;
   }
 
   #storedTries(name: string, isUndo: boolean): Tries | undefined {
@@ -504,7 +511,8 @@ export class StepRunner implements TaskHost {
   }
 }
 
-function removedUndoError(step: string): HeldError {
+/** Why a workflow is held whose undo has begun, and is no longer in the code. */
+export function removedUndoError(step: string): HeldError {
   return new HeldError(
     `the undo of "${step}" has not succeeded, and was removed: put it back, or undo the step by hand and skip() it`,
   );

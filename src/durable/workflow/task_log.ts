@@ -14,6 +14,8 @@ export interface TaskLog {
   readonly saved?: string | undefined;
   /** When the undo succeeded. */
   readonly endedAt?: number | undefined;
+  /** Whether an operator has skipped the undo. */
+  readonly isSkipped?: true | undefined;
 }
 
 /** The log with the latest failure of `tries`. The same error in a row takes one place, and keeps its first stack. */

@@ -43,6 +43,8 @@ export interface WorkflowHistory<out I = unknown, out R = unknown> {
   readonly round: number;
   /** The key of the workflow of which it is a fork. */
   readonly forkOf?: string;
+  /** The keys of its own forks, if it has any. */
+  readonly forks?: readonly string[];
   /** Why it is held. */
   readonly held?: HistoryError;
   /** The entries that were asked for, oldest first. */
@@ -90,6 +92,10 @@ export interface HistoryEntry {
   readonly endedAt?: number;
   /** When it was undone. */
   readonly undoneAt?: number;
+  /** Whether a step or a call had an `undo` when the code asked for it. Absent if an earlier release has run it. */
+  readonly hasUndo?: boolean;
+  /** Whether its undo was completed with `skip`, so that its effect may still be there. */
+  readonly isUndoSkipped?: boolean;
   /** The deadline of a pending wait. */
   readonly until?: number;
   /** The result of a step or a child, or the message that was received. */

@@ -5,7 +5,7 @@
 
 import { checkNumber } from "../../internal/check_number.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
-import { type Command, COMMANDS, type Entry, ENTRY_LENGTH, isNotBegun } from "./commands.ts";
+import { type Command, COMMANDS, type Entry, ENTRY_LENGTH, hasUndo, isNotBegun } from "./commands.ts";
 import { type History, isClosed, taskKey } from "./history.ts";
 import { envelopeOf } from "./inbox.ts";
 import { withWaits } from "./open.ts";
@@ -57,6 +57,7 @@ export function timelinePage(history: History, { from, limit }: TimelineRange): 
     result: (history.end ?? history.result)?.value,
     version: `${history.version}`,
     forkOf: history.origin?.key,
+    forks: history.forks?.length ? [...new Set(history.forks.map(({ to }) => to))] : undefined,
     held: held && defined<HistoryError>({ error: held.error, stack: held.stack }),
     isForgotten: wasForgotten(history),
     inbox: history.inbox.map((item) => envelopeOf(item).message.type),
@@ -120,6 +121,10 @@ function describeCommand(
     status,
     endedAt: outcome?.at,
     undoneAt: undo?.endedAt,
+    hasUndo: kind === "call" || (kind === "step" && at !== undefined && history.startedAt !== undefined)
+      ? hasUndo(asked)
+      : undefined,
+    isUndoSkipped: undo?.isSkipped ?? outcome?.settled.isUndoSkipped,
     until: status === "pending" && !COMMANDS[kind].runsHere ? deadlineOf(history, name) : undefined,
     result: value,
     saved: history.tries?.[taskKey(name, false)]?.saved ?? own?.saved,

@@ -214,8 +214,11 @@ export class Workflows implements RunHost {
         return await this.#send(key, { type: "readFork", from: operation.from, after: operation.after });
       case "writeFork":
         return await this.#send(key, { type: "writeFork", origin: operation.origin, page: operation.page });
+      case "noteFork":
+        return await this.#send(key, { type: "noteFork", note: operation.note, endedAt: operation.endedAt });
       case "terminate":
         return await this.#restart(key, { type: "terminate", reason: operation.reason });
+      case "skipOnly":
       case "skip": {
         // Just after a restart, a held step has no task until its workflow is resumed.
         if (!this.#runs.get(key)?.hasSteps && (await this.#statusOf(key)).tries !== undefined) {
@@ -224,7 +227,9 @@ export class Workflows implements RunHost {
           await this.#runs.get(key)?.caughtUp();
         }
         const { step: name, result: value } = operation;
-        return await this.#runs.get(key)?.skip(name, value) || await this.#send(key, { type: "skipCall", name, value });
+        const isUndo = "isUndo" in operation ? operation.isUndo : undefined;
+        if (await this.#runs.get(key)?.skip(name, value, isUndo)) return true;
+        return !isUndo && await this.#send(key, { type: "skipCall", name, value });
       }
     }
   }

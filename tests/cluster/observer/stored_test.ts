@@ -139,6 +139,8 @@ Deno.test("control and data each need a token, and must be booleans", async () =
     assertThrows(() => observer(system, { token: TOKEN, [name]: "false" }), TypeError, "true or false");
   }
   assertThrows(() => observer(system, { ...OPEN, hide: "card" as never }), TypeError, "list of field names");
+  assertThrows(() => observer(system, { ...OPEN, hidden: ["card"] } as never), TypeError, "use hide");
+  assertThrows(() => observer(system, { ...OPEN, hide: ["payment.card"] }), TypeError, "no paths");
 });
 
 Deno.test("nothing changes without control, without the token, or at the request of another site", async () => {
@@ -210,7 +212,9 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
       assertFalse((await one.ask(route)).text.includes(SECRET), route);
     }
     assertEquals((await one.ask(`count.json?kind=order&tag=password=${SECRET}`)).status, isShown ? 200 : 403);
-    for (const list of ["keys.json", "workflows.json?kind=order"]) {
+    for (
+      const list of ["keys.json", "workflows.json?kind=order", "count.json?kind=order", "schedules.json", order, cart]
+    ) {
       assertEquals((await one.ask(list)).status, "token" in options ? 200 : 403);
     }
     assertEquals((await one.ask(order)).text.includes("visible"), "data" in options && options.data);
@@ -247,6 +251,10 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     "workflows.json?kind=order&status=stuck": /400 .*stuck/,
     "workflows.json?kind=order&limit=0": /400 .*whole number from 1/,
     "workflows.json?kind=order&since=yesterday": /400 .*ISO date/,
+    "count.json?kind=order&since=1798241604": /400 .*not seconds/,
+    "count.json?kind=order&since=20261225": /400 .*not seconds/,
+    "count.json?kind=order&until=2026-02-31": /400 .*ISO date/,
+    "count.json?kind=order&tags=a": /400 .*use tag,/,
     "workflow.json?kind=order&key=2": /404 .*has not begun/,
     "workflow.json?kind=order&key=1&value=input&path=x": /400 .*JSON list/,
     "actor.json?kind=order&key=1": /400 .*kind of workflow/,
@@ -324,6 +332,20 @@ Deno.test("all workflows of one cause are repaired once their number is confirme
   assertEquals((await one.read("troubles.json")).total, 1);
   const forks = await one.post({ action: "fork", kind: "order", filter: {}, count: 21, suffix: "b" });
   assertEquals([forks.body.changed, forks.body.failed, forks.body.errors[0].key], [20, 1, "other"]);
+});
+
+Deno.test("a skip that applies to none of many has failed, and an undo is not its step", async () => {
+  await using one = await shop();
+  await one.start("fails", "1", "2");
+  const skip = { action: "skip", kind: "order", filter: { isFailing: true }, count: 2 };
+  for (
+    const [fields, failed] of [[{ step: "chrage" }, 2], [{ step: "charge", isUndo: true }, 2], [
+      { step: "charge" },
+      0,
+    ]] as const
+  ) {
+    assertEquals((await one.post({ ...skip, ...fields })).body.failed, failed);
+  }
 });
 
 Deno.test("errors that all differ do not push other troubles off the page", async () => {

@@ -132,6 +132,12 @@ Deno.test("the rows of a collection are read in pages, and checked against new c
       value: 10,
     }]);
   });
+  class Unstartable extends Shelf {
+    started() {
+      throw new Error("No index");
+    }
+  }
+  assertMatch((await checkHistories(store, Shelves, () => new Unstartable()))[0]!.error, /started\(\) .* No index/);
   const migrations = [{ collections: { books: (n: number) => n === 1_100 ? JSON.parse("") : n } }];
   const [unreadable] = await checkHistories(store, Shelves, () => new Shelf(), { migrations });
   assertMatch(unreadable!.error, /^Cannot read the row \["a",1100\] of "books"/);

@@ -227,7 +227,8 @@ test("a fork and a restarted key wait in the queue, where a paused workflow keep
     await at(entities, "c").start(1);
     await clock.advance(1);
     await at(entities, "c").pause();
-    for (const key of ["b", "d"]) await job.fork(key, { from: "ship" });
+    await job.fork("b", { from: "ship" });
+    await job.fork("d");
     await job.delete();
     await job.start(2);
     await job.pause();
@@ -236,7 +237,7 @@ test("a fork and a restarted key wait in the queue, where a paused workflow keep
     assertObjectMatch(await at(entities, "b").status(), { waits: "queue", since: startedAt });
     await at(entities, "d").cancel();
     await clock.advance(1_000);
-    assertEquals(done.splice(0), ["charge a", "ship a", "charge c", "refund d"]);
+    assertEquals(done.splice(0), ["charge a", "ship a", "charge c"]);
     await at(entities, "c").terminate();
     await clock.advance(1_000);
     assertEquals(done.splice(0), ["ship b"]);
@@ -244,6 +245,76 @@ test("a fork and a restarted key wait in the queue, where a paused workflow keep
     await job.result();
     assertEquals(done, ["charge a", "ship a"]);
   }, { options: { queue: { limit: 1 } } });
+});
+
+test("copied steps with an undo belong to one fork, even if that was deleted", async () => {
+  await live(async (_, { key, step }) => {
+    await step("charge", () => {}, { undo: () => {} });
+    await step("ship", () => key === "b" ? refuse("No") : undefined);
+  }, async (job, _, entities) => {
+    await job.start(1);
+    await job.result();
+    await assertRejects(() => job.fork("b", { step: "ship" } as never), TypeError, "use from");
+    const both = await Promise.allSettled(["b", "c"].map((key) => job.fork(key, { from: "ship" })));
+    assertEquals(both.map(({ status }) => status), ["fulfilled", "rejected"]);
+    await assertRejects(() => at(entities, "b").result());
+    assertEquals(await job.fork("b", { from: "ship" }), false);
+    await at(entities, "b").delete();
+    for (const key of ["b", "c"]) await assertRejects(() => job.fork(key, { from: "ship" }), Rejection, 'its fork "b"');
+    await job.fork("c", { from: "charge" });
+    assertEquals((await job.history())!.forks, ["b", "c"]);
+  });
+});
+
+test("a fork goes on with the children that its copied history has started", async () => {
+  await live(async (n, { key, start, step, tell, call, receive }) => {
+    if (n === 2) return `${key} ${(await receive("note")).text}`;
+    await start(Jobs, `${key}-1`, 2);
+    await step("then", () => key === "a" ? hang() : undefined);
+    await tell(Jobs, `${key}-1`, note);
+    return await call(Jobs, `${key}-1`, 2);
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.advance(10);
+    await job.terminate();
+    await job.fork("b", { from: "then" });
+    assertEquals([await at(entities, "b").result(), await at(entities, "b-1").history()], ["a-1 hi", undefined]);
+  });
+});
+
+test("a fork from a repeated step must say which", async () => {
+  await live(
+    async (_, { key, step }) => [await step("pay", () => key), await step("pay", () => key)],
+    async (job, _, entities) => {
+      await job.start(1);
+      await job.result();
+      await assertRejects(() => job.fork("b", { from: "pay" }), Rejection, '"pay#1" or "pay#2"');
+      await job.fork("b", { from: "pay#1" });
+      await job.fork("c", { from: "pay#2" });
+      assertEquals([await at(entities, "b").result(), await at(entities, "c").result()], [["b", "b"], ["a", "c"]]);
+    },
+  );
+});
+
+test("a skip can spare an undo, a skipped undo is marked, and a check misses no removed undo", async () => {
+  const world = newWorld();
+  const code = (options: object): Code => async (_, { step }) => {
+    await step("charge", () => {}, options);
+    refuse("No");
+  };
+  const failing = code({ undo: () => Promise.reject({ code: 503, message: "Away" }) });
+  await assertRejects(() => checkHistories(world.store, Jobs, failing), TypeError, "nothing of that kind");
+  assertEquals(await checkHistories(world.store, Jobs, failing, { allowEmpty: true }), []);
+  await live(failing, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(10);
+    assertEquals((await job.status()).error, "503: Away");
+    assertEquals(await checkHistories(world.store, Jobs, failing), []);
+    assertMatch((await checkHistories(world.store, Jobs, code({})))[0]!.error, /undo of "charge" .* was removed/);
+    assertEquals(await job.skip("charge", 1, { isUndo: false }), false);
+    assertEquals(await job.skip("charge", undefined, { isUndo: true }), true);
+    assertObjectMatch((await job.history())!.entries[0]!, { status: "undone", hasUndo: true, isUndoSkipped: true });
+  }, world);
 });
 
 test("a fork does not copy a step that was undone", async () => {
