@@ -90,7 +90,7 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByRole("button", { name: "Retry 40 workflows" }).click();
       await page.getByText("Finished: 40 changed.").waitFor();
       await page.getByRole("button", { name: "Close", exact: true }).click();
-      await repair(trouble("Cannot restock"), "Drop tell");
+      await repair(trouble("Cannot restock"), "Drop message");
       await repair(trouble("search index"), "Skip event");
 
       await trouble("captured already").getByRole("link", { name: "Open" }).click();
@@ -103,9 +103,11 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await trouble("no such street").getByRole("link", { name: `order/${shop.troubled.undeliverable}` }).click();
       await page.getByRole("heading", { name: /It waits for its child parcel.* failing/ }).waitFor();
       await repair(page, "Cancel", { Reason: "No such street" });
-      await page.getByRole("heading", { name: "Its steps were undone." }).waitFor();
+      await page.getByRole("heading", { name: "Its steps that have an undo were undone." }).waitFor();
       await page.locator("#troubles-count").waitFor({ state: "hidden" });
       assertEquals(await shop.problems(), []);
+      await page.getByRole("link", { name: "Overview" }).click();
+      await page.getByRole("heading", { name: "All clear" }).waitFor();
     },
   },
   {
@@ -213,6 +215,23 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByRole("link", { name: "Schedules" }).click();
       for (const action of ["Trigger", "Pause", "Resume"]) await repair(page, action);
       assertEquals([await entities.count(Jobs), (await entities.at(Jobs, "1").status()).kind], [2, "none"]);
+    },
+  },
+  {
+    name: "repair: an undo is skipped as such, and stays marked",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      entities.host(Jobs, async (input, { step, sleep }) => {
+        await step("charge", () => 1, { undo: () => Promise.reject(new Error("The bank is away")) });
+        return await sleep(1e9).then(() => input);
+      });
+      await entities.at(Jobs, "1").start("input");
+      const page = await enter(world, "workflow?kind=job&key=1");
+      await page.locator(".entry", { hasText: "sleep" }).waitFor();
+      await repair(page, "Cancel");
+      await repair(page, "Skip undo");
+      await page.getByText("undo skipped", { exact: true }).waitFor();
     },
   },
   {

@@ -2041,6 +2041,10 @@ button:disabled {
   border-color: var(--bad);
 }
 
+.attention:has(.all-clear) {
+  border-color: var(--good);
+}
+
 .attention ul {
   margin: 0;
   padding: 0;
@@ -2651,9 +2655,12 @@ p.value {
     grid-template-columns: 0.5rem minmax(0, 1fr) auto 3.25rem;
   }
 
-  .entry > summary > :is(:first-child, .bar),
-  .what .preview {
+  .entry > summary > :is(:first-child, .bar) {
     display: none;
+  }
+
+  .what .preview {
+    flex-basis: 100%;
   }
 
   .what {
@@ -6260,6 +6267,7 @@ async function checked(response) {
 /**
  * @typedef {object} Repair
  * @property {string} verb What the button says.
+ * @property {string} [confirm] What it says for one, where the verb alone could mean "go back".
  * @property {string} subject What is changed, as in "order/17".
  * @property {string} effect What will happen.
  * @property {Record<string, unknown>} body The request, apart from the fields.
@@ -6299,7 +6307,7 @@ class RepairDialog {
   constructor(repair) {
     this.#repair = repair;
     const { verb, subject, effect, fields = [], isFinal } = repair;
-    this.#confirm = box("button", isFinal ? "danger" : "primary", verb);
+    this.#confirm = box("button", isFinal ? "danger" : "primary", repair.confirm ?? verb);
     this.#fields.append(...present(fields));
     const title = html("h2", { id: "repair-title" }, \`\${verb} \`, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
@@ -6380,6 +6388,8 @@ class RepairDialog {
       if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
       return;
     }
+    setText(byId("repair-title"), \`\${this.#repair.verb}: \${progress?.isOver ? "finished" : "stopped"}\`);
+    show(this.#fields, false);
     show(this.#confirm, false);
     setText(this.#back, "Close");
     this.#back.focus();
@@ -6442,8 +6452,13 @@ const WORKFLOW_REPAIRS = {
   },
   skip: {
     verb: "Skip step",
-    effect: "The step counts as done without running, and the code gets the result that you enter. If its undo is " +
-      "what fails, it counts as undone. Use this when the work was done by other means.",
+    effect: "The step counts as done without running, and the code gets the result that you enter. Use this when " +
+      "the work was done by other means. It never skips an undo.",
+    isFinal: true,
+  },
+  skipUndo: {
+    verb: "Skip undo",
+    effect: "The undo does not run, so THE EFFECT OF THE STEP STAYS. Use this when you have undone it by other means.",
     isFinal: true,
   },
   pause: {
@@ -6453,8 +6468,9 @@ const WORKFLOW_REPAIRS = {
   resume: { verb: "Resume", effect: "The paused workflow goes on." },
   cancel: {
     verb: "Cancel",
-    effect: "The workflow stops, the children that it waits for are cancelled, and its completed steps are undone, " +
-      "the last one first. A step that is running or failing must end first, or be skipped.",
+    confirm: "Cancel workflow",
+    effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
+      "have an undo are undone, the last one first.",
     isFinal: true,
   },
   terminate: {
@@ -6484,15 +6500,15 @@ const WORKFLOW_REPAIRS = {
  * A button that repairs workflows.
  * @param {keyof typeof WORKFLOW_REPAIRS} action
  * @param {Workflows} target
- * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean }} [options]
+ * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean, notes?: Part[] }} [options]
  */
-function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
+function workflowButton(action, target, { step = "", label, isPrimary, notes = [] } = {}) {
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const key = "key" in target ? target.key : undefined;
   const which = "key" in target ? { subject: \`\${kind}/\${key}\` } : { subject: target.subject, filter: target.filter };
   const verb = action === "skip" && key === undefined ? "Skip a step of" : repair.verb;
-  const subject = action === "skip" && key !== undefined ? \`of \${which.subject}\` : which.subject;
+  const subject = action.startsWith("skip") && key !== undefined ? \`of \${which.subject}\` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -6505,8 +6521,8 @@ function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
       verb,
       subject,
       done,
-      body: { action, kind, key },
-      fields: fieldsOf(action, key, step),
+      body: action === "skipUndo" ? { action: "skip", isUndo: true, kind, key } : { action, kind, key },
+      fields: [...notes, ...fieldsOf(action, key, step)],
     });
   return actionButton(
     label ?? (key === undefined ? \`\${verb} all\` : verb),
@@ -6524,7 +6540,16 @@ function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
 function fieldsOf(action, key, step) {
   switch (action) {
     case "retry":
-      return [field("Move to another version of the code (optional)", { name: "version" })];
+      return [
+        box(
+          "details",
+          "",
+          box("summary", "", "With another version of the code"),
+          field("A version that is hosted", { name: "version" }),
+        ),
+      ];
+    case "skipUndo":
+      return [field("Step", { name: "step", value: step, required: "" })];
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),
@@ -6547,13 +6572,14 @@ function fieldsOf(action, key, step) {
 
 /**
  * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
- * @param {{ kind: string, key: string, id: string, source: string, name: string }} delivery \`name\` is the type of the
- * message, or the name of the projection.
+ * @param {{ kind: string, key: string, id: string, source: string, name: string, error: string }} delivery \`name\`
+ * is the type of the message, or the name of the projection.
+ * @param {() => Part} [drawMessage]
  */
-function deliveryButtons({ kind, key, id, source, name }) {
+function deliveryButtons({ kind, key, id, source, name, error }, drawMessage) {
   const isEvent = source === "projection";
   const subject = isEvent ? \`of \${kind}/\${key} in the projection \${name}\` : \`"\${name}" of \${kind}/\${key}\`;
-  const noun = isEvent ? "event" : source;
+  const noun = isEvent ? "event" : source === "tell" ? "message" : source;
   const retry = {
     verb: \`Retry \${noun}\`,
     effect: "The next try begins now, instead of after its pause.",
@@ -6567,7 +6593,10 @@ function deliveryButtons({ kind, key, id, source, name }) {
     body: { action: "drop", kind, key, id },
     isFinal: true,
   };
-  return [retry, drop].map((repair) => actionButton(repair.verb, () => confirmRepair({ ...repair, subject })));
+  const fields = () => [errorBlock({ error }), drawMessage?.()];
+  return [retry, drop].map((repair) =>
+    actionButton(repair.verb, () => confirmRepair({ ...repair, subject, fields: fields() }))
+  );
 }
 
 const SCHEDULE_REPAIRS = {
@@ -6762,22 +6791,28 @@ function drawPending({ kind, key, pending }, known) {
   const note = box(
     "p",
     "note",
-    pending.length < ACTOR_PAGE ? "timers, tells and stuck events" : \`the first \${ACTOR_PAGE}\`,
+    pending.length < ACTOR_PAGE ? "timers, messages and stuck events" : \`the first \${ACTOR_PAGE}\`,
   );
   return pending.length > 0 && card(
     "Not yet delivered",
     [note, isFailing && readOnlyNote(known)],
     listing(pending, { keyOf: ({ id }) => id, empty: "" }, {
       What: ({ source, projection, type }) =>
-        projection === undefined ? \`\${source} "\${type}"\` : \`event "\${type}" for the projection "\${projection}"\`,
+        projection === undefined
+          ? \`\${source === "tell" ? "message" : source} "\${type}"\`
+          : \`event "\${type}" for the projection "\${projection}"\`,
       Due: ({ at }) => when(at, known.at),
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: \`Try \${tries}: \${error}\` })),
       Repair: known.control && isFailing &&
-        (({ id, source, projection, type, error }) =>
+        (({ id, source, projection, type, error, message }) =>
           error !== undefined &&
-          box("div", "actions", ...deliveryButtons({ kind, key, id, source, name: projection ?? type }))),
+          box(
+            "div",
+            "actions",
+            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, () => valueLine(message)),
+          )),
     }),
   );
 }
@@ -6849,6 +6884,16 @@ const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
  */
 function drawAttention({ total, groups, gaps }, known) {
   const note = box("p", "note", \`\${count(total)} in trouble\`);
+  if (total === 0 && gaps.length === 0) {
+    return [
+      box(
+        "header",
+        "panel-head all-clear",
+        html("h2", { id: "attention-title" }, "All clear"),
+        box("p", "note", "nothing is held or failing now"),
+      ),
+    ];
+  }
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
     keyed(\`\${group.source} \${group.kind} \${group.name} \${group.cause}\`, drawGroup(group, known))
@@ -6873,11 +6918,11 @@ function drawGroup(group, { control, data }) {
     : addressOf(view, { kind, key });
   const who = isMany ? \`\${count(group.count)} × \${kind}\` : \`\${kind}/\${key}\`;
   const what = {
-    held: name === "" ? "held" : \`held, last step "\${name}"\`,
+    held: name === "" ? "held" : \`held at or after the step "\${name}"\`,
     failing: \`step "\${name}" fails\`,
     state: "its data cannot be read",
     timer: \`timer "\${name}" fails\`,
-    tell: \`tell "\${name}" fails\`,
+    tell: \`message "\${name}" fails\`,
     projection: \`its event blocks the projection "\${name}"\`,
   }[source];
   const others = isMany &&
@@ -6886,12 +6931,11 @@ function drawGroup(group, { control, data }) {
   const target = isMany
     ? { kind, filter, subject: \`all workflows of \${kind} that are \${source} for this cause\` }
     : { kind, key };
-  const buttons = cause === undefined
-    ? []
-    : isWorkflow
-    ? [workflowButton("retry", target)]
+  const buttons = cause === undefined ? [] : isWorkflow
+    // One that is failing is retried anyway, and its own view has the other repairs.
+    ? isMany ? [workflowButton("retry", target)] : []
     : !isMany && id !== undefined
-    ? deliveryButtons({ kind, key, id, source, name })
+    ? deliveryButtons({ kind, key, id, source, name, error })
     : [];
   return box(
     "li",
@@ -7014,7 +7058,8 @@ async function projectionsView(_query, known) {
         "Tries": ({ tries }) => count(tries),
         "Error": errorBlock,
         "Repair": known.control &&
-          (({ key, id = "", source }) => box("div", "actions", ...deliveryButtons({ kind, key, id, source, name }))),
+          (({ key, id = "", source, error }) =>
+            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }))),
       }),
     )
   );
@@ -7104,7 +7149,7 @@ function drawTimeline(workflow, known) {
     const bar = svg("svg", { class: \`bar \${toneOf(statusOfEntry(entry))}\`, "aria-hidden": "true" });
     if (ms !== undefined) bar.append(svg("rect", size));
     const time = box("span", "took", ms !== undefined && duration(ms));
-    const summary = box("summary", "", ...drawLabel(entry, known), bar, time);
+    const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
     return keyed(\`\${entry.index}\`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
   });
   const isWhole = entries.length === total;
@@ -7126,18 +7171,28 @@ function statusOfEntry({ kind, status }) {
 
 /**
  * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawLabel(entry, { at, kinds }) {
+function drawLabel(entry, workflow, { at, kinds }) {
   const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
   const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
   const label = target === undefined ? [html("bdi", {}, name)] : [\`\${kind} \`, linkTo(view, target)];
   const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
+  const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
     startedAt === undefined
       ? box("span", "")
       : html("time", { title: dateAndTime(startedAt) }, timeOrDay(startedAt, at)),
-    box("span", "what", box("strong", "", ...label), tries > 1 && box("span", "tag", \`\${count(tries)} tries\`), note),
+    box(
+      "span",
+      "what",
+      box("strong", "", ...label),
+      tries > 1 && box("span", "tag", \`\${count(tries)} tries\`),
+      undo && box("span", "tag", undo),
+      note,
+    ),
     badge(statusOfEntry(entry)),
   ];
 }
@@ -7147,14 +7202,18 @@ function drawLabel(entry, { at, kinds }) {
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawEntry(entry, { kind, key, status }, known) {
+function drawEntry(entry, { kind, key, status, entries }, known) {
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const hasEnded = status === "done" || status === "undone";
   const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
+  const isFirstOfMany = entries.some((other) => other.name === \`\${name}#2\`);
   const buttons = [
-    isSkippable && workflowButton("skip", { kind, key }, { step: name }),
-    hasEnded && entry.kind === "step" && workflowButton("fork", { kind, key }, { step: name, label: "Fork from here" }),
+    isSkippable && workflowButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, { step: name }),
+    isSkippable && entry.status === "held" && entry.hasUndo !== false &&
+    workflowButton("skipUndo", { kind, key }, { step: name }),
+    hasEnded && entry.kind === "step" &&
+    workflowButton("fork", { kind, key }, { step: isFirstOfMany ? \`\${name}#1\` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
     const title = box(
@@ -7410,8 +7469,29 @@ function actionsOf(workflow, known) {
   if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
-    status !== "undoing" && workflowButton("cancel", { kind, key }),
+    status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }),
+  ];
+}
+
+/**
+ * What a cancel would do to this workflow.
+ * @param {WorkflowDocument} workflow
+ * @returns {Part[]}
+ */
+function cancelNotes({ entries, total, parent, isFailing, step }) {
+  const done = entries.filter(({ status }) => status === "done" || status === "skipped");
+  /** @type {(title: string, hasUndo: boolean) => Part} */
+  const list = (title, hasUndo) => {
+    const names = done.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
+    return names.length > 0 && box("p", "", box("strong", "", title), \` \${names.join(", ")}\`);
+  };
+  return [
+    list("Will be undone:", true),
+    list("No undo, so these stay:", false),
+    entries.length < total && box("p", "soft", "This names only the steps on this page of its timeline."),
+    isFailing && box("p", "", \`The undoing may have to wait until "\${step}" ends or is skipped.\`),
+    parent && box("p", "", "It is a child. To undo the whole, cancel ", linkTo("workflow", parent), " instead."),
   ];
 }
 
@@ -7424,6 +7504,9 @@ function actionsOf(workflow, known) {
 function drawReason(workflow, { control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const mayBeUndo = entry === undefined
+    ? status === "undoing"
+    : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
   const what = \`\${entry?.status === "undoing" ? "The undo of the step" : "The step"} "\${step}"\`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
@@ -7431,8 +7514,10 @@ function drawReason(workflow, { control }) {
   const repairs = control && box(
     "div",
     "actions",
-    workflowButton("retry", { kind, key }, { isPrimary: true }),
-    (entry !== undefined || isFailing) && workflowButton("skip", { kind, key }, { step }),
+    workflowButton("retry", { kind, key }, { isPrimary: status === "held" }),
+    (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
+      workflowButton("skip", { kind, key }, { step }),
+    mayBeUndo && workflowButton("skipUndo", { kind, key }, { step }),
   );
   if (isPaused && !isFailing && status !== "held") {
     return reason("warn", "Paused: nothing goes on until it is resumed.");
@@ -7455,7 +7540,10 @@ function drawReason(workflow, { control }) {
     return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
-  const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";
+  const ended = entries.some(({ isUndoSkipped }) => isUndoSkipped)
+    ? "It has ended, but an undo was skipped."
+    : "Its steps that have an undo were undone.";
+  const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
 }
 
@@ -7485,7 +7573,7 @@ async function drawChildTrouble({ entries }, { kinds }) {
  * @param {StoredKinds} known
  */
 function drawFacts(workflow, { at, kinds }) {
-  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, tags = {} } =
+  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } =
     workflow;
   const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
@@ -7501,6 +7589,7 @@ function drawFacts(workflow, { at, kinds }) {
     "Restarts with again()": round > 0 && count(round),
     "Parent": parent && linkTo("workflow", parent),
     "Fork of": forkOf !== undefined && linkTo("workflow", { kind, key: forkOf }),
+    "Forks": forks && box("span", "", ...forks.flatMap((key) => [linkTo("workflow", { kind, key }), " "])),
     "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
     "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
   });
@@ -7671,7 +7760,8 @@ class Views {
     this.troubled = troubles.total;
     setText(byId("troubles-count"), count(troubles.total));
     show(byId("troubles-count"), troubles.total > 0);
-    show(byId("attention"), troubles.total > 0 || troubles.gaps.length > 0);
+    // Once there was trouble, the panel stays, to say that it is over.
+    if (troubles.total > 0 || troubles.gaps.length > 0) show(byId("attention"), true);
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
     this.#onChange();
   }

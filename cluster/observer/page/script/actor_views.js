@@ -112,22 +112,28 @@ function drawPending({ kind, key, pending }, known) {
   const note = box(
     "p",
     "note",
-    pending.length < ACTOR_PAGE ? "timers, tells and stuck events" : `the first ${ACTOR_PAGE}`,
+    pending.length < ACTOR_PAGE ? "timers, messages and stuck events" : `the first ${ACTOR_PAGE}`,
   );
   return pending.length > 0 && card(
     "Not yet delivered",
     [note, isFailing && readOnlyNote(known)],
     listing(pending, { keyOf: ({ id }) => id, empty: "" }, {
       What: ({ source, projection, type }) =>
-        projection === undefined ? `${source} "${type}"` : `event "${type}" for the projection "${projection}"`,
+        projection === undefined
+          ? `${source === "tell" ? "message" : source} "${type}"`
+          : `event "${type}" for the projection "${projection}"`,
       Due: ({ at }) => when(at, known.at),
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: `Try ${tries}: ${error}` })),
       Repair: known.control && isFailing &&
-        (({ id, source, projection, type, error }) =>
+        (({ id, source, projection, type, error, message }) =>
           error !== undefined &&
-          box("div", "actions", ...deliveryButtons({ kind, key, id, source, name: projection ?? type }))),
+          box(
+            "div",
+            "actions",
+            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, () => valueLine(message)),
+          )),
     }),
   );
 }

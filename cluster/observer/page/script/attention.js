@@ -22,6 +22,16 @@ export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
  */
 export function drawAttention({ total, groups, gaps }, known) {
   const note = box("p", "note", `${count(total)} in trouble`);
+  if (total === 0 && gaps.length === 0) {
+    return [
+      box(
+        "header",
+        "panel-head all-clear",
+        html("h2", { id: "attention-title" }, "All clear"),
+        box("p", "note", "nothing is held or failing now"),
+      ),
+    ];
+  }
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
     keyed(`${group.source} ${group.kind} ${group.name} ${group.cause}`, drawGroup(group, known))
@@ -46,11 +56,11 @@ function drawGroup(group, { control, data }) {
     : addressOf(view, { kind, key });
   const who = isMany ? `${count(group.count)} × ${kind}` : `${kind}/${key}`;
   const what = {
-    held: name === "" ? "held" : `held, last step "${name}"`,
+    held: name === "" ? "held" : `held at or after the step "${name}"`,
     failing: `step "${name}" fails`,
     state: "its data cannot be read",
     timer: `timer "${name}" fails`,
-    tell: `tell "${name}" fails`,
+    tell: `message "${name}" fails`,
     projection: `its event blocks the projection "${name}"`,
   }[source];
   const others = isMany &&
@@ -59,12 +69,11 @@ function drawGroup(group, { control, data }) {
   const target = isMany
     ? { kind, filter, subject: `all workflows of ${kind} that are ${source} for this cause` }
     : { kind, key };
-  const buttons = cause === undefined
-    ? []
-    : isWorkflow
-    ? [workflowButton("retry", target)]
+  const buttons = cause === undefined ? [] : isWorkflow
+    // One that is failing is retried anyway, and its own view has the other repairs.
+    ? isMany ? [workflowButton("retry", target)] : []
     : !isMany && id !== undefined
-    ? deliveryButtons({ kind, key, id, source, name })
+    ? deliveryButtons({ kind, key, id, source, name, error })
     : [];
   return box(
     "li",

@@ -116,7 +116,8 @@ export async function projectionsView(_query, known) {
         "Tries": ({ tries }) => count(tries),
         "Error": errorBlock,
         "Repair": known.control &&
-          (({ key, id = "", source }) => box("div", "actions", ...deliveryButtons({ kind, key, id, source, name }))),
+          (({ key, id = "", source, error }) =>
+            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }))),
       }),
     )
   );

@@ -15,6 +15,7 @@ import { problemOf, readRoute, sendRepair } from "./requests.js";
 /**
  * @typedef {object} Repair
  * @property {string} verb What the button says.
+ * @property {string} [confirm] What it says for one, where the verb alone could mean "go back".
  * @property {string} subject What is changed, as in "order/17".
  * @property {string} effect What will happen.
  * @property {Record<string, unknown>} body The request, apart from the fields.
@@ -54,7 +55,7 @@ class RepairDialog {
   constructor(repair) {
     this.#repair = repair;
     const { verb, subject, effect, fields = [], isFinal } = repair;
-    this.#confirm = box("button", isFinal ? "danger" : "primary", verb);
+    this.#confirm = box("button", isFinal ? "danger" : "primary", repair.confirm ?? verb);
     this.#fields.append(...present(fields));
     const title = html("h2", { id: "repair-title" }, `${verb} `, html("bdi", {}, subject), "?");
     const buttons = box("div", "actions", this.#back, this.#confirm);
@@ -135,6 +136,8 @@ class RepairDialog {
       if (this.#repair.filter !== undefined) await this.#countMatches(this.#repair.filter, ...this.#status.children);
       return;
     }
+    setText(byId("repair-title"), `${this.#repair.verb}: ${progress?.isOver ? "finished" : "stopped"}`);
+    show(this.#fields, false);
     show(this.#confirm, false);
     setText(this.#back, "Close");
     this.#back.focus();

@@ -7,7 +7,7 @@
 /** @import { Part } from "./parts.js" */
 
 import { addressOf } from "./address.js";
-import { actionButton, field } from "./parts.js";
+import { actionButton, box, errorBlock, field } from "./parts.js";
 import { confirmRepair } from "./repair_dialog.js";
 
 /** What each repair of a workflow does. */
@@ -19,8 +19,13 @@ const WORKFLOW_REPAIRS = {
   },
   skip: {
     verb: "Skip step",
-    effect: "The step counts as done without running, and the code gets the result that you enter. If its undo is " +
-      "what fails, it counts as undone. Use this when the work was done by other means.",
+    effect: "The step counts as done without running, and the code gets the result that you enter. Use this when " +
+      "the work was done by other means. It never skips an undo.",
+    isFinal: true,
+  },
+  skipUndo: {
+    verb: "Skip undo",
+    effect: "The undo does not run, so THE EFFECT OF THE STEP STAYS. Use this when you have undone it by other means.",
     isFinal: true,
   },
   pause: {
@@ -30,8 +35,9 @@ const WORKFLOW_REPAIRS = {
   resume: { verb: "Resume", effect: "The paused workflow goes on." },
   cancel: {
     verb: "Cancel",
-    effect: "The workflow stops, the children that it waits for are cancelled, and its completed steps are undone, " +
-      "the last one first. A step that is running or failing must end first, or be skipped.",
+    confirm: "Cancel workflow",
+    effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
+      "have an undo are undone, the last one first.",
     isFinal: true,
   },
   terminate: {
@@ -61,15 +67,15 @@ const WORKFLOW_REPAIRS = {
  * A button that repairs workflows.
  * @param {keyof typeof WORKFLOW_REPAIRS} action
  * @param {Workflows} target
- * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean }} [options]
+ * @param {{ step?: string | undefined, label?: string, isPrimary?: boolean, notes?: Part[] }} [options]
  */
-export function workflowButton(action, target, { step = "", label, isPrimary } = {}) {
+export function workflowButton(action, target, { step = "", label, isPrimary, notes = [] } = {}) {
   const { kind } = target;
   const repair = WORKFLOW_REPAIRS[action];
   const key = "key" in target ? target.key : undefined;
   const which = "key" in target ? { subject: `${kind}/${key}` } : { subject: target.subject, filter: target.filter };
   const verb = action === "skip" && key === undefined ? "Skip a step of" : repair.verb;
-  const subject = action === "skip" && key !== undefined ? `of ${which.subject}` : which.subject;
+  const subject = action.startsWith("skip") && key !== undefined ? `of ${which.subject}` : which.subject;
   /** @param {Record<string, unknown>} body */
   const done = ({ to }) => {
     if (typeof to === "string") location.hash = addressOf("workflow", { kind, key: to });
@@ -82,8 +88,8 @@ export function workflowButton(action, target, { step = "", label, isPrimary } =
       verb,
       subject,
       done,
-      body: { action, kind, key },
-      fields: fieldsOf(action, key, step),
+      body: action === "skipUndo" ? { action: "skip", isUndo: true, kind, key } : { action, kind, key },
+      fields: [...notes, ...fieldsOf(action, key, step)],
     });
   return actionButton(
     label ?? (key === undefined ? `${verb} all` : verb),
@@ -101,7 +107,16 @@ export function workflowButton(action, target, { step = "", label, isPrimary } =
 function fieldsOf(action, key, step) {
   switch (action) {
     case "retry":
-      return [field("Move to another version of the code (optional)", { name: "version" })];
+      return [
+        box(
+          "details",
+          "",
+          box("summary", "", "With another version of the code"),
+          field("A version that is hosted", { name: "version" }),
+        ),
+      ];
+    case "skipUndo":
+      return [field("Step", { name: "step", value: step, required: "" })];
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),
@@ -124,13 +139,14 @@ function fieldsOf(action, key, step) {
 
 /**
  * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
- * @param {{ kind: string, key: string, id: string, source: string, name: string }} delivery `name` is the type of the
- * message, or the name of the projection.
+ * @param {{ kind: string, key: string, id: string, source: string, name: string, error: string }} delivery `name`
+ * is the type of the message, or the name of the projection.
+ * @param {() => Part} [drawMessage]
  */
-export function deliveryButtons({ kind, key, id, source, name }) {
+export function deliveryButtons({ kind, key, id, source, name, error }, drawMessage) {
   const isEvent = source === "projection";
   const subject = isEvent ? `of ${kind}/${key} in the projection ${name}` : `"${name}" of ${kind}/${key}`;
-  const noun = isEvent ? "event" : source;
+  const noun = isEvent ? "event" : source === "tell" ? "message" : source;
   const retry = {
     verb: `Retry ${noun}`,
     effect: "The next try begins now, instead of after its pause.",
@@ -144,7 +160,10 @@ export function deliveryButtons({ kind, key, id, source, name }) {
     body: { action: "drop", kind, key, id },
     isFinal: true,
   };
-  return [retry, drop].map((repair) => actionButton(repair.verb, () => confirmRepair({ ...repair, subject })));
+  const fields = () => [errorBlock({ error }), drawMessage?.()];
+  return [retry, drop].map((repair) =>
+    actionButton(repair.verb, () => confirmRepair({ ...repair, subject, fields: fields() }))
+  );
 }
 
 const SCHEDULE_REPAIRS = {

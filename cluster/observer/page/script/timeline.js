@@ -35,7 +35,7 @@ export function drawTimeline(workflow, known) {
     const bar = svg("svg", { class: `bar ${toneOf(statusOfEntry(entry))}`, "aria-hidden": "true" });
     if (ms !== undefined) bar.append(svg("rect", size));
     const time = box("span", "took", ms !== undefined && duration(ms));
-    const summary = box("summary", "", ...drawLabel(entry, known), bar, time);
+    const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
     return keyed(`${entry.index}`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
   });
   const isWhole = entries.length === total;
@@ -57,18 +57,28 @@ function statusOfEntry({ kind, status }) {
 
 /**
  * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawLabel(entry, { at, kinds }) {
+function drawLabel(entry, workflow, { at, kinds }) {
   const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
   const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
   const label = target === undefined ? [html("bdi", {}, name)] : [`${kind} `, linkTo(view, target)];
   const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
+  const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
     startedAt === undefined
       ? box("span", "")
       : html("time", { title: dateAndTime(startedAt) }, timeOrDay(startedAt, at)),
-    box("span", "what", box("strong", "", ...label), tries > 1 && box("span", "tag", `${count(tries)} tries`), note),
+    box(
+      "span",
+      "what",
+      box("strong", "", ...label),
+      tries > 1 && box("span", "tag", `${count(tries)} tries`),
+      undo && box("span", "tag", undo),
+      note,
+    ),
     badge(statusOfEntry(entry)),
   ];
 }
@@ -78,14 +88,18 @@ function drawLabel(entry, { at, kinds }) {
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawEntry(entry, { kind, key, status }, known) {
+function drawEntry(entry, { kind, key, status, entries }, known) {
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const hasEnded = status === "done" || status === "undone";
   const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
+  const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
-    isSkippable && workflowButton("skip", { kind, key }, { step: name }),
-    hasEnded && entry.kind === "step" && workflowButton("fork", { kind, key }, { step: name, label: "Fork from here" }),
+    isSkippable && workflowButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, { step: name }),
+    isSkippable && entry.status === "held" && entry.hasUndo !== false &&
+    workflowButton("skipUndo", { kind, key }, { step: name }),
+    hasEnded && entry.kind === "step" &&
+    workflowButton("fork", { kind, key }, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
     const title = box(

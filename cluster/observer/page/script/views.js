@@ -179,7 +179,8 @@ export class Views {
     this.troubled = troubles.total;
     setText(byId("troubles-count"), count(troubles.total));
     show(byId("troubles-count"), troubles.total > 0);
-    show(byId("attention"), troubles.total > 0 || troubles.gaps.length > 0);
+    // Once there was trouble, the panel stays, to say that it is over.
+    if (troubles.total > 0 || troubles.gaps.length > 0) show(byId("attention"), true);
     patchChildren(byId("attention"), drawAttention(troubles, known).filter((part) => part instanceof Node));
     this.#onChange();
   }

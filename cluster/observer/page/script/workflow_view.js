@@ -58,8 +58,29 @@ function actionsOf(workflow, known) {
   if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
-    status !== "undoing" && workflowButton("cancel", { kind, key }),
+    status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }),
+  ];
+}
+
+/**
+ * What a cancel would do to this workflow.
+ * @param {WorkflowDocument} workflow
+ * @returns {Part[]}
+ */
+function cancelNotes({ entries, total, parent, isFailing, step }) {
+  const done = entries.filter(({ status }) => status === "done" || status === "skipped");
+  /** @type {(title: string, hasUndo: boolean) => Part} */
+  const list = (title, hasUndo) => {
+    const names = done.filter((entry) => entry.hasUndo === hasUndo).map(({ name }) => name).reverse();
+    return names.length > 0 && box("p", "", box("strong", "", title), ` ${names.join(", ")}`);
+  };
+  return [
+    list("Will be undone:", true),
+    list("No undo, so these stay:", false),
+    entries.length < total && box("p", "soft", "This names only the steps on this page of its timeline."),
+    isFailing && box("p", "", `The undoing may have to wait until "${step}" ends or is skipped.`),
+    parent && box("p", "", "It is a child. To undo the whole, cancel ", linkTo("workflow", parent), " instead."),
   ];
 }
 
@@ -72,6 +93,9 @@ function actionsOf(workflow, known) {
 function drawReason(workflow, { control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
+  const mayBeUndo = entry === undefined
+    ? status === "undoing"
+    : entry.status === "undoing" || entry.status === "held" && entry.hasUndo !== false;
   const what = `${entry?.status === "undoing" ? "The undo of the step" : "The step"} "${step}"`;
   /** @type {(tone: string, title: string, ...parts: Part[]) => HTMLElement} */
   const reason = (tone, title, ...parts) =>
@@ -79,8 +103,10 @@ function drawReason(workflow, { control }) {
   const repairs = control && box(
     "div",
     "actions",
-    workflowButton("retry", { kind, key }, { isPrimary: true }),
-    (entry !== undefined || isFailing) && workflowButton("skip", { kind, key }, { step }),
+    workflowButton("retry", { kind, key }, { isPrimary: status === "held" }),
+    (entry !== undefined || isFailing) && entry?.status !== "undoing" &&
+      workflowButton("skip", { kind, key }, { step }),
+    mayBeUndo && workflowButton("skipUndo", { kind, key }, { step }),
   );
   if (isPaused && !isFailing && status !== "held") {
     return reason("warn", "Paused: nothing goes on until it is resumed.");
@@ -103,7 +129,10 @@ function drawReason(workflow, { control }) {
     return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
-  const ending = status === "undoing" ? "Its steps are being undone." : "Its steps were undone.";
+  const ended = entries.some(({ isUndoSkipped }) => isUndoSkipped)
+    ? "It has ended, but an undo was skipped."
+    : "Its steps that have an undo were undone.";
+  const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
 }
 
@@ -133,7 +162,7 @@ async function drawChildTrouble({ entries }, { kinds }) {
  * @param {StoredKinds} known
  */
 function drawFacts(workflow, { at, kinds }) {
-  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, tags = {} } =
+  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } =
     workflow;
   const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
@@ -149,6 +178,7 @@ function drawFacts(workflow, { at, kinds }) {
     "Restarts with again()": round > 0 && count(round),
     "Parent": parent && linkTo("workflow", parent),
     "Fork of": forkOf !== undefined && linkTo("workflow", { kind, key: forkOf }),
+    "Forks": forks && box("span", "", ...forks.flatMap((key) => [linkTo("workflow", { kind, key }), " "])),
     "Queue": hasQueue && html("a", { href: addressOf("queues", { kind }) }, kind),
     "Tags": Object.keys(tags).length > 0 && box("span", "", ...tagLinks(kind, tags)),
   });
