@@ -47,6 +47,15 @@ export function reportRenamed(
   to.unreadable(stream, `its collection "${old.name}"`, new Error(text));
 }
 
+/** Reports a field that the code has replaced by a collection of the same name, without moving its data. */
+export function reportUnmoved(to: Adviser, kind: HostedKind, stream: string, state: object): void {
+  const name = kind.collections.find((name) => Object.hasOwn(state, name) && !Object.hasOwn(kind.initial.sample, name));
+  if (name === undefined || !isFirst(kind, `field ${name}`)) return;
+  const text = "The code has dropped it, and its data is not in the collection of that name. Keep the field in the " +
+    "initial state, and move its items in a handler";
+  to.unreadable(stream, `its field ${name}`, new Error(text));
+}
+
 function isFirst({ reported }: HostedKind, what: string): boolean {
   return reported.size < reported.add(what).size;
 }

@@ -21,7 +21,7 @@ import { type Gate, ShardLostError, type TurnOutcome } from "../host/gate.ts";
 import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../limits.ts";
 import type { ShardStore } from "../store/store.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
-import { adviseOfLargeState, adviseOfLoads, type Adviser, reportRenamed } from "./advice.ts";
+import { adviseOfLargeState, adviseOfLoads, type Adviser, reportRenamed, reportUnmoved } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, type TurnResult, wrapRead } from "./answers.ts";
 import { Delivery, isQuery, isUnawaited, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
@@ -237,6 +237,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   }
 
   #replaceActor(recovered: Recovered): void {
+    if (recovered.stored !== undefined) reportUnmoved(this.#host, this.#kind, this.#stream, recovered.stored.state);
     this.#actor?.end();
     this.#actor = new LoadedActor(this.#kind, recovered, this);
   }

@@ -157,7 +157,12 @@ export function migrateRow(
 
 /** Throws if a migration converts a collection that the kind does not have, which would leave rows unconverted. */
 export function checkCollections(kind: string, migrations: readonly Migration[], names: readonly string[]): void {
-  for (const [index, { collections = {} }] of migrations.entries()) {
+  for (const [index, migration] of migrations.entries()) {
+    const { collections = {} } = migration;
+    if (!isFields(collections) || "collection" in migration) {
+      const shape = "{ collections: { lines: (value) => newValue } }";
+      throw new TypeError(`Cannot host "${kind}": migrations[${index}] must convert rows by name, as in ${shape}`);
+    }
     const name = Object.keys(collections).find((name) => !names.includes(name));
     if (name === undefined) continue;
     throw new TypeError(

@@ -142,6 +142,7 @@ export class Collection<K extends CollectionKey, V> {
    * @throws {RangeError} If there are more than 10,000 keys.
    */
   getMany(keys: readonly K[]): (V | undefined)[] {
+    if (!Array.isArray(keys)) throw new TypeError(`Cannot read "${this.#name}": getMany() takes an array of keys`);
     this.#checkCount("the number of keys", keys.length);
     return this.#run.getMany(this.#name, Array.from(keys, encodeKey)) as (V | undefined)[];
   }

@@ -357,8 +357,22 @@ Deno.test("A migration for a collection that is not declared is refused, and a r
   assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ['its collection "rows"']);
   await using system = new ActorSystem();
   await using entities = await Entities.open(system, { store: new MemoryStore() });
+  for (const migration of [{ collections: () => 1 }, { collection: { rows: () => 1 } }]) {
+    const migrations = [migration as never];
+    assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, "must convert rows by name");
+  }
   const migrations = [{ collections: { row: () => 1 } }];
   assertThrows(() => entities.host(Boxes, () => new Box(), { migrations }), TypeError, 'the collection "row", which');
+});
+
+Deno.test("A field that was replaced by a collection without moving its data is reported", async () => {
+  const store = new MemoryStore();
+  await using old = await open(store, { name: "other" });
+  await old.run(({ state }) => void Object.assign(state, { rows: [1] }));
+  await using box = await open(store);
+  await box.run(all);
+  await box.clock.settle();
+  assertEquals(box.events.map((event) => event.kind === "unreadable" && event.what), ["its field rows"]);
 });
 
 Deno.test("given() has collections that a test fills and reads, and rolls them back with a throw", () => {
