@@ -16,7 +16,7 @@ import {
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
-const RELEASED = [1, 2];
+const RELEASED = [1, 2, 3];
 
 for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
