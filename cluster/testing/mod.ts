@@ -7,6 +7,7 @@
 
 export {
   checkHistories,
+  type CheckOptions,
   given,
   type GivenActor,
   type Handled,

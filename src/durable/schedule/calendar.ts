@@ -80,6 +80,8 @@ export class Calendar {
 
 function zoneOf(name: string): TimeZone {
   try {
+    // Runtimes take "BST" for Bangladesh, and "EST" for a zone without summer time.
+    if (/^(?!UTC|GMT)[A-Z]{3}$/i.test(name)) throw new RangeError("An abbreviation is ambiguous");
     return new TimeZone(name);
   } catch (cause) {
     throw new RangeError(`Cannot use "${name}" as a time zone: pass a name such as "Europe/Berlin"`, { cause });

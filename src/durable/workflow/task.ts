@@ -260,7 +260,9 @@ export class Task implements TryOwner {
     if (attempt >= this.#triesMax) return undefined;
     try {
       const ms: unknown = backoff?.(attempt, error) ?? backoffMs(attempt, RETRY);
-      if (typeof ms === "number" && ms <= Number.MAX_SAFE_INTEGER) return Math.max(0, ms);
+      // A time that has passed, or a mix of units, must not make it retry without a pause for ever.
+      if (typeof ms === "number" && ms < 0) return backoffMs(attempt, RETRY);
+      if (typeof ms === "number" && ms <= Number.MAX_SAFE_INTEGER) return ms;
       const given = typeof ms === "number" ? ms : `a value of type ${typeof ms}`;
       const rule = Number.isFinite(ms) ? "less than 2 ** 53 ms; limit it with Math.min" : "a finite number of ms";
       return new HeldError(`the backoff of "${this.step}" has returned ${given}: it must be ${rule}`);

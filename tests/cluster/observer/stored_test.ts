@@ -120,7 +120,11 @@ async function shop(options: object = OPEN) {
       for (const key of keys) await entities.at(Orders, key).start({ way });
       await clock.advance(1_500);
     },
-    statusOf: async (key: string) => (await entities.at(Orders, key).status()).kind,
+    async statusOf(key: string) {
+      // A request's body is read in real time, so its repair may begin after the clock has moved.
+      await clock.advance(10);
+      return (await entities.at(Orders, key).status()).kind;
+    },
     async [Symbol.asyncDispose]() {
       page[Symbol.dispose]();
       await entities.close();
