@@ -382,6 +382,11 @@ Deno.test("frames keep the legacy attribute for their direction, unless that is 
 Deno.test("only what cannot be added up is a gauge", () => {
   using otel = new MemoryTelemetry();
   using _telemetry = startTelemetry();
-  assertEquals([...otel.types].filter(([, type]) => type === "gauge"), [["cinema.cluster.probe.round_trip", "gauge"]]);
+  assertEquals([...otel.types].filter(([, type]) => type === "gauge").map(([name]) => name), [
+    "cinema.cluster.probe.round_trip",
+    "cinema.queue.oldest_age",
+    "cinema.schedule.last_run",
+    "cinema.schedule.next_run",
+  ]);
   assertEquals(otel.types.get("cinema.actor.count"), "up-down counter");
 });

@@ -130,6 +130,16 @@ test("during a long back-off other branches go on, and retry() and skip() end it
   }
 });
 
+test("a negative back-off gets the default pause", async () => {
+  let tries = 0;
+  const code: Code = (_, { step }) => step("call", () => (tries++, fail()), { backoff: () => -1, tries: 50 });
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(100);
+    assertEquals(tries, 1);
+  });
+});
+
 test("a back-off that is no time holds the workflow", async () => {
   const outcome = (backoff: () => number) => outcomeOf((_, { step }) => step("call", fail, { backoff }));
   assertStringIncludes(await outcome(() => NaN), 'held: the backoff of "call" has returned NaN');
