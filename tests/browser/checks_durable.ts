@@ -79,7 +79,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "workflows are there with the step that each is at, held ones first, and lead to their timeline",
+    name: "workflows are there with the step that each is at, held ones first, and their timeline needs an option",
     async run(world) {
       await using shop = await openShop(world);
       const page = await world.look();
@@ -98,9 +98,8 @@ export const DURABLE_CHECKS: readonly Check[] = [
       assertEquals(await page.locator("#workflows-note").innerText(), "4 under way, 1 held");
       assertEquals(await page.locator("#troubled-count").innerText(), "2");
       await page.getByRole("link", { name: "/order/fails" }).click();
-      await page.getByRole("heading", { name: 'The step "charge" has failed' }).waitFor();
       // Without options there is neither stored data nor a button.
-      assertMatch(await page.getByRole("region", { name: "Input" }).innerText(), /Not shown/);
+      await page.locator("#view", { hasText: "that needs its option data or control" }).waitFor();
       assertEquals(await page.locator("#view button").count(), 0);
       await page.goBack();
       // Who does not see the page hears of those that need a person.
