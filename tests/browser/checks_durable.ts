@@ -99,7 +99,8 @@ export const DURABLE_CHECKS: readonly Check[] = [
       assertEquals(await page.locator("#troubled-count").innerText(), "2");
       await page.getByRole("link", { name: "/order/fails" }).click();
       // Without options there is neither stored data nor a button.
-      await page.locator("#view", { hasText: "that needs its option data or control" }).waitFor();
+      await page.locator("#view-problem", { hasText: "that needs its option data or control" }).waitFor();
+      world.expectStatus(403);
       assertEquals(await page.locator("#view button").count(), 0);
       await page.goBack();
       // Who does not see the page hears of those that need a person.
