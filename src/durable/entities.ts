@@ -182,6 +182,8 @@ export class Entities implements AsyncDisposable {
   #builtIns!: BuiltIns;
   #shown: Disposable | undefined;
   #closing: Promise<void> | undefined;
+  /** Set once `close` has stopped waiting for steps, which may need a built-in kind until then. */
+  #isDrained = false;
   #hasLostStore = false;
 
   private constructor(system: ActorSystem, isClustered: boolean) {
@@ -220,7 +222,7 @@ export class Entities implements AsyncDisposable {
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
     const entities = new Entities(system, options.node !== undefined);
     entities.#builtIns = new BuiltIns((name) => entities.#hosted.has(name), (kind) => {
-      if (entities.#closing !== undefined) return;
+      if (entities.#isDrained) return;
       const hosting = kind.host(context);
       entities.#hosted.set(kind.name, hosting);
       entities.#home.host(hosting);
@@ -612,6 +614,7 @@ export class Entities implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     if (timeoutMs > 0) await this.#drainSteps(timeoutMs);
+    this.#isDrained = true;
     await this.#home.close();
     this.#feeds.close();
     await Promise.all(this.#recordings);

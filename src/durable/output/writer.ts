@@ -6,6 +6,7 @@
 import type { Clock } from "../../clock.ts";
 import { backoffMs } from "../../internal/backoff.ts";
 import { Delay } from "../../internal/delay.ts";
+import { Queue } from "../../internal/queue.ts";
 import { giveUpQuietly } from "../../internal/unheard.ts";
 import { MessageError } from "../../message_errors.ts";
 import { encode } from "../actor/storable.ts";
@@ -34,11 +35,15 @@ export interface OutputOwner {
   spoil(error: HeldError): void;
 }
 
+type Encoded = string | { readonly error: unknown };
+
 /** Stores the first chunk at once, and then those of each `OUTPUT_FLUSH_MS` as one event. */
 export class OutputWriter {
   readonly stream: WritableStream<unknown>;
   readonly #home: OutputHome;
   readonly #owner: OutputOwner;
+  /** For each chunk in the stream's own queue, its JSON or why it has none. */
+  readonly #queued: Queue<Encoded> = new Queue();
   #controller!: WritableStreamDefaultController;
   #token: WriteToken | undefined;
   /** The JSON of the chunks that wait, and their characters. */
@@ -57,7 +62,10 @@ export class OutputWriter {
     this.#owner = owner;
     this.stream = new WritableStream({
       start: (controller) => void (this.#controller = controller),
-      write: (chunk) => this.#add(chunk),
+      write: () => this.#add(this.#queued.shift()!),
+    }, {
+      // Only this is called within `write()`, before the step can change the chunk.
+      size: (chunk) => (this.#queued.push(this.#encode(chunk)), 1),
     });
   }
 
@@ -93,15 +101,20 @@ export class OutputWriter {
     this.#makeRoom();
   }
 
-  #add(chunk: unknown): Promise<void> | undefined {
-    let text: string;
+  #encode(chunk: unknown): Encoded {
     try {
       checkOutputKey(this.#home.stream);
-      text = encodeChunk(chunk, `a chunk of the output of "${this.#owner.step}"`);
+      return encodeChunk(chunk, `a chunk of the output of "${this.#owner.step}"`);
     } catch (error) {
-      this.#owner.spoil(new HeldError(describe(error)));
-      this.stop(error);
-      throw error;
+      return { error };
+    }
+  }
+
+  #add(text: Encoded): Promise<void> | undefined {
+    if (typeof text !== "string") {
+      this.#owner.spoil(new HeldError(describe(text.error)));
+      this.stop(text.error);
+      throw text.error;
     }
     this.#chunks.push(text);
     this.#length += text.length + 1;

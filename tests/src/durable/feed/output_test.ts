@@ -95,6 +95,44 @@ Deno.test("writes that a step does not await are stored before its result or its
   assertEquals(page.end, { message: "Not today", detail: { code: 7 } });
 });
 
+Deno.test("a chunk is stored as it was when it was written", async () => {
+  await using app = await open((_, { step }) =>
+    step("count", ({ output }) => {
+      const writer = output.getWriter();
+      for (const chunk: [number] = [0]; chunk[0] < 3; chunk[0]++) writer.write(chunk);
+      return "done";
+    })
+  );
+  await app.answer.start("");
+  const page = new Page(app.entities, "a");
+  await app.clock.advance(100);
+  assertEquals(page.texts, { count: "012" });
+});
+
+Deno.test("a step writes the first output of its process while that waits for it to close", async () => {
+  await using nodes = new Nodes();
+  const [store, { clock }] = [new MemoryStore(), nodes];
+  let tries = 0;
+  const code: Code = (text, { step }) =>
+    step("ask", async ({ output }) => (tries++, await model(clock, text, 500).pipeTo(output), text));
+  const alone = () => open(code, store, clock);
+  const node = async (id: string) => {
+    const entities = await nodes.start(id, (entities) => entities.host(Answers, code));
+    return { entities, async [Symbol.asyncDispose]() {} };
+  };
+  for (const start of [alone, node]) {
+    tries = 0;
+    await using first = await start("a");
+    await nodes.run(first.entities.at(Answers, "a").start("abc"));
+    await clock.advance(100);
+    await nodes.run(first.entities.close({ timeout: 10_000 }));
+    await using second = await start("b");
+    const page = new Page(second.entities, "a");
+    await clock.advance(10_000);
+    assertEquals([page.texts, page.end, tries], [{ ask: "abc" }, "abc", 1]);
+  }
+});
+
 Deno.test("a chunk that is not JSON holds the workflow, even if the step goes on", async () => {
   const bad: [unknown, string][] = [
     [new Uint8Array(1), "TextDecoderStream"],
