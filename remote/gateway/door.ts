@@ -4,11 +4,11 @@
  */
 
 import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
-import type { Entities, Entity, Workflow } from "../../src/durable/mod.ts";
+import { ActorHeldError, type Entities, type Entity, type Workflow } from "../../src/durable/mod.ts";
 import { checkKey, type EntitiesInternals, isKeyConflict, KeyedRef } from "../../src/durable/spi.ts";
 import { type Clock, ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
-import { ClientFailure, failureOf, refusal, unavailable } from "./failure.ts";
+import { ClientFailure, failed, failureOf, jsonForPage, refusal, shown, unavailable } from "./failure.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import type { GatewayUser } from "./types.ts";
@@ -21,6 +21,12 @@ const CALL_ID = new RegExp(`^[!-~]{1,${ID_LENGTH_MAX}}$`);
 
 /** Seconds since 1970, as in a JWT, are between these. As ms they would be days of the early 1970s. */
 const SECONDS = { min: 1e9, max: 1e10 };
+
+/** What a client is told when `authenticate` has thrown. */
+export const UNCHECKED_TOKEN = "The server has failed to check the token; its log says why";
+
+/** What a client is told when `authenticate` has returned something that is not a user. */
+export const INVALID_USER = "The server's authenticate() has given an invalid user; its log says why";
 
 /** Lets through what is listed, for those who may. */
 export class Door {
@@ -50,16 +56,18 @@ export class Door {
   /**
    * The user of a token.
    *
-   * @throws {ClientFailure} With the status 401 if there is none, and 503 if `authenticate` has failed.
+   * @throws {ClientFailure} With the status 401 if there is none, 503 if `authenticate` has thrown, and 500 if it has
+   * given an invalid user.
    */
   async authenticate(token: string | undefined, request: Request): Promise<GatewayUser> {
+    let user: GatewayUser | undefined;
     try {
-      const user = await this.#authenticate(token, request) as GatewayUser | undefined;
+      user = await this.#authenticate(token, request) as GatewayUser | undefined;
       if (user && this.#leftMsOfChecked(user) > 0) return user;
     } catch (error) {
       if (!(error instanceof Rejection)) {
         this.report("authenticate a client", error);
-        throw unavailable();
+        throw user === undefined ? unavailable(UNCHECKED_TOKEN) : failed(INVALID_USER);
       }
     }
     throw refusal(401, "The token is missing, wrong or expired");
@@ -73,13 +81,16 @@ export class Door {
   #leftMsOfChecked(user: GatewayUser): number {
     const { id, expiresAt } = user;
     if (typeof id !== "string" || id.length > USER_ID_LENGTH_MAX) {
-      throw new TypeError(`A user must have an id, which is a string of at most ${USER_ID_LENGTH_MAX} characters`);
+      const is = typeof id === "string" ? `has ${id.length}` : `is of type ${typeof id}`;
+      const rule = `a string of at most ${USER_ID_LENGTH_MAX} characters`;
+      throw new TypeError(`A user must have an id, which is ${rule}, but it ${is}`);
     }
     checkKey(id);
     const leftMs = this.leftMsOf(user);
     const isSeconds = leftMs <= 0 && Number(expiresAt) > SECONDS.min && Number(expiresAt) < SECONDS.max;
     if (!isSeconds && !Number.isNaN(leftMs)) return leftMs;
-    throw new RangeError(`Cannot use ${expiresAt} as expiresAt: it must be a Date or ms since 1970, not seconds`);
+    const hint = isSeconds ? ", not seconds" : typeof expiresAt === "string" ? ", not a string" : "";
+    throw new RangeError(`Cannot use ${expiresAt} as expiresAt: it must be a valid Date or ms since 1970${hint}`);
   }
 
   /** The kind that a call or subscription is for, if that is listed, and the user may reach the key. */
@@ -99,7 +110,7 @@ export class Door {
       if (error instanceof Rejection) throw error;
       // It may ask a database. A subscription must outlast a moment without that.
       this.report("check a user's rights", error, request);
-      throw unavailable();
+      throw unavailable("The server has failed to check the user's rights; its log says why");
     }
     throw refusal(403, "This key is not allowed");
   }
@@ -121,7 +132,9 @@ export class Door {
     try {
       const send = await this.within(timeout, this.#prepare(user, call));
       isSent = true;
-      return JSON.stringify(await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) }));
+      const reply = await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) });
+      // That of a workflow may hold errors, like its result.
+      return jsonForPage(call.op === "ask" ? shown(reply) : reply, "the reply");
     } catch (error) {
       if (call.isRepeat && isKeyConflict(error)) {
         const text = "A retry has made another message: the function in accept() must give the same fields each time";
@@ -173,7 +186,10 @@ export class Door {
 
   /** Why a subscription has ended; undefined if it can go on at another node. */
   endOf(error: unknown, request: Subscribe): ClientFailure | undefined {
-    return error === undefined || this.isClosed ? undefined : this.failure(error, request);
+    if (error === undefined || this.isClosed) return undefined;
+    const failure = this.failure(error, request);
+    // Nobody would open the subscription again after the repair.
+    return error instanceof ActorHeldError ? unavailable("The actor is held until it is repaired") : failure;
   }
 
   /** Tells the operator what the gateway cannot do. */

@@ -5,7 +5,9 @@
  */
 
 import { MessageError, Rejection } from "../../mod.ts";
-import { isKeyConflict, isRefusedRepeat } from "../../src/durable/spi.ts";
+import { isDeletedOutput, isKeyConflict, isRefusedRepeat } from "../../src/durable/spi.ts";
+import { jsonLoss } from "../../src/spi.ts";
+import { refuseLoss } from "./browser/json.ts";
 import type { Failure } from "./browser/wire.ts";
 
 /** A failure as the client sees it, with its status in HTTP. */
@@ -30,6 +32,11 @@ export function unavailable(message = "The server cannot take this now"): Client
   return new ClientFailure(503, { outcome: "not-delivered", message, isTransient: true });
 }
 
+/** The server's code is at fault, and another try would not help. */
+export function failed(message = "The server has failed"): ClientFailure {
+  return new ClientFailure(500, { outcome: "failed", message });
+}
+
 /** Errors that say "not delivered", and would say so again until other code is deployed. */
 const LASTING = ["ActorHeldError", "UnhandledMessageError"];
 
@@ -37,6 +44,7 @@ const LASTING = ["ActorHeldError", "UnhandledMessageError"];
 export function failureOf(error: unknown, report: (error: unknown) => void): ClientFailure {
   if (error instanceof ClientFailure) return error;
   if (isKeyConflict(error)) return refusal(409, "The idempotency key was used before for another message");
+  if (isDeletedOutput(error)) return refusal(410, "The workflow was deleted");
   if (error instanceof Rejection) {
     try {
       return new ClientFailure(422, { outcome: "rejected", message: error.message, detail: shown(error.detail) });
@@ -48,16 +56,31 @@ export function failureOf(error: unknown, report: (error: unknown) => void): Cli
   if (isRefusedRepeat(error)) return new ClientFailure(504, unknown);
   report(error);
   if (!(error instanceof MessageError) || error.outcome === "handled" || error.name === "MessageRefusedError") {
-    return new ClientFailure(500, { outcome: "failed", message: "The server has failed" });
+    return failed();
   }
   if (error.outcome === "unknown") return new ClientFailure(504, { ...unknown, isTransient: true });
   return new ClientFailure(503, { ...unavailable().failure, isTransient: !LASTING.includes(error.name) });
 }
 
-/** A copy of a rejection's detail without errors, which people put there as a `cause`. */
+/**
+ * A copy of a rejection's detail or a workflow's result without errors, which people put there as a `cause`.
+ *
+ * @throws {TypeError} If JSON would change it otherwise.
+ */
 export function shown(detail: unknown): unknown {
   const text = JSON.stringify({ detail }, function (this: Record<string, unknown>, name: string, value: unknown) {
-    return this[name] instanceof Error ? undefined : value;
+    return this[name] instanceof Error ? undefined : refuseLoss.call(this, name, value);
   });
   return JSON.parse(text).detail;
+}
+
+/**
+ * A value as JSON; undefined stays undefined. `what` names it in the error.
+ *
+ * @throws {TypeError} If the page would get something else than its type says.
+ */
+export function jsonForPage(value: unknown, what: string): string | undefined {
+  const loss = jsonLoss(value, { hasNegativeZero: false, length: 0 }, false);
+  if (loss === undefined) return JSON.stringify(value);
+  throw new TypeError(`Cannot send ${what} to a page: ${loss}, which JSON cannot carry; convert it to plain data`);
 }

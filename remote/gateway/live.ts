@@ -7,7 +7,7 @@ import type { AnyMessage } from "../../mod.ts";
 import type { Entity } from "../../src/durable/mod.ts";
 import type { Feeds, Subscription } from "../../src/durable/spi.ts";
 import type { Clock, ClockTimer } from "../../src/spi.ts";
-import type { ClientFailure } from "./failure.ts";
+import { type ClientFailure, jsonForPage } from "./failure.ts";
 import { LIVE_INTERVAL_MS } from "./limits.ts";
 
 /** Who watches a question. */
@@ -71,7 +71,7 @@ export class Question {
 
   async #ask(): Promise<void> {
     const { feeds, kind, key, message, clock } = this.#options;
-    const text: string | undefined = JSON.stringify(await feeds.query(kind, key, message));
+    const text = jsonForPage(await feeds.query(kind, key, message), `the reply to "${message.type}"`);
     if (this.#isClosed) return;
     this.#timer = clock.schedule(LIVE_INTERVAL_MS, () => {
       this.#isBusy = false;

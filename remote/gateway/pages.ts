@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { EventBatch } from "../../src/durable/spi.ts";
+import { type EventBatch, resetItem } from "../../src/durable/spi.ts";
 import { PAGE_LENGTH } from "./limits.ts";
 
 /** An item as JSON, and its cursor if it has one. */
@@ -42,7 +42,9 @@ export class Page {
 }
 
 /** Tells a follower to drop what it has. */
-export const RESET: Page = new Page([{ text: '{"kind":"reset"}' }]);
+export function resetPage(isTruncated: boolean): Page {
+  return new Page([{ text: JSON.stringify(resetItem(isTruncated)) }]);
+}
 
 /** Makes the pages of the listed events of one kind. */
 export class EventPages {

@@ -5,8 +5,16 @@
 
 import { textHash } from "../../src/durable/spi.ts";
 import { type ClockTimer, waitAtMost } from "../../src/spi.ts";
-import { type Call, type ClientFrame, type ServerFrame, type Subscribe, TOKEN_REFUSED } from "./browser/wire.ts";
+import {
+  type Call,
+  type ClientFrame,
+  SERVER_FAILED,
+  type ServerFrame,
+  type Subscribe,
+  TOKEN_REFUSED,
+} from "./browser/wire.ts";
 import { Connection, type Connections, type Dismissal } from "./connections.ts";
+import { INVALID_USER, UNCHECKED_TOKEN } from "./door.ts";
 import { type ClientFailure, refusal, unavailable } from "./failure.ts";
 import { isLonger, parseFrame } from "./frames.ts";
 import { DRAIN_POLL_MS, HELLO_MS, OPENING_MS, UNREAD_FRAMES_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
@@ -21,6 +29,8 @@ const GOODBYES = {
   large: [4413, "The frame is too large"],
   fast: [4429, "The client sends too many frames"],
   expired: [4440, "The user must sign in again"],
+  invalid: [SERVER_FAILED, INVALID_USER],
+  unchecked: [4502, UNCHECKED_TOKEN],
   closing: [4503, "The server is not available"],
 } as const;
 
@@ -147,7 +157,10 @@ export class Session extends Connection implements SocketListener {
       this.#timer = undefined;
       const { frameBytes, framesPerSecond } = this.connections.limits;
       this.#send({ ready: { user: textHash(id), frameBytes, framesPerSecond } });
-    }, ({ status }: ClientFailure) => this.#close(status === 401 ? "refused" : "closing"));
+    }, ({ status, message }: ClientFailure) => {
+      if (status === 401) this.#close("refused");
+      else this.#close(status === 500 ? "invalid" : message === UNCHECKED_TOKEN ? "unchecked" : "closing");
+    });
   }
 
   #handle(frame: ClientFrame): void {

@@ -16,11 +16,11 @@ import {
 import { ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import type { Door } from "./door.ts";
-import { type ClientFailure, refusal, shown } from "./failure.ts";
+import { type ClientFailure, jsonForPage, refusal, shown } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import { Question, type Watcher } from "./live.ts";
-import { EventPages, Page, RESET } from "./pages.ts";
+import { EventPages, Page, resetPage } from "./pages.ts";
 import type { GatewayUser } from "./types.ts";
 
 /** Where a subscription's data goes. When it has room again, it wakes the source. */
@@ -102,14 +102,15 @@ export class Sources {
 
   #follow(listed: Listed, request: Subscribe, outlet: Outlet): Source {
     const { key, after, last } = request;
-    const pages = this.#pages.get(listed) ?? new EventPages(listed.options.follow!.events);
+    const { events: types } = listed.options.follow!;
+    const pages = this.#pages.get(listed) ?? new EventPages(types);
     this.#pages.set(listed, pages);
-    return this.#feeds.follow(listed.kind, key, { after, last }, {
+    return this.#feeds.follow(listed.kind, key, { after, last, counted: types }, {
       room: () => outlet.room(),
       events(batch) {
         for (const page of pages.of(batch)) outlet.page(page);
       },
-      reset: () => outlet.page(RESET),
+      reset: (isTruncated) => outlet.page(resetPage(isTruncated)),
       ended: (error) => outlet.ended(this.#door.endOf(error, request)),
     });
   }
@@ -191,7 +192,7 @@ export class Sources {
 }
 
 function presenceText(value: unknown): string | undefined {
-  const text: string | undefined = JSON.stringify(value);
+  const text = jsonForPage(value, "a presence");
   if (text === undefined || text.length <= PRESENCE_LENGTH_MAX) return text;
   throw refusal(413, `Cannot show a presence of ${text.length} characters: the limit is ${PRESENCE_LENGTH_MAX}`);
 }

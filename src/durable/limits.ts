@@ -456,6 +456,9 @@ export const LEASE_LENGTH_MAX = 1_048_576;
 /** Pages that a node reads at a time for the followers of one shard, so that they leave room on its connections. */
 export const FOLLOW_READS_MAX = 16;
 
+/** How far back `last` looks for events of some types, so that the owner answers within `FOLLOW_RENEW_MS`. */
+export const LAST_SEARCH_MAX = { events: 10_000, length: 16_777_216 } as const;
+
 /** Characters of an actor's events that go with one push. Followers read larger ones from the store. */
 export const PUSH_LENGTH_MAX = 262_144;
 

@@ -4,15 +4,11 @@
  */
 
 import { CallError } from "./errors.ts";
+import { copyOf } from "./json.ts";
 import { CALL_TIMEOUT_MS } from "./limits.ts";
 import type { Link } from "./link.ts";
 import type { CallOptions } from "./types.ts";
 import type { Call, Failure } from "./wire.ts";
-
-/** A copy as the gateway will see it, since the caller may change the value while it waits. */
-export function copyOf(value: unknown): unknown {
-  return JSON.parse(JSON.stringify({ value })).value;
-}
 
 /** The calls of one client. */
 export class Calls {
@@ -55,8 +51,8 @@ export class Calls {
       };
       const abort = () => finish(reject, signal!.reason);
       const cancelTimer = link.platform.schedule(timeout, () => {
-        const why = latest ? `. ${latest.message}` : "";
-        fail({ outcome: "not-delivered", message: `The gateway has given no answer within ${timeout} ms${why}` });
+        const why = (link.trouble ?? latest)?.message ?? "The gateway has given no answer";
+        fail({ outcome: "not-delivered", message: `The call has timed out after ${timeout} ms. ${why}` });
       });
       signal?.addEventListener("abort", abort);
 

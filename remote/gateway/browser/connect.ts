@@ -3,7 +3,9 @@
  * @module
  */
 
-import { Calls, copyOf } from "./calls.ts";
+import { Calls } from "./calls.ts";
+import { CallError } from "./errors.ts";
+import { copyOf } from "./json.ts";
 import { Link } from "./link.ts";
 import { type Platform, webPlatform } from "./platform.ts";
 import { Presences } from "./presence.ts";
@@ -12,8 +14,8 @@ import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
 
 /**
  * Makes a client for a gateway. It connects when it is first used, and then again whenever its socket is lost: calls
- * are repeated safely, and streams go on where they were. It gives up only when two tokens in a row are refused; the
- * next call or subscription then starts anew.
+ * are repeated safely, and streams go on where they were. It gives up only when two tokens in a row are refused, or
+ * the gateway's `authenticate` gives an invalid user; the next call or subscription then starts anew.
  *
  * @typeParam G The type of the gateway: `typeof api`, imported with `import type`.
  * @param url Where the gateway is served. On a page it may be relative. A function is called for each socket.
@@ -41,7 +43,7 @@ export function connect<G extends { readonly "~kinds"?: unknown }>(
 /** Like {@linkcode connect}, on any platform. */
 export function connectOn<A>(
   platform: Platform,
-  { url, token, onStatus }: ConnectOptions & {
+  { url, token, onStatus, onRetry }: ConnectOptions & {
     readonly url: Parameters<typeof connect>[0];
     readonly token?: Parameters<typeof connect>[1];
   },
@@ -50,6 +52,7 @@ export function connectOn<A>(
     url: typeof url === "function" ? url : () => url,
     token: typeof token === "function" ? token : () => token,
     onStatus: (status) => onStatus?.(status),
+    onRetry: ({ outcome, message }) => onRetry?.(new CallError(outcome, message)),
   });
   const calls = new Calls(link);
   const presences = new Presences(link, calls);

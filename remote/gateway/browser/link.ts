@@ -11,6 +11,7 @@ import {
   type ClientFrame,
   type Failure,
   type Ready,
+  SERVER_FAILED,
   type ServerFrame,
   type Subscribe,
   TOKEN_REFUSED,
@@ -35,6 +36,7 @@ export interface LinkOptions {
   url(): string | URL;
   token(): string | null | undefined | Promise<string | null | undefined>;
   onStatus(status: ClientStatus): void;
+  onRetry(failure: Failure): void;
 }
 
 interface Open {
@@ -46,6 +48,8 @@ interface Open {
 /** Connects when there is something to do, keeps to the gateway's pace, and opens every exchange on each socket. */
 export class Link {
   readonly platform: Platform;
+  /** Why the last socket was lost, until another is ready. */
+  trouble: Failure | undefined;
   readonly #options: LinkOptions;
   readonly #open: Map<number, Open> = new Map();
   /** The writes that wait for their turn on this socket. */
@@ -105,28 +109,33 @@ export class Link {
     if (this.#open.size === 0) return this.#setStatus("disconnected");
     this.#setStatus("connecting");
     let socket: ClientSocket;
+    /** Why it has closed, unless the gateway says so. Browsers hide the status of a failed handshake. */
+    let why: string;
     try {
-      socket = this.#socket = this.platform.open(this.#options.url());
+      const url = this.#options.url();
+      why = `Cannot connect to ${url}: the server is unreachable, has no gateway there, or does not list this origin`;
+      socket = this.#socket = this.platform.open(url);
     } catch (error) {
       return this.#endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });
     }
     socket.onopen = async () => {
+      why = "The connection was lost";
       try {
         const token = await this.#options.token() ?? undefined;
         if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token }));
       } catch (error) {
-        if (socket !== this.#socket) return;
-        this.#redial({ outcome: "not-delivered", message: `Cannot get a token: ${error}` });
+        if (socket === this.#socket) this.#redial(`Cannot get a token: ${error}`);
       }
     };
     socket.onmessage = ({ data }: { data: string }) => this.#receive(JSON.parse(data));
-    socket.onclose = ({ code }: { code: number }) => {
+    socket.onclose = ({ code, reason }: { code: number; reason: string }) => {
+      if (code === SERVER_FAILED) return this.#endAll({ outcome: "failed", message: reason });
       // The first token may have expired on its way.
       if (code === TOKEN_REFUSED && this.#wasRefused) {
         return this.#endAll({ outcome: "refused", message: "The gateway has refused the token" });
       }
       this.#wasRefused ||= code === TOKEN_REFUSED;
-      this.#redial();
+      this.#redial(code >= 4000 ? reason : why);
     };
     this.#heardAt = this.platform.now();
     this.#watch();
@@ -137,7 +146,7 @@ export class Link {
     const leftMs = heardAt + PING_AFTER_MS - this.platform.now();
     if (leftMs <= 0) this.write({ op: "ping" });
     this.#cancelTimer = this.platform.schedule(leftMs > 0 ? leftMs : PONG_MS, () => {
-      if (leftMs <= 0 && this.#heardAt === heardAt) this.#redial();
+      if (leftMs <= 0 && this.#heardAt === heardAt) this.#redial("The gateway has given no answer");
       else this.#watch();
     });
   }
@@ -155,6 +164,7 @@ export class Link {
     }
     open.exchange.interrupt(error);
     if (!error.isTransient) return this.#end(n, error);
+    queueMicrotask(() => this.#options.onRetry(error));
     open.cancelRetry = this.platform.schedule(this.#pauseMs(open.failures++), () => this.#begin(n));
   }
 
@@ -164,6 +174,7 @@ export class Link {
       this.#end(n, { outcome: "refused", message: "The token now belongs to another user" });
     }
     this.#ready = ready;
+    this.trouble = undefined;
     this.#user = ready.user;
     this.#failures = this.#spentUntil = 0;
     this.#wasRefused = false;
@@ -210,13 +221,15 @@ export class Link {
     }
   }
 
-  #redial(failure?: Failure): void {
-    this.#hangUp(failure);
+  #redial(message: string): void {
+    this.#hangUp();
+    const trouble = this.trouble = { outcome: "not-delivered", message } as const;
+    queueMicrotask(() => this.#options.onRetry(trouble));
     this.#setStatus("connecting");
     this.#cancelTimer = this.platform.schedule(this.#pauseMs(this.#failures++), () => this.#dial());
   }
 
-  #hangUp(failure?: Failure): void {
+  #hangUp(): void {
     const socket = this.#socket;
     if (socket) {
       socket.onopen = socket.onmessage = socket.onclose = null;
@@ -228,13 +241,14 @@ export class Link {
     this.#cancelFlush?.();
     for (const { exchange, cancelRetry } of this.#open.values()) {
       cancelRetry?.();
-      exchange.interrupt(failure);
+      exchange.interrupt();
     }
   }
 
   /** Also ends the exchanges that these make room for. */
   #endAll(failure?: Failure): void {
     this.#hangUp();
+    this.trouble = undefined;
     this.#wasRefused = false;
     this.#setStatus("disconnected");
     for (const n of this.#open.keys()) this.#end(n, failure);

@@ -3,8 +3,9 @@
  * @module
  */
 
-import { type Calls, copyOf } from "./calls.ts";
+import type { Calls } from "./calls.ts";
 import { CallError } from "./errors.ts";
+import { copyOf } from "./json.ts";
 import type { Link } from "./link.ts";
 import { type Ending, subscribe } from "./streams.ts";
 import type { Target } from "./wire.ts";

@@ -3,6 +3,8 @@
  * @module
  */
 
+import type { CallError } from "./errors.ts";
+
 /** Whether a client has a socket. It is `"disconnected"` before its first use, after giving up, and once closed. */
 export type ClientStatus = "connecting" | "connected" | "disconnected";
 
@@ -10,6 +12,8 @@ export type ClientStatus = "connecting" | "connected" | "disconnected";
 export interface ConnectOptions {
   /** Called whenever the status changes. */
   readonly onStatus?: ((status: ClientStatus) => void) | undefined;
+  /** Called with the reason whenever a socket, a call or a subscription has failed, and the client will try again. */
+  readonly onRetry?: ((error: CallError) => void) | undefined;
 }
 
 /** Options of a call. */

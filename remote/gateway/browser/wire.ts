@@ -13,6 +13,9 @@ export const SUBPROTOCOL = "cinema.1";
 /** The close code for a token that was refused. */
 export const TOKEN_REFUSED = 4401;
 
+/** The close code for a fault in the server's code, which another try would meet again. */
+export const SERVER_FAILED = 4500;
+
 /** What a client can ask for once. */
 export type CallName = "send" | "ask" | "start" | "cancel" | "setPresence";
 

@@ -7,7 +7,7 @@ import { textOf } from "../../internal/error_text.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import { notesOf } from "../actor/state_codec.ts";
-import { FOLLOWED_EVENT_BYTES_MAX, PAGE_LENGTH } from "../limits.ts";
+import { FOLLOWED_EVENT_BYTES_MAX, LAST_SEARCH_MAX, PAGE_LENGTH, PAGE_ROWS } from "../limits.ts";
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import { DELETED, type EventRow, type Turn } from "../store/turn.ts";
 import { NO_EVENT, type Position } from "./cursor.ts";
@@ -74,13 +74,13 @@ export class EventLog {
   }
 
   /** The next page for a reader. `isRemote` says that it must fit into a message. */
-  async read({ after, isTrusted, isPartial, last }: Read, isRemote: boolean): Promise<Page> {
+  async read({ after, isTrusted, isPartial, last, counted }: Read, isRemote: boolean): Promise<Page> {
     await this.load();
     const isAtStart = after?.at === NO_EVENT;
     if (after !== undefined && (isTrusted || !isAtStart)) {
       const stretch = await this.#after(after, isTrusted);
       if (stretch !== undefined && (!isPartial || stretch.own !== undefined)) {
-        return this.#pageOf(stretch, { isReset: false, isPartial, isRemote });
+        return this.#pageOf(stretch, { isReset: false, isTruncated: false, isPartial, isRemote });
       }
     }
     // A reader that has begun, but has no event yet, must get all that have happened since.
@@ -89,15 +89,52 @@ export class EventLog {
       const floor = this.#floor;
       const isCompacted = floor > 0 && this.#isCompacted;
       const count = isWhole && !isCompacted ? undefined : last;
-      const seq = Math.max(floor, this.head!.seq - (count ?? Infinity));
+      const start = await this.#startOf(count ?? Infinity, counted, floor);
+      const seq = Math.max(floor, start.seq);
       const stretch = await this.#after({ seq, at: NO_EVENT }, true);
       if (stretch !== undefined && (seq === floor || stretch.own !== undefined)) {
         const anchor = seq === floor ? stretch.anchor : { seq, at: stretch.own!.at };
-        const isReset = after === undefined ? isCompacted && last === undefined : !isWhole || isCompacted;
-        return this.#pageOf({ ...stretch, anchor }, { isReset, isPartial: false, isRemote });
+        const isTruncated = start.seq < floor ? isCompacted : !start.isExact;
+        const isReset = isTruncated || (after !== undefined && (!isWhole || isCompacted));
+        return this.#pageOf({ ...stretch, anchor }, { isReset, isTruncated, isPartial: false, isRemote });
       }
       this.#setFloor(await this.#source.recoveries.run(() => this.#source.store.load(this.#stream)));
       if (this.#floor === floor) return { kind: "failed", why: `the store lacks its events after number ${seq}` };
+    }
+  }
+
+  /**
+   * The number after which the latest `count` events of some types begin. It is below `floor` if there are fewer. Where
+   * the search has reached its limit, all earlier events are taken to count, which is not exact.
+   */
+  async #startOf(count: number, types: Read["counted"], floor: number): Promise<{ seq: number; isExact: boolean }> {
+    const head = this.head!.seq;
+    if (types === undefined || head - count < floor) return { seq: head - count, isExact: true };
+    let [end, missing, length] = [head, count, 0];
+    for (let size = count; missing > 0 && end > floor; size *= 4) {
+      const from = Math.max(floor, head - LAST_SEARCH_MAX.events, end - Math.min(size, PAGE_ROWS));
+      const found: number[] = [];
+      for (let seq = from; seq < end && length < LAST_SEARCH_MAX.length;) {
+        const page = await this.#source.store.eventsAfter(this.#stream, seq);
+        for (const event of page.filter((event) => event.seq <= end)) {
+          length += event.text.length;
+          if (this.#counts(event, types)) found.push(event.seq);
+        }
+        seq = page.at(-1)?.seq ?? end;
+      }
+      if (from === end || length >= LAST_SEARCH_MAX.length) return { seq: end - missing, isExact: false };
+      if (found.length >= missing) return { seq: found.at(-missing)! - 1, isExact: true };
+      [end, missing] = [from, missing - found.length];
+    }
+    return { seq: end - missing, isExact: true };
+  }
+
+  #counts(event: EventRow, types: readonly string[]): boolean {
+    try {
+      return this.rowOf(event).parts.some(([type]) => types.includes(type));
+    } catch {
+      // The reader learns why when it gets there.
+      return true;
     }
   }
 
@@ -140,7 +177,10 @@ export class EventLog {
     return { anchor, own, events: gap < 0 ? page : page.slice(0, gap) };
   }
 
-  #pageOf({ anchor, own, events }: Stretch, as: Record<"isReset" | "isPartial" | "isRemote", boolean>): Page {
+  #pageOf(
+    { anchor, own, events }: Stretch,
+    as: Record<"isReset" | "isTruncated" | "isPartial" | "isRemote", boolean>,
+  ): Page {
     const rows: Row[] = [];
     let length = 0;
     for (const event of as.isPartial ? [own!, ...events] : events) {
@@ -156,7 +196,7 @@ export class EventLog {
       }
     }
     const parts = as.isPartial ? rows.shift()!.parts : undefined;
-    return { kind: "page", anchor, parts, rows, isReset: as.isReset };
+    return { kind: "page", anchor, parts, rows, isReset: as.isReset, isTruncated: as.isTruncated };
   }
 }
 

@@ -56,6 +56,8 @@ export interface PresenceSubscription extends Subscription {
 export interface Start {
   readonly after?: string | undefined;
   readonly last?: number | undefined;
+  /** The types of event that count for `last`; by default all. */
+  readonly counted?: readonly string[] | undefined;
 }
 
 /** What feeds need of their entities. */
@@ -143,13 +145,13 @@ export class Feeds {
    *
    * @throws {TypeError | RangeError} If the key, the cursor or `last` is invalid.
    */
-  follow(kind: Kind, key: string, { after, last }: Start, sink: EventSink): EventSubscription {
+  follow(kind: Kind, key: string, { after, last, counted }: Start, sink: EventSink): EventSubscription {
     const cursor = after === undefined ? undefined : decodeCursor(after);
     if (last !== undefined && last !== Infinity && !(Number.isSafeInteger(last) && last >= 0)) {
       throw new RangeError(`Cannot follow "${kind.name}": last must be a whole number >= 0, but is ${last}`);
     }
     const [feed, leases] = this.#open(kind, key);
-    const reader = new Reader(feed, sink, { cursor, last: last === Infinity ? undefined : last }, () => {
+    const reader = new Reader(feed, sink, { cursor, last: last === Infinity ? undefined : last, counted }, () => {
       feed.readers.delete(reader);
       if (feed.readers.size > 0) return;
       feed.dropEvents();

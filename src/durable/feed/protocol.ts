@@ -99,6 +99,8 @@ export interface Read {
   readonly isPartial: boolean;
   /** How many of the latest events a reader gets that begins, or begins again. */
   readonly last: number | undefined;
+  /** The types of event that count for `last`; by default all. */
+  readonly counted?: readonly string[] | undefined;
 }
 
 /** The owner's reply to a {@linkcode Read}. */
@@ -112,6 +114,8 @@ export type Page =
     readonly rows: readonly Row[];
     /** Whether the reader's history does not lead to `anchor`. */
     readonly isReset: boolean;
+    /** Of a reset: whether the reader has asked for events before `anchor`, and cannot have them. */
+    readonly isTruncated?: boolean | undefined;
   }
   /** The run is over. */
   | { readonly kind: "stale" }

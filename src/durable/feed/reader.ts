@@ -20,8 +20,8 @@ export interface EventSink extends Sink {
   room(): number;
   /** The next events. The first batch, and the one after a reset, comes even if it has none. */
   events(batch: EventBatch): void;
-  /** The events so far do not lead to the next ones. */
-  reset(): void;
+  /** The events so far do not lead to the next ones. `isTruncated` says that some before those are left out. */
+  reset(isTruncated: boolean): void;
 }
 
 /** A page with its rows in the cache, and the run that they belong to. */
@@ -36,14 +36,14 @@ export interface ReaderFeed {
   /** The latest events; undefined while the head is not known. */
   readonly tail: Segment | undefined;
   /** Reads from the store. Never rejects. */
-  read(request: Pick<Read, "after" | "isTrusted" | "isPartial" | "last">): Promise<CachedPage>;
+  read(request: Pick<Read, "after" | "isTrusted" | "isPartial" | "last" | "counted">): Promise<CachedPage>;
 }
 
 /** Gives a sink the events after its cursor: from the cache if that has the cursor's own event, or from the store. */
 export class Reader {
   readonly #sink: EventSink;
   readonly #feed: ReaderFeed;
-  readonly #last: number | undefined;
+  readonly #latest: Pick<Read, "last" | "counted">;
   readonly #closed: () => void;
   /** Undefined until it is known where the reader begins. */
   #cursor: Cursor | undefined;
@@ -58,13 +58,13 @@ export class Reader {
   constructor(
     feed: ReaderFeed,
     sink: EventSink,
-    start: { readonly cursor: Cursor | undefined; readonly last: number | undefined },
+    { cursor, ...latest }: { readonly cursor: Cursor | undefined } & Pick<Read, "last" | "counted">,
     closed: () => void,
   ) {
     this.#feed = feed;
     this.#sink = sink;
-    this.#cursor = start.cursor;
-    this.#last = start.last;
+    this.#cursor = cursor;
+    this.#latest = latest;
     this.#closed = closed;
   }
 
@@ -123,7 +123,7 @@ export class Reader {
       after: cursor && { seq: cursor.seq, at: cursor.at },
       isTrusted: this.#run === this.#feed.run,
       isPartial: cursor?.parts !== undefined,
-      last: this.#last,
+      ...this.#latest,
     }).then((page) => {
       this.#isReading = false;
       if (this.#isClosed) return;
@@ -134,13 +134,13 @@ export class Reader {
     return false;
   }
 
-  #open({ anchor, parts, segment, isReset }: Extract<CachedPage, { kind: "page" }>): void {
+  #open({ anchor, parts, segment, isReset, isTruncated = false }: Extract<CachedPage, { kind: "page" }>): void {
     const had = this.#cursor?.parts;
     this.#moveTo(anchor);
     this.#setPage(segment);
     if (isReset) {
       this.#owesBatch = true;
-      this.#sink.reset();
+      this.#sink.reset(isTruncated);
     } else if (parts !== undefined) {
       this.#give({ events: eventsOf({ ...anchor, parts }).slice(had), cursor: encodeCursor(anchor) });
     }

@@ -27,7 +27,8 @@ export interface FollowOptions {
  * - `"event"`: the next event, which happened `at` ms since 1970. Its type is `"~deleted"` if the actor was deleted.
  *   `cursor` resumes after it, on any node;
  * - `"reset"`: the events so far do not lead to the next ones, because the store was restored or compacted. Discard
- *   them and their cursor: the stream begins again with what the store has.
+ *   them and their cursor: the stream begins again with what the store has. With `isTruncated`, that is less than was
+ *   asked for, because earlier events are gone. Such a reset can be the first item.
  *
  * @typeParam E The events of the state.
  */
@@ -38,7 +39,14 @@ export type Followed<E> =
     readonly cursor: string;
     readonly at: number;
   }
-  | { readonly kind: "reset" };
+  | { readonly kind: "reset"; readonly isTruncated?: true };
+
+type Reset = Extract<Followed<never>, { kind: "reset" }>;
+
+/** The item that tells a reader to start over. */
+export function resetItem(isTruncated: boolean): Reset {
+  return isTruncated ? { kind: "reset", isTruncated } : { kind: "reset" };
+}
 
 /** Takes one batch at a time from its feed, when its reader has read the last one. */
 export function followStream<E>(
@@ -52,7 +60,7 @@ export function followStream<E>(
   let subscription: EventSubscription | undefined;
   let forget: (() => void) | undefined;
   /** What is not yet in the stream's own queue, which an error would empty. The last item comes first. */
-  let items: (FeedEvent | undefined)[] = [];
+  let items: (FeedEvent | Reset)[] = [];
   let end: { readonly error: Error | undefined } | undefined;
   let isPulled = false;
   const stop = (): void => {
@@ -63,7 +71,7 @@ export function followStream<E>(
   const serve = (controller: ReadableStreamDefaultController<Followed<E>>): void => {
     if (items.length > 0 && isPulled) {
       isPulled = false;
-      controller.enqueue(itemOf(items.pop()));
+      controller.enqueue(itemOf(items.pop()!));
     }
     if (items.length > 0) return;
     if (end === undefined) return subscription!.wake();
@@ -79,8 +87,8 @@ export function followStream<E>(
           items = [...events.toReversed(), ...items];
           serve(controller);
         },
-        reset(): void {
-          items.unshift(undefined);
+        reset(isTruncated): void {
+          items.unshift(resetItem(isTruncated));
           serve(controller);
         },
         ended(error): void {
@@ -100,7 +108,7 @@ export function followStream<E>(
   }, { highWaterMark: 0 });
 }
 
-function itemOf<E>(event: FeedEvent | undefined): Followed<E> {
-  if (event === undefined) return { kind: "reset" };
+function itemOf<E>(event: FeedEvent | Reset): Followed<E> {
+  if ("kind" in event) return event;
   return { kind: "event", event: JSON.parse(event.text), cursor: event.cursor, at: event.at };
 }

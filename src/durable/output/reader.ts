@@ -73,6 +73,8 @@ export interface OutputsHost {
 
 const START = encodeCursor({ seq: 0, at: NO_EVENT });
 
+const DELETED = "it was deleted";
+
 /** The requests to journals that have not been sent yet, by entities and stream. */
 const UNSENT: WeakMap<OutputsHost, Map<string, Promise<OutputStatus | undefined>>> = new WeakMap();
 
@@ -231,7 +233,7 @@ class OutputReader {
     try {
       const options = { timeout: FOLLOW_RENEW_MS };
       const status = await home().operate(this.#stream, { name: "output" }, options) as OutputStatus | undefined;
-      if (status?.isDeleted) throw new CinemaError(`Cannot read the output of /${this.#stream}: it was deleted`);
+      if (status?.isDeleted) throw new CinemaError(`Cannot read the output of /${this.#stream}: ${DELETED}`);
       if (status?.id === undefined) return status;
       needOutputs(this.#kind);
       if (status.outcome === undefined) return status;
@@ -243,6 +245,11 @@ class OutputReader {
       throw error;
     }
   }
+}
+
+/** Whether an output has failed because its workflow was deleted. */
+export function isDeletedOutput(error: unknown): boolean {
+  return error instanceof CinemaError && error.message.endsWith(`: ${DELETED}`);
 }
 
 function endedItem({ value, refusal }: StepResult, cursor: string): OutputItem<unknown> {

@@ -1,11 +1,19 @@
 // What a page is promised, with the real client and the real gateway.
 
-import { assert, assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
-import type { Message } from "../../../mod.ts";
-import type { Client } from "../../../remote/gateway/browser/mod.ts";
-import { gateway } from "../../../remote/gateway/mod.ts";
-import { type Entities, entity, workflow } from "../../../src/durable/mod.ts";
-import { Answers, asked, Log, Rooms, schema, SECRET } from "./kinds.ts";
+import {
+  assert,
+  assertEquals,
+  assertLess,
+  assertMatch,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
+import { Actor, type Message, Rejection } from "../../../mod.ts";
+import { CallError, type Client } from "../../../remote/gateway/browser/mod.ts";
+import { gateway, type GatewayUser } from "../../../remote/gateway/mod.ts";
+import { type Entities, entity, type StoredFields, workflow } from "../../../src/durable/mod.ts";
+import { Answers, asked, hostRooms, Log, Rooms, schema, SECRET, Tallies } from "./kinds.ts";
 import { collect, Site, textsOf } from "./site.ts";
 
 const say = (text: string) => ({ type: "say", text } as const);
@@ -306,6 +314,141 @@ Deno.test("a page starts a workflow once, follows its output through a retry and
   }
   assertEquals((await site.error(page.at("answer", "k".repeat(1_000)).output().getReader().read())).outcome, "refused");
   assert(!JSON.stringify(page.wires.map(({ frames }) => frames)).includes(SECRET));
+});
+
+Deno.test("last counts only the listed events, and says so if it has given up looking for them", async () => {
+  await using site = await Site.open();
+  const room = site.entities.at(Rooms, "r");
+  const whisper = async (times: number) => {
+    for (; times > 0; times -= 1_000) await site.run(room.send({ type: "whisper", times: Math.min(times, 1_000) }));
+  };
+  const latest = async (last: number) => {
+    const items = collect(site.page("ada").at("room", "r").follow({ last }));
+    await site.clock.advance(100);
+    return items[0]?.isTruncated ? ["truncated", ...textsOf(items.slice(1))] : textsOf(items);
+  };
+  for (const [text, times] of [["a", 1], ["b", 1_200], ["c", 0], ["d", 50]] as const) {
+    await tell(site, [text]);
+    await whisper(times);
+  }
+  for (const last of [0, 1, 2, 3, 4, 5, 9_999]) {
+    assertEquals(await latest(last), ["a", "b", "c", "d"].slice(Math.max(0, 4 - last)));
+  }
+  await whisper(9_000);
+  assertEquals([await latest(2), await latest(3)], [["c", "d"], ["truncated", "c", "d"]]);
+});
+
+Deno.test("a live question outlasts the hold of its actor, and events are migrated", async () => {
+  await using site = new Site();
+  await site.start("old");
+  await tell(site, ["one two"]);
+  await site.run(site.entities.close());
+  let isMended = false;
+  const said = ({ text }: StoredFields) => {
+    if (!isMended) throw new Error(SECRET);
+    return text.split(" ").map((text: string) => ({ type: "said", user: "", text }));
+  };
+  await site.start("a", {}, (entities) => hostRooms(entities, { migrations: [{ events: { said }, rebuild: true }] }));
+  const page = site.page("ada");
+  const counts = collect(page.at("room", "r").live({ type: "count" }));
+  await site.clock.advance(3_000);
+  assertEquals([counts, new Set(page.retries)], [[], new Set(["The actor is held until it is repaired"])]);
+  isMended = true;
+  await site.clock.advance(70_000);
+  const items = collect(page.at("room", "r").follow({ last: 1 }));
+  await site.clock.advance(100);
+  const rest = collect(page.at("room", "r").follow({ after: items[0].cursor }));
+  await tell(site, ["three"]);
+  await site.clock.advance(100);
+  assertEquals([counts, textsOf(items), textsOf(rest)], [[2, 3], ["one", "two", "three"], ["two", "three"]]);
+});
+
+Deno.test("an invalid user fails the page's calls at once, and the operator learns what is wrong", async () => {
+  await using site = new Site(1_800_000_000_000);
+  let user: unknown;
+  await site.start("a", { authenticate: () => user as GatewayUser });
+  const room = site.page("ada").at("room", "r");
+  for (
+    const [fields, says] of [
+      [{ id: 7 }, /must have an id.*of type number$/],
+      [{ expiresAt: 1_800_000_060 }, /1800000060 as expiresAt.*not seconds$/],
+      [{ expiresAt: "2030-01-01T00:00Z" }, /as expiresAt.*not a string$/],
+      [{ expiresAt: NaN }, /NaN as expiresAt.*1970$/],
+      [{ expiresAt: new Date(NaN) }, /Invalid Date as expiresAt.*1970$/],
+    ] as const
+  ) {
+    user = { id: "ada", ...fields };
+    const items = collect(room.follow());
+    const { outcome } = await site.error(room.send(say("a"), { timeout: 10 }));
+    assertEquals([items[0].outcome, outcome], ["failed", "failed"]);
+    assertStringIncludes(items[0].message, "invalid user");
+    assertMatch(`${site.reports.at(-1)!.error}`, says);
+    assertEquals((await site.http("GET", "room/r")).status, 500);
+  }
+});
+
+Deno.test("a page learns why it is not connected", async () => {
+  await using site = await Site.open({ authenticate: () => Promise.reject(new Error(SECRET)) });
+  const fetch = () => Promise.resolve(new Response(null, { status: 404 }));
+  for (const [api, says] of [[site.api, "to check the token"], [{ ...site.api, fetch }, "no gateway there"]] as const) {
+    site.api = api;
+    const page = site.page("ada");
+    // The second one times out while it waits for the first.
+    const calls = [900, 500].map((timeout) => page.at("room", "r").send(say("a"), { timeout }));
+    for (
+      const { outcome, message } of await site.run(Promise.all(calls.map((it) => assertRejects(() => it, CallError))))
+    ) {
+      assertEquals([outcome, message.includes(says), message.includes(SECRET)], ["not-delivered", true, false]);
+    }
+    assertStringIncludes(page.retries[0]!, says);
+  }
+});
+
+Deno.test("what JSON would change is refused, on its way from a page and to it", async () => {
+  let odd: unknown;
+  await using site = new Site();
+  await site.start("a", {
+    kinds: ({ expose, accept }) => {
+      const allow = (_: unknown, key: string) => key === "t" || Promise.reject(new Rejection("No", { odd }));
+      return {
+        tally: expose(Tallies, { allow, send: { count: accept() }, live: { count: accept() }, presence: () => [odd] }),
+      };
+    },
+  }, (entities) =>
+    entities.hostInMemory(Tallies, () =>
+      new (class extends Actor<{ type: "count" }> {
+        count(): unknown[] {
+          return [odd];
+        }
+      })() as never));
+  const page = site.page("ada");
+  const [tally, count] = [page.at("tally", "t"), { type: "count" }];
+  for (odd of [new Set([1]), new Map(), NaN, -Infinity, 1n, new Uint8Array(1), new Date(NaN), () => {}]) {
+    await assertRejects(() => tally.send({ ...count, odd }), TypeError, "which JSON cannot carry");
+    assertThrows(() => tally.live({ ...count, odd }), TypeError, "which JSON cannot carry");
+    const tries = [
+      () => tally.send(count),
+      () => tally.live(count).getReader().read(),
+      () => tally.presence().getReader().read(),
+      () => page.at("tally", "rejected").send(count),
+    ];
+    for (const attempt of tries) {
+      assertEquals((await site.error(attempt())).outcome, "failed");
+      assertStringIncludes(`${site.reports.at(-1)!.error}`, "which JSON cannot carry");
+    }
+  }
+  odd = { kept: [null, 0, "", false] };
+  assertEquals(await site.run(tally.send({ ...count, odd, at: new Date(0), absent: undefined })), [odd]);
+});
+
+Deno.test("the output of a deleted workflow is refused as such", async () => {
+  await using site = await Site.open();
+  const answer = site.page("ada").at("answer", "a");
+  await site.run(answer.start("reject"));
+  await site.run(Array.fromAsync(answer.output()));
+  await site.run(site.entities.at(Answers, "a").delete());
+  const { outcome, message } = await site.error(answer.output().getReader().read());
+  assertEquals([outcome, message, site.reports], ["refused", "The workflow was deleted", []]);
 });
 
 interface Move extends Message {

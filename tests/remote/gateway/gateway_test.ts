@@ -1,7 +1,7 @@
 // The gateway against clients that are not ours: plain HTTP, wrong frames, and each limit just beyond it.
 
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
-import { gateway, type GatewayUser } from "../../../remote/gateway/mod.ts";
+import { gateway } from "../../../remote/gateway/mod.ts";
 import { Answers, listKinds, Log, Rooms, SECRET, Tallies } from "./kinds.ts";
 import { collect, ORIGIN, Site } from "./site.ts";
 import { Wire } from "./wire.ts";
@@ -219,10 +219,8 @@ Deno.test("close answers the open calls, and disconnect also reaches a user who 
   assertEquals([bob.code, await new Wire(site.api).status], [4503, 503]);
 });
 
-Deno.test("mistakes in the options are refused at once, and those of authenticate are reported", async () => {
-  const users = [{ id: 7 }, { id: "ada", expiresAt: 1_800_000_060 }, { id: "ada", expiresAt: "soon" }];
-  await using site = new Site(1_800_000_000_000);
-  await site.start("a", { authenticate: () => users.shift() as unknown as GatewayUser });
+Deno.test("mistakes in the options are refused at once", async () => {
+  await using site = await Site.open();
   const valid = { origins: [], authenticate: () => undefined, kinds: listKinds };
   const allow = () => true;
   const listing = (kind: unknown, options: unknown) => ({
@@ -241,9 +239,4 @@ Deno.test("mistakes in the options are refused at once, and those of authenticat
       [listing(Tallies, { allow, follow: { state: Log, events: [] } }), 'Cannot follow "tally"'],
     ] as [object, string][]
   ) assertThrows(() => gateway(site.entities, { ...valid, ...options }), Error, says);
-  for (const _ of [...users]) await (await site.http("POST", "room/r", '{"type":"count"}')).text();
-  assertMatch(
-    `${site.reports.map(({ error }) => error)}`,
-    /must have an id[^]*1800000060 as expiresAt[^]*soon as expiresAt/,
-  );
 });

@@ -8,6 +8,7 @@ import {
   type Entities,
   type Entity,
   entity,
+  type HostOptions,
   type Workflow,
   workflow,
 } from "../../../src/durable/mod.ts";
@@ -25,6 +26,7 @@ export interface Count extends Message<number> {
 }
 interface Whisper extends Message {
   type: "whisper";
+  times?: number;
 }
 interface Erase extends Message {
   type: "erase";
@@ -56,8 +58,8 @@ class Room extends DurableActor<RoomMessage, Log> {
     asked.count++;
     return this.state.lines;
   }
-  whisper(): void {
-    this.persist({ type: "whispered", text: SECRET });
+  whisper({ times = 1 }: Whisper): void {
+    for (let n = 0; n < times; n++) this.persist({ type: "whispered", text: SECRET });
   }
   erase(_: Erase, ctx: DurableContext<RoomMessage>): void {
     ctx.delete();
@@ -71,8 +73,12 @@ class Tally extends Actor<Count> {
   }
 }
 
+export function hostRooms(entities: Entities, options?: HostOptions): void {
+  entities.host(Rooms, () => new Room(new Log()), options);
+}
+
 export function host(entities: Entities): void {
-  entities.host(Rooms, () => new Room(new Log()));
+  hostRooms(entities);
   entities.hostInMemory(Tallies, () => new Tally());
   let tries = 0;
   entities.host(Answers, async (question, { step, receive, reply }) => {

@@ -28,6 +28,8 @@ export interface Page {
   /** Its sockets so far. */
   readonly wires: Wire[];
   readonly statuses: ClientStatus[];
+  /** Why it has tried again. */
+  readonly retries: string[];
 }
 
 /** Nodes with a gateway each. A token is the name of its user, unless it is `"wrong"`. */
@@ -71,7 +73,7 @@ export class Site implements AsyncDisposable {
 
   /** A real client. */
   page(token: string | (() => string)): Page {
-    const [wires, statuses]: [Wire[], ClientStatus[]] = [[], []];
+    const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
     const client = connectOn({
       now: () => this.clock.now(),
       schedule: (delayMs, callback) => {
@@ -81,9 +83,14 @@ export class Site implements AsyncDisposable {
       random: () => this.#random.next(),
       unique: () => `${this.#random.next()}`,
       open: () => wires[wires.push(new Wire(this.api, { origin: ORIGIN })) - 1]!,
-    }, { url: "/api", token, onStatus: (status) => statuses.push(status) });
+    }, {
+      url: "/api",
+      token,
+      onStatus: (status) => statuses.push(status),
+      onRetry: ({ message }) => retries.push(message),
+    });
     this.#ends.unshift(() => client.close());
-    return { ...client, wires, statuses } as unknown as Page;
+    return { ...client, wires, statuses, retries } as unknown as Page;
   }
 
   /** A socket on which a user has signed in, and which sends whatever it is told to. */

@@ -30,7 +30,7 @@ export class Wire implements ClientSocket {
           return unsent();
         },
         send: (text) => this.#unread ? this.#unread.push(text) : this.#deliver(text),
-        close: (code) => queueMicrotask(() => this.cut(code)),
+        close: (code, reason) => queueMicrotask(() => this.cut(code, reason)),
       });
       this.onopen?.(undefined as never);
       return 101;
@@ -56,11 +56,11 @@ export class Wire implements ClientSocket {
   }
 
   /** Ends it on both sides. */
-  cut(code = 1006): void {
+  cut(code = 1006, reason = ""): void {
     if (this.code !== undefined) return;
     this.code = code;
     this.#listener?.closed();
-    this.onclose?.({ code } as never);
+    this.onclose?.({ code, reason } as never);
   }
 
   /** Nothing reaches the client any more. */

@@ -62,7 +62,7 @@ export function numbers(from: number, to: number): string[] {
 
 /** Reads a room in the background. */
 export class Tab {
-  /** The texts, with "reset" and "~deleted" among them. */
+  /** The texts, with "reset", "truncated" and "~deleted" among them. */
   readonly seen: string[] = [];
   readonly cursors: string[] = [];
   /** Resolves with the error of the stream, if any. */
@@ -84,7 +84,7 @@ export class Tab {
 
   /** What a page would show. */
   get shown(): string[] {
-    return this.seen.slice(this.seen.findLastIndex((text) => text === "reset" || text === "~deleted") + 1);
+    return this.seen.slice(this.seen.findLastIndex((text) => /^(reset|truncated|~deleted)$/.test(text)) + 1);
   }
 
   /** Resolves with what it has seen once that ends with a text. */
@@ -102,8 +102,11 @@ export class Tab {
       await pause?.();
       const { value: item } = await this.#reader.read();
       if (item === undefined) return;
-      if (item.kind === "event") this.cursors.push(item.cursor);
-      this.seen.push(item.kind === "reset" ? "reset" : item.event.type === "said" ? item.event.text : item.event.type);
+      if (item.kind === "reset") this.seen.push(item.isTruncated ? "truncated" : "reset");
+      else {
+        this.cursors.push(item.cursor);
+        this.seen.push(item.event.type === "said" ? item.event.text : item.event.type);
+      }
       this.#wake?.();
     }
   }

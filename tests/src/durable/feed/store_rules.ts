@@ -37,12 +37,13 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       await live.until("2003");
       await store.compact();
       await say(entities, "a", "2004");
-      assertEquals((await live.until("2004")).includes("reset"), false);
-      const tabs = [{ after: live.cursors[5] }, {}, { last: 500 }].map((options) => new Tab(entities, "a", options));
+      assertEquals(await live.until("2004"), live.shown);
+      const starts = [{ after: live.cursors[5] }, {}, { last: 5 }, { last: 4 }, { after: live.cursors[5], last: 4 }];
+      const tabs = starts.map((options) => new Tab(entities, "a", options));
       const seen = await Promise.all(tabs.map((tab) => tab.until("2004")));
       // The snapshot is that of event 2,000.
       const kept = live.seen.slice(2_000);
-      assertEquals(seen, [["reset", ...kept], ["reset", ...kept], kept]);
+      assertEquals(seen, [...Array(3).fill(["truncated", ...kept]), kept, ["reset", ...kept]]);
     }),
 
   "events that are numbered anew after a deletion are not taken for the old ones": async (store) => {

@@ -1,0 +1,27 @@
+/**
+ * Keeps JSON from changing a value in silence.
+ * @module
+ */
+
+/**
+ * A replacer for `JSON.stringify`. A value with a `toJSON()`, such as a `Date`, goes as what that gives, and
+ * `undefined` in an array as `null`.
+ *
+ * @throws {TypeError} For anything else that would become `null` or `{}`, or be dropped.
+ */
+export function refuseLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const isKept = typeof value === "number"
+    ? Number.isFinite(value)
+    : value === null
+    ? !(this[name] instanceof Date)
+    : ["Undefined", "String", "Boolean", "Array", "Object"].includes(type);
+  if (isKept) return value;
+  const shown = Object(value) === value ? `of type ${type}` : String(this[name]);
+  throw new TypeError(`Cannot send "${name}": it is ${shown}, which JSON cannot carry; convert it to plain data`);
+}
+
+/** A copy as the gateway will see it, since the caller may change the value while it waits. */
+export function copyOf(value: unknown): unknown {
+  return JSON.parse(JSON.stringify({ value }, refuseLoss)).value;
+}
