@@ -49,6 +49,12 @@ export interface KillOptions {
    * @default {Infinity}
    */
   readonly maxPoints?: number;
+  /**
+   * Ms of virtual time between a kill and the next process. Deadlines and the instants of schedules pass meanwhile.
+   *
+   * @default {0}
+   */
+  readonly downtime?: number;
 }
 
 /** How many open workflows the error lists when a story does not end. */
@@ -110,18 +116,19 @@ const TRIES_MAX = 1_000;
  * ```
  */
 export async function killEverywhere(story: Story, options?: KillOptions): Promise<number> {
-  const { kills = 1, maxPoints = Infinity } = options ?? {};
+  const { kills = 1, maxPoints = Infinity, downtime = 0 } = options ?? {};
   if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill a story ${kills} times: kills must be 1 or 2`);
   if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });
-  const points = await play(story, [], true);
+  checkNumber("downtime", downtime, { min: 0 });
+  const points = await play(story, [], true, downtime);
   const forgets = points <= FORGETTING_POINTS_MAX;
   let killed = 0;
   for (const first of spread(1, points, maxPoints)) {
-    const after = await play(story, [first], forgets);
+    const after = await play(story, [first], forgets, downtime);
     killed++;
     if (kills === 1) continue;
     for (const second of spread(first + 1, after, maxPoints)) {
-      await play(story, [first, second], forgets);
+      await play(story, [first, second], forgets, downtime);
       killed += 2;
     }
   }
@@ -143,7 +150,7 @@ interface Outcome {
 }
 
 /** Runs a story with kills at the given points; returns how many kill points it passed. */
-async function play(story: Story, killAt: readonly number[], forgets: boolean): Promise<number> {
+async function play(story: Story, killAt: readonly number[], forgets: boolean, downtime: number): Promise<number> {
   story.before?.();
   let outcome: Outcome = {};
   const store = countingTicks(keepingAnswers(new MemoryStore({ forgets })), () => outcome);
@@ -170,7 +177,10 @@ async function play(story: Story, killAt: readonly number[], forgets: boolean): 
     await runToTheEnd({ clock, process, system }, outcome).catch((cause) => {
       throw new Error(`The story does not end ${where()}${openIn(system)}`, { cause });
     });
-    if (process.isDead) continue;
+    if (process.isDead) {
+      if (downtime > 0) await clock.advance(downtime);
+      continue;
+    }
     if (outcome.endless !== undefined) {
       throw new Error(`The story does not end: the schedule ${outcome.endless} goes on. Delete or pause it in run()`);
     }

@@ -165,6 +165,7 @@ test("killEverywhere refuses options that it cannot follow", async () => {
   const story: Story = { run: () => Promise.resolve(), after: () => {} };
   await assertRejects(() => killEverywhere(story, { kills: 3 as 2 }), RangeError, "kills must be 1 or 2");
   await assertRejects(() => killEverywhere(story, { maxPoints: NaN }), RangeError, "maxPoints");
+  await assertRejects(() => killEverywhere(story, { downtime: -1 }), RangeError, "downtime");
 });
 
 test("killEverywhere lets no idempotency key expire before a later process repeats its message", async () => {
