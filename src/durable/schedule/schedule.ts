@@ -25,7 +25,7 @@ export interface ScheduleRules {
    *
    * - `"skip"`: it is skipped;
    * - `"wait"`: it runs after those before it;
-   * - `"replace"`: the earlier run is cancelled, and it runs once that is undone;
+   * - `"replace"`: the earlier run is cancelled, and it runs once that is undone; see `QueueOptions.busy`;
    * - `"allow"`: it runs at once.
    *
    * @default {"skip"}

@@ -233,7 +233,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
       for (const earlier of running.filter(({ isCancelled }) => !isCancelled)) {
         earlier.isCancelled = true;
         const reason = `The schedule has replaced it with ${runKey(run, ctx)}`;
-        cancelByTell(ctx, { kind: kindOf(ctx.key), key: runKey(earlier, ctx) }, reason);
+        cancelByTell(ctx, { kind: kindOf(ctx.key), key: runKey(earlier, ctx) }, { reason, isReplaced: true });
       }
     }
     return this.#enqueue([run], ctx);

@@ -35,7 +35,7 @@ export function acceptCall(turn: JournalTurn, { caller, start }: Call, report: (
 /** Ends a call early. A child that has not begun does so as cancelled, so that a late call cannot start it. */
 export function withdraw(
   turn: JournalTurn,
-  { caller, reason, terminates, timedOutAt }: Withdraw,
+  { caller, reason, terminates, timedOutAt, isReplaced }: Withdraw,
   start?: Omit<Start, "type">,
 ): void {
   const { ctx, self, history, journal, persist } = turn;
@@ -49,7 +49,9 @@ export function withdraw(
     // Its run learns of that, and aborts the steps.
     journal.resume({ type: "resume" }, ctx);
   } else if (timedOutAt !== undefined) journal.timeOut({ type: "timeOut", at: timedOutAt, reason }, ctx);
-  else if (history.cancel === undefined) journal.cancelByTell({ type: "cancelByTell", reason }, ctx);
+  else if (history.cancel === undefined || (isReplaced && !history.isReplaced)) {
+    journal.cancelByTell({ type: "cancelByTell", reason, isReplaced }, ctx);
+  }
 }
 
 /**

@@ -81,7 +81,7 @@ function send({ ctx, self, history }: JournalTurn, command: Outgoing, order: num
     case "tell":
       return ctx.tell({ ...target, ...command.toWorkflow && { "~workflow": true } }, to.key, JSON.parse(text!));
     case "cancel":
-      return cancelByTell(ctx, to, text!, source);
+      return cancelByTell(ctx, to, { reason: text!, source });
   }
 }
 
@@ -90,9 +90,14 @@ export function withdrawCalls({ ctx, self, history }: JournalTurn, { names, reas
   for (const name of names) {
     const call = findOpen(history.open, name);
     if (call?.to === undefined || call.hasArrived) continue;
-    const how = { caller: callerOf(self, call), reason, terminates: history.isOver || undefined };
-    const timedOutAt = history.timedOut === undefined ? undefined : ctx.now;
-    ctx.tell<Request.Withdraw>({ name: call.to.kind }, call.to.key, { type: "withdraw", ...how, timedOutAt });
+    ctx.tell<Request.Withdraw>({ name: call.to.kind }, call.to.key, {
+      type: "withdraw",
+      caller: callerOf(self, call),
+      reason,
+      terminates: history.isOver || undefined,
+      timedOutAt: history.timedOut === undefined ? undefined : ctx.now,
+      isReplaced: history.isReplaced,
+    });
   }
 }
 

@@ -178,6 +178,8 @@ export class History {
   declare timeoutMs: number | undefined;
   /** The reason, once that timeout or one of its caller has passed. It cancels the workflow, and ends retries. */
   declare timedOut: string | undefined;
+  /** Whether a newer workflow waits to replace it, or one that has called it. That ends some of its retries. */
+  declare isReplaced: boolean | undefined;
   /** The last fencing token for its output. It outlasts `again`. */
   declare output: WriteToken | undefined;
 
@@ -378,6 +380,10 @@ export class History {
     this.isExtended = true;
     this.timedOut = reason;
   }
+  replaced(): void {
+    this.isExtended = true;
+    this.isReplaced = true;
+  }
   callEnded(arrival: Arrival): void {
     findOpen(this.open, arrival.outcome.name)!.hasArrived = true;
     (this.arrivals ??= []).push(arrival);
@@ -529,6 +535,7 @@ export interface Summary extends Labels {
   readonly isTerminated?: boolean | undefined;
   readonly timedOut?: string | undefined;
   readonly leftoversCancel?: string | undefined;
+  readonly isReplaced?: boolean | undefined;
 }
 
 /** The summary of a history. */
@@ -561,6 +568,7 @@ export function summaryOf(history: History): Summary {
     isTerminated,
     timedOut: history.timedOut,
     leftoversCancel: history.leftoversCancel,
+    isReplaced: history.isReplaced,
     shown,
     tags,
   };

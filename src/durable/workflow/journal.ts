@@ -266,12 +266,21 @@ export class Journal extends DurableActor<JournalMessage, History> {
     this.#accept({ message }, true, ctx);
   }
 
-  cancelByTell({ reason, source }: Request.CancelByTell, ctx: TurnContext): void {
-    const { result, leftoversCancel } = this.#history;
-    if (result === undefined) return void this.cancel({ type: "cancel", reason, early: true, source }, ctx);
-    if (leftoversCancel !== undefined) return;
-    this.#change(ctx, () => this.persist({ type: "leftoversCancelled", reason, now: Math.floor(ctx.now) }));
-    this.#happened(ctx);
+  cancelByTell({ reason, source, isReplaced }: Request.CancelByTell, ctx: TurnContext): void {
+    const { result, leftoversCancel, entries, isOver } = this.#history;
+    if (result !== undefined) {
+      if (leftoversCancel !== undefined) return;
+      this.#change(ctx, () => this.persist({ type: "leftoversCancelled", reason, now: Math.floor(ctx.now) }));
+      return this.#happened(ctx);
+    }
+    const endsRetries = isReplaced && entries.length > 0 && !isOver && !this.#history.isReplaced;
+    if (endsRetries) {
+      this.persist({ type: "replaced" });
+      this.#hurryChildren(ctx);
+    }
+    this.cancel({ type: "cancel", reason, early: true, source }, ctx);
+    // It may have been ending already, and then the cancel has changed nothing.
+    if (endsRetries) this.#happened(ctx);
   }
 
   // -------------------------------------------------------------------------------------- from parents and children
@@ -325,7 +334,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   dismiss({ startedAt, reason }: Request.Dismiss, ctx: TurnContext): void {
-    if (startedAt === this.#history.startedAt) this.cancelByTell({ type: "cancelByTell", reason }, ctx);
+    if (startedAt !== this.#history.startedAt) return;
+    this.cancelByTell({ type: "cancelByTell", reason, isReplaced: true }, ctx);
   }
 
   timeOut({ at = 0, reason }: Request.TimeOut, ctx: TurnContext): void {
@@ -335,11 +345,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
       type: "ranOutOfTime",
       reason: reason ?? `The workflow has timed out after ${history.timeoutMs} ms`,
     });
-    // Children that were cancelled before end their retries now.
-    if (history.end !== undefined && history.calls !== undefined) closeCalls(this.#turn(ctx), true);
+    this.#hurryChildren(ctx);
     // After downtime, the code first gets the deadlines that came earlier. The cancel follows its reaction.
     if (!isListening(history) || overdue(history.open, at - 1).length === 0) this.#cancelIfTimedOut(ctx);
     this.#happened(ctx);
+  }
+
+  /** Lets children that were cancelled before end their retries now. */
+  #hurryChildren(ctx: TurnContext): void {
+    const { end, calls } = this.#history;
+    if (end !== undefined && calls !== undefined) closeCalls(this.#turn(ctx), true);
   }
 
   #cancelIfTimedOut(ctx: TurnContext): void {

@@ -98,6 +98,9 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
   /**
    * Waits for the next message of a type, or of one of several types. With a `timeout` in ms, resolves with `undefined`
    * if none arrives in time.
+   *
+   * A `receive` that has lost a race takes no message. But an async function that has lost one goes on, so a `receive`
+   * within it still does: give that a `timeout`.
    */
   readonly receive: Receive<M>;
   /**
@@ -219,7 +222,10 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
   /**
    * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
    * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
-   * it has saved progress. Such a step, and a failing one whose workflow times out, have the result `undefined`.
+   * it has saved progress.
+   *
+   * **It gets `undefined`**, even if its type does not say so, after such a rejection, and if the step was failing when
+   * its workflow or a `call` above that timed out.
    */
   readonly undo?: (result: [T, A] extends [never, false] ? R : R | undefined, ctx: StepContext) => unknown;
   /**
@@ -426,7 +432,10 @@ export interface WorkflowStatus {
   readonly step?: string;
   /** How many steps are done. */
   readonly done: number;
-  /** The latest error: why a step is being retried or was rejected, or why the workflow is held; with its causes. */
+  /**
+   * The latest error, with its causes: why a step is being retried or was rejected, or why the workflow is held or
+   * undone. A workflow that is done has none; its `history()` has the steps that were rejected.
+   */
   readonly error?: string;
   /** How often the step with this error has failed so far. */
   readonly tries?: number;
@@ -503,7 +512,8 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
   readonly queue?: QueueOptions<I> | undefined;
   /**
    * Ms after which a workflow is cancelled, counted from its start or, with a `queue`, its admission. Downtime counts,
-   * and `again` does not restart it. Steps that are failing are given up after their running try.
+   * and `again` does not restart it. Steps that are failing are given up after their running try, and their `undo`
+   * gets `undefined`.
    *
    * @default {Infinity}
    */

@@ -123,6 +123,8 @@ export interface CancelByTell extends Message {
   readonly type: "cancelByTell";
   readonly source?: Source | undefined;
   readonly reason: string;
+  /** See `History.isReplaced`. */
+  readonly isReplaced?: boolean | undefined;
 }
 /** Pauses the workflow, or lets it go on. The reply is `false` if that changes nothing. */
 export interface SetPaused extends Message<boolean> {
@@ -171,6 +173,8 @@ export interface Withdraw extends Message {
   readonly terminates?: boolean | undefined;
   /** If the reason is a timeout, of the call or above it: when that was due. */
   readonly timedOutAt?: number | undefined;
+  /** Whether the caller is being replaced. */
+  readonly isReplaced?: boolean | undefined;
 }
 /** Asks whether `origin` waits for its new `caller`. It comes from the child of the call with this `note`. */
 export interface FindCycle extends Message {

@@ -17,7 +17,7 @@ import { replayHistory } from "./replay_history.ts";
 import { LOST_TO_RACE } from "./lost_messages.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { hasResult } from "./status.ts";
-import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
+import { type Ended, type Retries, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
 import { Try } from "./try.ts";
 
 /** What the runs of a kind of workflow share. */
@@ -280,8 +280,7 @@ export class Run implements StepRunnerOwner {
     if (this.#hasUnread) return true;
     const isUndoing = end?.refusal !== undefined;
     this.#isInterrupted = false;
-    const endsRetries = (this.#summary.timedOut ?? this.#summary.leftoversCancel) !== undefined;
-    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps, endsRetries);
+    this.#steps.begin(isUndoing ? Infinity : this.#replay!.cancelledSteps, retriesOf(this.#summary));
     // Children undo themselves before the steps that came before them are undone.
     if (isUndoing && this.#summary.calls === undefined && !this.#steps.undoNext() && !this.#steps.isBusy) {
       await this.record({ type: "finish" });
@@ -515,6 +514,12 @@ export class Run implements StepRunnerOwner {
     this.#hasUnread = true;
     return true;
   }
+}
+
+/** Which of its cancelled steps a workflow still retries. */
+function retriesOf({ timedOut, leftoversCancel, isReplaced }: Summary): Retries {
+  if ((timedOut ?? leftoversCancel) !== undefined) return "none";
+  return isReplaced ? "undoable" : "all";
 }
 
 /**

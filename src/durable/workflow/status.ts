@@ -17,13 +17,14 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
   const { isOver, end, done, cancel, failure, version, isTerminated } = summary;
   const { waits, since, until } = summary;
   const hold = isOver ? undefined : held;
-  const ending = end?.refusal && textOfRefusal(end.refusal);
+  // A refusal that the code has handled, or that has lost a race, is no error of a workflow that has its result.
+  const refusal = end === undefined ? cancel ?? summary.refusal : end.refusal && textOfRefusal(end.refusal);
   const step = hold?.step ?? (hold === undefined ? failure?.step : undefined) ?? summary.step;
   return {
     kind: kindOf(summary, held),
     done,
     ...optional("step", step),
-    ...optional("error", hold?.error ?? failure?.error ?? ending ?? cancel ?? summary.refusal),
+    ...optional("error", hold?.error ?? failure?.error ?? refusal),
     ...optional("tries", hold === undefined ? failure?.tries : undefined),
     ...optional("retryAt", hold === undefined ? failure?.retryAt : undefined),
     ...optional("version", version === undefined || version === 0 ? undefined : `${version}`),

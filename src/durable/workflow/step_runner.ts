@@ -53,6 +53,9 @@ export interface Ended {
   readonly kept: readonly AnsweredId[];
 }
 
+/** Which of the steps that a cancel has found failing are retried. An undo usually needs the result of its step. */
+export type Retries = "all" | "undoable" | "none";
+
 /**
  * Works on the steps of one workflow. At most `maxSteps` of them compete for the permits of their kind, so that a wide
  * fan-out leaves room for other workflows. The journal knows which are still in line, so that a cancel drops them, also
@@ -77,8 +80,7 @@ export class StepRunner implements TaskHost {
   #admitting: Promise<unknown> | undefined;
   /** How many of the steps the workflow no longer needs; undefined unless its code has got a `CancelledError`. */
   #cancelledSteps: number | undefined;
-  /** Whether those steps are not tried again, as after a timeout. */
-  #endsRetries = false;
+  #retries: Retries = "all";
   /** The steps that the code has requested, by name. */
   #steps: ReadonlyMap<string, Step> | undefined;
   /** Names of steps that are in the history, and may have to begin. */
@@ -96,8 +98,8 @@ export class StepRunner implements TaskHost {
   /** The steps that wait for the end of a stored back-off. */
   #asleep: Set<Task> | undefined;
   /**
-   * The `order` of the steps without an outcome that have `abortOnCancel` and have begun, or that a timeout has given
-   * up. By name, because each replay makes new `Step` objects.
+   * The `order` of the steps without an outcome that have `abortOnCancel` and have begun, or whose retries were
+   * ended. By name, because each replay makes new `Step` objects.
    */
   #abortable: Map<string, number> | undefined;
   #ended: Ended[] = [];
@@ -249,8 +251,8 @@ export class StepRunner implements TaskHost {
   }
 
   /** Starts the steps that have no outcome, as far as there is room. The first `cancelledSteps` are not needed. */
-  begin(cancelledSteps: number | undefined, endsRetries: boolean): void {
-    this.#endsRetries = endsRetries;
+  begin(cancelledSteps: number | undefined, retries: Retries): void {
+    this.#retries = retries;
     this.#cancelledSteps = cancelledSteps;
     if (cancelledSteps !== undefined) this.#dropCancelled(cancelledSteps);
     const steps: Step[] = [];
@@ -384,12 +386,13 @@ export class StepRunner implements TaskHost {
       task.giveUp(new CancelledError("The workflow no longer needs this step"));
       this.#heldSteps?.delete(name);
     }
-    if (this.#endsRetries) this.#tasks.forEach((task) => task && this.#endRetries(task));
+    if (this.#retries !== "all") this.#tasks.forEach((task) => task && this.#endRetries(task));
   }
 
   #endRetries(task: Task): void {
     const step = this.#steps!.get(task.step);
     if (step === undefined || task.isUndo || task.isOver || step.order >= (this.#cancelledSteps ?? 0)) return;
+    if (this.#retries === "undoable" && this.#hasUndo(step)) return;
     task.endRetries();
     if (task.isOver) (this.#abortable ??= new Map()).set(task.step, step.order);
   }
@@ -424,7 +427,7 @@ export class StepRunner implements TaskHost {
         tries,
         isResumed,
       });
-      if (this.#endsRetries) this.#endRetries(task);
+      if (this.#retries !== "all") this.#endRetries(task);
       result = await task.ended;
       tries = task.tries;
       for (const one of task.kept) kept.push(one);
@@ -439,9 +442,9 @@ export class StepRunner implements TaskHost {
       if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
       const isUndoSkipped = this.#hasUndo(step)
-        ? await this.#runUndo(step, { saved: tries?.saved }, isGivenUp, kept)
+        ? await this.#runUndo(step, { saved: tries?.saved, hasNoResult: true }, isGivenUp, kept)
         : undefined;
-      const count = Math.min(triesMax, this.#endsRetries ? tries?.failures ?? 1 : Infinity);
+      const count = Math.min(triesMax, this.#retries === "all" ? Infinity : tries?.failures ?? 1);
       const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
       result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true }, isUndoSkipped };
     }
@@ -477,7 +480,7 @@ export class StepRunner implements TaskHost {
   /** The undo gets the `value` of its step, or begins with what that has `saved`. Returns whether it was skipped. */
   async #runUndo(
     step: Step,
-    { value, saved }: StepResult & Pick<Tries, "saved">,
+    { value, saved, hasNoResult }: StepResult & Pick<Tries, "saved"> & { readonly hasNoResult?: true },
     isResumed: boolean,
     kept: AnsweredId[],
   ): Promise<true | undefined> {
@@ -487,6 +490,7 @@ export class StepRunner implements TaskHost {
     const task = this.#start({
       step: name,
       isUndo: true,
+      hasNoResult,
       idempotencyKey: undoIdOf(id),
       run: (ctx) => undo === undefined ? Promise.reject(removedUndoError(name)) : undo(decodeValue(value), ctx),
       triesMax: Infinity,

@@ -60,6 +60,8 @@ export interface TaskHost extends TryHost {
 export interface TaskOptions {
   readonly step: string;
   readonly isUndo: boolean;
+  /** Marks the undo of a step that has no result. */
+  readonly hasNoResult?: true | undefined;
   readonly idempotencyKey: string;
   readonly run: (ctx: StepContext) => unknown;
   readonly triesMax: number;
@@ -166,7 +168,7 @@ export class Task implements TryOwner {
 
   /** Makes the current try the last. Between tries, gives the task up. */
   endRetries(): void {
-    if (this.#isBetweenTries) this.giveUp(new Error("The workflow has timed out"));
+    if (this.#isBetweenTries) this.giveUp(new Error("The workflow no longer retries this step"));
     else this.#triesMax = Math.min(this.#triesMax, this.#failures + 1);
   }
 
@@ -418,6 +420,9 @@ export class Task implements TryOwner {
 
   /** Only a refusal by the step's own code or by an actor's handler means that the step had no effect. */
   #judge(error: unknown): TryResult {
+    if (this.#options.hasNoResult && error instanceof TypeError && error.message.includes("undefined")) {
+      return { error: noResultError(this.step, error) };
+    }
     const rejection = asRejection(error);
     if (rejection === undefined || isInboxFull(rejection)) return { error };
     if (isKeyConflict(rejection)) return { error: conflictError(this.step, "a message") };
@@ -446,6 +451,12 @@ function storable(encode: () => StepResult, prefix = ""): StepResult {
   } catch (error) {
     throw new HeldError(`${prefix}${describe(error)}`);
   }
+}
+
+/** The type of an undo does not always say that it may get `undefined`, so the status does. */
+function noResultError(step: string, cause: TypeError): TypeError {
+  const text = `The undo of "${step}" got undefined, because the step has no result: handle that case, or skip() it`;
+  return new TypeError(text, { cause });
 }
 
 function crashError(step: string, deaths: number): HeldError {

@@ -8,7 +8,6 @@ import type { Message } from "../../message.ts";
 import type { DurableContext } from "../actor/durable_actor.ts";
 import { streamOf } from "../store/turn.ts";
 import type { StepResult } from "./commands.ts";
-import type { Source } from "./history.ts";
 import type { CancelByTell, Start, Watch } from "./requests.ts";
 
 /** A durable actor or a workflow. */
@@ -48,8 +47,8 @@ export function watch(ctx: Teller, workflow: Address, watcher: Watcher, start?: 
 }
 
 /** Cancels a workflow, also if its start is still on its way. */
-export function cancelByTell(ctx: Teller, workflow: Address, reason: string, source?: Source): void {
-  ctx.tell<CancelByTell>({ name: workflow.kind }, workflow.key, { type: "cancelByTell", reason, source });
+export function cancelByTell(ctx: Teller, workflow: Address, cancel: Omit<CancelByTell, "type">): void {
+  ctx.tell<CancelByTell>({ name: workflow.kind }, workflow.key, { type: "cancelByTell", ...cancel });
 }
 
 /** Tells a watcher the outcome of the workflow of this `kind` whose turn it is. */
