@@ -5,31 +5,29 @@ import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { killEverywhere, ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
-import { test } from "../workflow/jobs.ts";
+import { at, Jobs, live, test } from "../workflow/jobs.ts";
+import { alarmOf, HOUR, isLong, sample } from "../workflow/stories.ts";
 import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } from "./tasks.ts";
 
 const [MINUTE, WEEK] = [60_000, 604_800_000];
-/** The gate tries a sample of the kill points; `-- --long` tries all. */
-const maxPoints = Deno.args.includes("--long") ? Infinity : 3;
 
 /** Runs tasks to their end, with kills, and gives `check` the record and their outcomes. No slot may stay taken. */
 async function story(
   options: Options,
   tasks: { [key: string]: Task },
   check: (record: Record, outcomes: string[]) => void,
-  meanwhile?: (entities: Entities) => Promise<unknown>,
+  meanwhile?: (entities: Entities, until: (hours: number) => Promise<void>) => Promise<unknown>,
 ): Promise<void> {
   let [record, outcomes, last] = [new Record(), [""], undefined as unknown];
   await killEverywhere({
     before: () => record = new Record(),
     run: async (entities) => {
       record.host(entities, options);
+      const until = alarmOf(entities);
       await startAll(entities, tasks);
-      await meanwhile?.(entities);
+      await meanwhile?.(entities, until);
       outcomes = await outcomesOf(entities, Object.keys(tasks));
-      entities.host(Pauses, (_, { sleep }) => sleep(1));
-      await entities.at(Pauses, "a").start(null);
-      await entities.at(Pauses, "a").result();
+      await until(24);
       const { running, waiting, groups, runningKeys } = await entities.queue(Tasks);
       last = { running, waiting, groups, runningKeys };
     },
@@ -37,7 +35,7 @@ async function story(
       check(record, outcomes);
       assertEquals(last, { running: 0, waiting: 0, groups: [], runningKeys: [] });
     },
-  }, { maxPoints });
+  }, sample());
 }
 const Pauses = workflow<null>("pause");
 
@@ -96,10 +94,47 @@ test("a workflow replaces the one of its group, and begins when that is undone",
     assertEquals([most, working.size], [1, 0]);
   }));
 
+test("a replacement ends the retries of a workflow and its child, but not of a step whose undo needs a result", async () => {
+  let [undone, outcomes] = [new Set<unknown>(), [] as unknown[]];
+  await killEverywhere({
+    before: () => undone = new Set(),
+    run: async (entities) => {
+      entities.host(Jobs, async (_, { key, step, call }) => {
+        if (key === "new") return [...undone];
+        await Promise.all([
+          step("fail", () => Promise.reject(new Error("Down")), { backoff: () => 999 * HOUR }),
+          key === "old" ? call(Jobs, "child", null) : step("book", ({ attempt }) => {
+            return attempt === 1 ? Promise.reject(new Error("Down")) : "ticket";
+          }, { backoff: () => 2 * HOUR, undo: (ticket) => undone.add(ticket) }),
+        ]);
+        return undefined;
+      }, { queue: { groupLimit: 1, busy: "replace" } });
+      await at(entities, "old").start(null);
+      await alarmOf(entities)(1);
+      await at(entities, "new").start(null);
+      outcomes = [await at(entities, "new").result({ timeout: 2 * HOUR }), (await at(entities, "old").status()).error];
+    },
+    after: () => assertEquals(outcomes, [["ticket"], 'The workflow was replaced by "new"']),
+  }, sample());
+});
+
+test("a replacement also ends the retries of a workflow that was cancelled before", async () => {
+  await live(async (n, { step, call }) => {
+    if (n === 1) await call(Jobs, "child", 2);
+    if (n === 2) await step("fail", () => Promise.reject(new Error("Down")));
+  }, async (job, clock, entities) => {
+    await job.start(1).then(() => clock.advance(1));
+    await job.cancel().then(() => clock.advance(1));
+    await at(entities, "new").start(3).then(() => clock.advance(1));
+    assertEquals([(await job.status()).kind, (await at(entities, "new").status()).kind], ["undone", "done"]);
+  }, { options: { queue: { groupLimit: 1, busy: "replace" } } });
+});
+
 test("a waiting workflow takes messages, and can be cancelled or terminated without ever running", () =>
   story({ queue: { limit: 1 } }, { a: { ms: MINUTE }, b: {}, c: {}, d: {} }, ({ order }, outcomes) => {
     assertEquals([order, outcomes], ["a d", ["a", "No", "Never", "d"]]);
   }, async (entities) => {
+    assertEquals(await entities.at(Tasks, "b").start({}), false);
     await entities.at(Tasks, "b").cancel("No");
     await entities.at(Tasks, "c").terminate("Never");
     await entities.at(Tasks, "d").send({ type: "go" });
@@ -154,7 +189,70 @@ test("a slot is lent through a workflow of another kind, and is kept through aga
       await entities.at(Loops, "b").result();
     },
     after: () => assertEquals([...seen], ["a 2", "inner 0", "a 1", "a 0", "b 0"]),
-  }, { maxPoints });
+  }, sample());
+});
+
+test("the starts of a workflow and of a schedule wait in the queue too", () =>
+  story({ queue: { limit: 1 } }, { a: { ms: 2 * HOUR } }, ({ most, order }) => {
+    assertEquals([most, order], [1, "a b s@1970-01-01T01:00:00.000Z"]);
+  }, async (entities) => {
+    entities.host(Jobs, (_, { start }) => start(Tasks, "b", { ms: 1 }));
+    await at(entities).start(null);
+    await entities.schedule(Tasks, "s").set({ cron: "0 0 1 1 1 * 1970", input: { ms: 1 } });
+  }));
+
+test("a held workflow keeps its slot, and the queue says how long the others have waited", async () => {
+  let seen: unknown[] | undefined;
+  await killEverywhere({
+    before: () => seen = undefined,
+    run: async (entities) => {
+      entities.host(Jobs, (_, { key, step }) => step("work", () => key === "a" ? new Map() as never : key), {
+        queue: { limit: 1 },
+      });
+      for (const key of "ab") await at(entities, key).start(null);
+      await alarmOf(entities)(1);
+      const { runningKeys, waiting, oldestMs } = await entities.queue(Jobs);
+      seen ??= [runningKeys, waiting, oldestMs, (await at(entities, "b").status()).waits];
+      await at(entities).terminate();
+      await at(entities, "b").result();
+    },
+    after: () => assertEquals(seen, [["a"], 1, HOUR, "queue"]),
+  }, sample());
+});
+
+test("two queues that call each other block, the status shows it, and a timeout ends it", async () => {
+  const [Ins, Outs] = [workflow<boolean>("in"), workflow<boolean>("out")];
+  let [waits, ends] = [undefined as unknown, [""]];
+  await killEverywhere({
+    before: () => waits = undefined,
+    run: async (entities) => {
+      for (const [kind, other, timeout] of [[Ins, Outs, 2 * HOUR], [Outs, Ins, Infinity]] as const) {
+        entities.host(kind, async (calls, { sleep, call }) => {
+          if (calls) await sleep(1).then(() => call(other, "child", false));
+        }, { queue: { limit: 1 }, timeout });
+      }
+      const [one, other] = [entities.at(Ins, "a"), entities.at(Outs, "a")];
+      await Promise.all([one.start(true), other.start(true), alarmOf(entities)(1)]);
+      waits ??= [(await one.status()).waits, (await entities.at(Outs, "child").status()).waits];
+      ends = (await Promise.allSettled([one.result(), other.result()])).map(({ status }) => status);
+    },
+    after: () => assertEquals([waits, ends], [["call out/child", "queue"], ["rejected", "fulfilled"]]),
+  }, sample());
+});
+
+test("a queue that the process after a kill adds, a week later, counts only the workflows that start then", async () => {
+  let [record, processes, earlier] = [new Record(), 0, 0];
+  const tasks = same(4, {});
+  await killEverywhere({
+    before: () => [record, processes] = [new Record(), 0],
+    run: async (entities) => {
+      record.host(entities, processes++ === 0 ? {} : { queue: { limit: 1 } });
+      earlier = await entities.count(Tasks);
+      await startAll(entities, tasks);
+      await alarmOf(entities)(200);
+    },
+    after: () => assertEquals(record.working.size, processes === 1 ? 4 : Math.min(4, earlier + 1)),
+  }, { ...sample(), downtime: WEEK });
 });
 
 test("a rate admits a burst, and no more than its count within any period, also after a week of downtime", async () => {
@@ -282,7 +380,7 @@ test("keys and groups of any length and script stay apart", async () => {
 });
 
 test("random trees with cancels and terminations all end within the limits, and leave no slot taken", async () => {
-  for (let seed = 1; seed <= (maxPoints === Infinity ? 400 : 8); seed++) {
+  for (let seed = 1; seed <= (isLong ? 400 : 8); seed++) {
     const random = new SeededRandom(seed);
     const below = (n: number) => Math.floor(random.next() * n);
     const limits = { limit: 1 + below(4), groupLimit: 1 + below(2) };
@@ -316,7 +414,7 @@ test("random trees with cancels and terminations all end within the limits, and 
 
 test("random trees whose steps fail or hang all end at their timeouts, and undo what they must", async () => {
   const Trees = workflow<number>("tree");
-  for (let seed = 1; seed <= (maxPoints === Infinity ? 300 : 6); seed++) {
+  for (let seed = 1; seed <= (isLong ? 300 : 6); seed++) {
     const clock = new ManualClock();
     await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
     await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: seed % 3 > 0 }) });

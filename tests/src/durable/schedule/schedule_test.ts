@@ -1,6 +1,6 @@
 // Schedules as users write them: through kills, downtime and changes of clocks.
 
-import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { observer } from "../../../../cluster/observer/mod.ts";
 import { killEverywhere } from "../../../../cluster/testing/mod.ts";
 import { ActorSystem, Rejection, type UnobservedFailure } from "../../../../mod.ts";
@@ -9,8 +9,9 @@ import { Calendar } from "../../../../src/durable/schedule/calendar.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, type Code, Counters, Jobs, live, liveAndDie, newWorld, test } from "../workflow/jobs.ts";
+import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
 
-const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+const [MINUTE, DAY] = [60_000, 86_400_000];
 const hourly = { cron: "0 * * * *" };
 const keyAt = (hours: number): string => `s@${new Date(hours * HOUR).toISOString()}`;
 const scheduleOf = (entities: Entities) => entities.schedule(Jobs, "s");
@@ -23,11 +24,10 @@ function logging(log: string[], clock: ManualClock, ms = 0): Code {
   };
 }
 
-/** Lets a story wait until a time, in whichever process. */
-const Alarms = workflow<number>("alarm");
-async function until(entities: Entities, hours: number): Promise<void> {
-  await entities.at(Alarms, `${hours}`).start(hours * HOUR);
-  await entities.at(Alarms, `${hours}`).result();
+/** Code that notes the hour for which it was planned, once for each run. */
+function noting(runs: Map<string, number>): Code {
+  return (_, { step, scheduledAt }) =>
+    step("work", ({ idempotencyKey }) => void runs.set(idempotencyKey, scheduledAt! / HOUR));
 }
 
 for (
@@ -43,7 +43,6 @@ for (
     await killEverywhere({
       before: () => log = new Set(),
       run: async (entities) => {
-        entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
         entities.host(Jobs, async (_, { step, sleep, scheduledAt }) => {
           const hour = scheduledAt! / HOUR;
           await step("begin", () => void log.add(`+${hour}`), { undo: () => log.add(`undo${hour}`) });
@@ -53,7 +52,7 @@ for (
         await scheduleOf(entities).set({ cron: "0 0 1-3 1 1 * 1970", busy: busy as ScheduleRules["busy"] });
       },
       after: () => assertEquals([...log].join(" "), expected),
-    }, { maxPoints: 25 });
+    }, sample(10));
   });
 }
 
@@ -62,29 +61,136 @@ test("pause, trigger, backfill, resume and delete run each instant once, whereve
   await killEverywhere({
     before: () => [runs, phase] = [new Map(), 0],
     run: async (entities) => {
-      entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
-      entities.host(
-        Jobs,
-        (_, { step, scheduledAt }) =>
-          step("work", ({ idempotencyKey }) => void runs.set(idempotencyKey, scheduledAt! / HOUR)),
-      );
+      const until = alarmOf(entities);
+      entities.host(Jobs, noting(runs));
       const schedule = scheduleOf(entities);
       const phases = [
         () => schedule.set(hourly),
-        () => until(entities, 1.5),
+        () => until(1.5),
         () => schedule.pause(),
         () => schedule.set(hourly),
-        () => until(entities, 4.5),
+        () => until(4.5),
         async () => at(entities, await schedule.trigger({ idempotencyKey: "click" })).result(),
         async () => assertEquals(await schedule.backfill(HOUR, new Date(3 * HOUR)), [1, 2, 3].map(keyAt)),
         () => schedule.resume(),
-        () => until(entities, 5.5),
+        () => until(5.5),
         () => schedule.delete(),
       ];
       for (; phase < phases.length; phase++) await phases[phase]!();
     },
     after: () => assertEquals([...runs.values()], [1, 4.5, 2, 3, 5]),
-  }, { maxPoints: 60 });
+  }, sample(20));
+});
+
+test("the instants of the downtime after a kill run as missed says, and each of the others is reported", async () => {
+  // A kill at hour 4, 5 or 6 is followed by 3.5 hours without a process.
+  for (
+    const [missed, expected] of [["all", /^4567$/], ["last", /^(45?6?)?7$/], ["none", /^(4(5(67?)?)?)?$/]] as const
+  ) {
+    let [runs, reported, skipped, fewest] = [new Map<string, number>(), new Set<number>(), 0, 4];
+    await killEverywhere({
+      before: () => [runs, reported] = [new Map(), new Set()],
+      run: async (entities) => {
+        entities.events.pipeTo(
+          new WritableStream({
+            write: (event) => {
+              if (event.kind !== "schedule-skipped") return;
+              for (let at = event.from; at <= event.to; at += HOUR) reported.add(at / HOUR);
+            },
+          }),
+        );
+        entities.host(Jobs, noting(runs));
+        await scheduleOf(entities).set({ cron: "0 0 4-7 1 1 * 1970", missed, busy: "wait" });
+        await alarmOf(entities)(12);
+        skipped = (await scheduleOf(entities).status())!.skipped;
+      },
+      after: () => {
+        assertMatch([...runs.values()].join(""), expected);
+        assertEquals([[...runs.values(), ...reported].sort(), skipped], [[4, 5, 6, 7], reported.size]);
+        fewest = Math.min(fewest, runs.size);
+      },
+    }, { ...sample(4), downtime: 3.5 * HOUR });
+    assertEquals(fewest < 4, missed !== "all");
+  }
+});
+
+test("a time of day that the clocks skip or repeat runs once, wherever it is killed", async () => {
+  let keys = new Map<string, string>();
+  await killEverywhere({
+    before: () => keys = new Map(),
+    run: async (entities) => {
+      entities.host(Jobs, (_, { step, key }) => step("work", (ctx) => void keys.set(ctx.idempotencyKey, key)));
+      await entities.schedule(Jobs, "spring").set({ cron: "0 30 2 26-27 4 * 1970", timeZone: "America/New_York" });
+      await entities.schedule(Jobs, "fall").set({ cron: "0 30 1 25-26 10 * 1970", timeZone: "America/New_York" });
+      await at(entities, "fall@1970-10-26T06:30:00.000Z").result();
+    },
+    after: () =>
+      assertEquals([...keys.values()], [
+        "spring@1970-04-26T07:00:00.000Z",
+        "spring@1970-04-27T06:30:00.000Z",
+        "fall@1970-10-25T05:30:00.000Z",
+        "fall@1970-10-26T06:30:00.000Z",
+      ]),
+  }, sample());
+});
+
+test("a change takes effect at once and a failed run ends nothing, wherever it is killed", async () => {
+  let [runs, isChanged] = [new Map<string, string>(), false];
+  await killEverywhere({
+    before: () => [runs, isChanged] = [new Map(), false],
+    run: async (entities) => {
+      entities.host(Jobs, async (input, { step, scheduledAt }) => {
+        await step("work", ({ idempotencyKey }) => void runs.set(idempotencyKey, `${input}@${scheduledAt! / HOUR}`));
+        throw new Rejection("No");
+      });
+      if (!isChanged) await scheduleOf(entities).set({ ...hourly, input: "a" });
+      await alarmOf(entities)(2.25);
+      isChanged = true;
+      await scheduleOf(entities).set({ cron: "0 30 2 1 1 * 1970", input: "b" });
+    },
+    after: () => assertEquals([...runs.values()], ["a@1", "a@2", "b@2.5"]),
+  }, sample());
+});
+
+test("a run that is held, or waits in a queue, keeps its schedule busy, wherever it is killed", async () => {
+  for (const isHeld of [true, false]) {
+    let [runs, skipped] = [new Map<string, number>(), 0];
+    await killEverywhere({
+      before: () => runs = new Map(),
+      run: async (entities) => {
+        const until = alarmOf(entities);
+        entities.host(Jobs, async (input, ctx) => {
+          if (ctx.scheduledAt === undefined) return await ctx.sleep(2.5 * HOUR);
+          await noting(runs)(input, ctx);
+          if (isHeld && ctx.scheduledAt === HOUR) throw new Error("A bug");
+        }, { queue: { limit: 1 } });
+        if (!isHeld) await at(entities, "slow").start(null);
+        await scheduleOf(entities).set({ cron: "0 0 1-3 1 1 * 1970" });
+        await until(2.75);
+        await at(entities, keyAt(1)).terminate();
+        await at(entities, keyAt(3)).result();
+        skipped = (await scheduleOf(entities).status())!.skipped;
+      },
+      after: () => assertEquals([[...runs.values()], skipped], [[1, 3], 1]),
+    }, sample());
+  }
+});
+
+test("a run whose step keeps failing is replaced, wherever it is killed", async () => {
+  let outcome = "";
+  await killEverywhere({
+    run: async (entities) => {
+      entities.host(
+        Jobs,
+        (_, { step, scheduledAt }) =>
+          step("work", () => scheduledAt === HOUR ? Promise.reject(new Error("Down")) : 1, { backoff: () => 9 * HOUR }),
+      );
+      await scheduleOf(entities).set({ cron: "0 0 1-2 1 1 * 1970", busy: "replace" });
+      await at(entities, keyAt(2)).result({ timeout: 3 * HOUR });
+      outcome = (await at(entities, keyAt(1)).status()).error!;
+    },
+    after: () => assertEquals(outcome, `The schedule has replaced it with ${keyAt(2)}`),
+  }, sample());
 });
 
 test("after a week of downtime, a process that never calls set runs what missed says, and reports the rest", async () => {
@@ -244,7 +350,7 @@ test("wrong options are refused, and change nothing", async () => {
     await assertRejects(() => schedule.backfill(0, DAY), Rejection, "more than 1000 runs");
     await assertRejects(() => schedule.backfill(new Date("?"), DAY), RangeError);
     assertThrows(() => entities.schedule(Counters as never, "s"), TypeError, "a kind of workflow");
-    assertThrows(() => entities.schedule(Alarms, "s"), TypeError, "host it first");
+    assertThrows(() => entities.schedule(workflow<void>("other"), "s"), TypeError, "host it first");
   });
 });
 

@@ -1,4 +1,4 @@
-// Children of workflows. Each story is killed at every commit.
+// Children of workflows. Each story must end in the same way wherever it is killed.
 
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Message, Rejection } from "../../../../mod.ts";
@@ -14,8 +14,8 @@ import {
 import { killEverywhere } from "../../../../src/testing/mod.ts";
 import type { Call, Withdraw } from "../../../../src/durable/workflow/requests.ts";
 import { at, type Code, Counters, hang, Jobs, live, newWorld, type Note, outcomeOf, test } from "./jobs.ts";
+import { alarmOf, HOUR, sample } from "./stories.ts";
 
-const HOUR = 3_600_000;
 const Orders = workflow<number, unknown, Note>("order" as never);
 const Parcels = workflow<number, number, Note>("parcel");
 
@@ -43,7 +43,7 @@ function story(name: string, tell: (entities: Entities) => Promise<unknown>, res
       before: () => effects = new Map(),
       run: async (entities) => got = await tell(entities),
       after: () => assertEquals([got, [...effects.values()]], [result, done]),
-    });
+    }, sample(8));
   });
 }
 
@@ -150,6 +150,39 @@ story("a child that is cancelled before its first step wakes its parent", async 
   await run(entities, "0", 0);
   return await run(entities);
 }, "Not wanted");
+
+story("a held child wakes its parent when it is repaired or terminated", async (entities) => {
+  entities.host(Parcels, (_, { step }) => step("weigh", () => new Map() as never));
+  entities.host(Orders, (n, { key, call }) => call(Parcels, key, n));
+  for (const key of "12") await entities.at(Orders, key).start(1);
+  await alarmOf(entities)(1);
+  await entities.at(Parcels, "1").status();
+  await entities.at(Parcels, "1").skip("weigh", 7);
+  await entities.at(Parcels, "2").terminate("Lost");
+  return [await run(entities), await run(entities, "2")];
+}, [7, "Lost"]);
+
+story("a child that its kind times out, or its queue skips, wakes its parent", (entities) => {
+  entities.host(Parcels, (_, { receive }) => receive("note").then(() => 0), {
+    timeout: 2 * HOUR,
+    queue: { limit: 1, busy: "skip" },
+  });
+  entities.host(Orders, (n, { call, sleep }) => {
+    const calls = [call(Parcels, "p", n), sleep(HOUR).then(() => call(Parcels, "q", n))];
+    return Promise.all(calls.map((one) => one.catch(({ message }) => message)));
+  });
+  return run(entities);
+}, ["The workflow has timed out after 7200000 ms", "The workflow was skipped, because its group is busy"]);
+
+story("a workflow ends after the child that has lost its race, and that refusal is not its error", async (entities) => {
+  entities.host(Parcels, (_, { sleep }) => sleep(2 * HOUR).then(() => Promise.reject(new Rejection("Too late"))));
+  entities.host(Orders, (n, { call, sleep }) => Promise.race([call(Parcels, "p", n), sleep(HOUR).then(() => "late")]));
+  const result = await run(entities);
+  await alarmOf(entities)(3);
+  const { endedAt } = (await entities.at(Orders, "1").history())!;
+  const { kind, error } = await entities.at(Orders, "1").status();
+  return [result, endedAt, kind, error];
+}, ["late", 2 * HOUR, "done", undefined]);
 
 test("a cancel does not reach what the same workflow starts afterwards", async () => {
   await live(async (n, { call, start, cancel, sleep }) => {

@@ -1,6 +1,6 @@
 // What a workflow says about itself, and steps with their own back-off, saved progress, and abort on cancel.
 
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { killEverywhere } from "../../../../cluster/testing/mod.ts";
 import { MemoryStore } from "../../../../src/durable/mod.ts";
 import {
@@ -17,8 +17,8 @@ import {
   outcomeOf,
   test,
 } from "./jobs.ts";
+import { alarmOf, HOUR, sample } from "./stories.ts";
 
-const HOUR = 3_600_000;
 const fail = (): never => {
   throw new Error("429");
 };
@@ -43,6 +43,34 @@ test("show and tag outlive restarts, again() and the end, and may be added to ru
   }, world);
   const { shown, tags } = await live(code, (job) => job.status(), world);
   assertEquals([shown, JSON.stringify(tags)], ["finished", '{"customer":"ada","__proto__":"x"}']);
+});
+
+test("show and tag are stored and listed, also if only the code after a kill has them, wherever that is", async () => {
+  for (const isAdded of [false, true]) {
+    let [processes, seen] = [0, [] as unknown[]];
+    await killEverywhere({
+      before: () => processes = 0,
+      run: async (entities) => {
+        const hasLabels = !isAdded || processes > 0;
+        processes++;
+        entities.host(Jobs, async (_, { show, tag, step, sleep, receive }) => {
+          await step("open", () => {});
+          if (hasLabels) tag({ customer: "ada", stage: "new" });
+          await sleep(HOUR);
+          if (hasLabels) tag({ stage: undefined }), show("waiting");
+          await receive("note");
+        });
+        await at(entities).start(1);
+        await alarmOf(entities)(2);
+        if (isAdded && processes === 1) return void (seen = []);
+        // New code runs when the workflow wakes.
+        if (isAdded) await at(entities).send({ type: "note", text: "" }).then(() => at(entities).result());
+        const listed = await Array.fromAsync(entities.list(Jobs, { tags: { customer: "ada" } }));
+        seen = [(await at(entities).status()).shown, listed.map(({ tags }) => tags)];
+      },
+      after: () => assertEquals(seen, isAdded && processes === 1 ? [] : ["waiting", [{ customer: "ada" }]]),
+    }, sample());
+  }
 });
 
 test("a workflow that is held has the tags that it set before", async () => {
@@ -92,6 +120,25 @@ test("a long back-off outlasts restarts with its count and key, and no restart c
     assertEquals(await job.result({ timeout: 0 }), "ok");
   }, world);
   assertEquals([tries, keys.size], [["1 at 0", "2 at 2", "3 at 6", "4 at 14"], 1]);
+});
+
+test("a long back-off keeps its time, count and key, wherever it is killed", async () => {
+  let [tries, keys, endedAt] = [new Set<number>(), new Set<string>(), 0];
+  await killEverywhere({
+    before: () => [tries, keys] = [new Set(), new Set()],
+    run: async (entities) => {
+      entities.host(Jobs, (_, { step }) =>
+        step("call", ({ attempt, idempotencyKey }) => {
+          tries.add(attempt);
+          keys.add(idempotencyKey);
+          return attempt === 3 || fail();
+        }, { backoff: (attempt) => 2 ** attempt * HOUR }));
+      await at(entities).start(1);
+      await at(entities).result();
+      endedAt = (await at(entities).history())!.endedAt!;
+    },
+    after: () => assertEquals([[...tries], keys.size, endedAt], [[1, 2, 3], 1, 6 * HOUR]),
+  }, sample());
 });
 
 test("a workflow keeps no code in memory during a long back-off, so it is replayed afterwards", async () => {
@@ -171,6 +218,40 @@ test("a step goes on from what it has saved, and each of its messages is handled
     },
     after: () => assertEquals([total, pages.length <= 12], [28, true]),
   });
+});
+
+test("a step that saves in time outlives its timeout, wherever it is killed", async () => {
+  let result: unknown;
+  await killEverywhere({
+    run: async (entities) => {
+      const until = alarmOf(entities);
+      entities.host(Jobs, (_, { step }) =>
+        step("copy", async ({ attempt, saved, save }) => {
+          for (let hour = (saved as number | undefined ?? 0) + 1; hour <= 3; hour++) {
+            await until(hour);
+            await save(hour);
+          }
+          return attempt;
+        }, { timeout: 1.5 * HOUR }));
+      await at(entities).start(1);
+      result = await at(entities).result();
+    },
+    after: () => assertEquals(result, 1),
+  }, sample());
+});
+
+test("the status says why an undo fails that has got undefined after a timeout", async () => {
+  const code: Code = (_, { step }) => step("book", (): { id: string } => fail(), { undo: ({ id }) => id });
+  await live(code, async (job, clock) => {
+    await job.start(1);
+    await clock.advance(10_000);
+    assertStringIncludes(
+      (await job.status()).error!,
+      'The undo of "book" got undefined, because the step has no result',
+    );
+    await job.skip("book");
+    await assertRejects(() => job.result(), Error, "timed out");
+  }, { options: { timeout: 5_000 } });
 });
 
 test("a save starts the timeout anew, and a try that has timed out saves nothing", async () => {

@@ -1,0 +1,20 @@
+// What the stories for `killEverywhere` share.
+
+import { type Entities, workflow } from "../../../../src/durable/mod.ts";
+
+export const HOUR = 3_600_000;
+
+/** The gate tries a sample of the kill points; `deno task test:kills` passes `--long`, and tries all. */
+export const isLong: boolean = Deno.args.includes("--long");
+export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : points });
+
+const Alarms = workflow<number>("alarm");
+
+/** A function with which a story waits until so many hours after its beginning, in whichever process. */
+export function alarmOf(entities: Entities): (hours: number) => Promise<void> {
+  entities.host(Alarms, (time, { sleepUntil }) => sleepUntil(time));
+  return async (hours) => {
+    await entities.at(Alarms, `${hours}`).start(hours * HOUR);
+    await entities.at(Alarms, `${hours}`).result();
+  };
+}
