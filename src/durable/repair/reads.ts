@@ -55,14 +55,28 @@ export async function readEvents(
   return { items, next: isLastPage(rows) ? undefined : items.at(-1)?.seq };
 }
 
-/** The rows after an encoded key. */
+/**
+ * The rows after an encoded key.
+ *
+ * @throws {TypeError} If the actor has no such rows, and its code declares no such collection.
+ */
 export async function readRows(
-  { store }: Shard,
+  { kinds, store }: Shard,
   stream: string,
   { collection, after, limit }: Read<"rows">,
 ): Promise<Page<InspectedRow, string>> {
   const span = { low: after === undefined ? "" : after + NEXT, high: END, isReverse: false, limit };
   const rows = await store.rowsIn(stream, collection, span, PAGE_LENGTH);
+  const declared = kinds.get(kindOf(stream))?.collections;
+  if (rows.length === 0 && declared?.includes(collection) === false) {
+    const names = [...new Set([...declared, ...(await store.collections(stream)).map(({ name }) => name)])];
+    if (!names.includes(collection)) {
+      throw new TypeError(
+        `Cannot read the rows of /${stream}: it has no collection "${collection}"` +
+          (names.length === 0 ? "" : `; use ${names.join(", ")}`),
+      );
+    }
+  }
   return { items: rows.map((row) => ({ key: decodeKey(row.key), value: parsed(row) })), next: rows.at(-1)?.key };
 }
 

@@ -19,7 +19,7 @@ export function acceptCall(turn: JournalTurn, { caller, start }: Call, report: (
   if (isOwner(history, caller)) return;
   const reuse = reuseOf(history, start, caller);
   if (reuse !== undefined) report(reuse.reason);
-  if (reuse?.isRefused) return refuse(turn, caller, `${reuse.reason}; use a new key`);
+  if (reuse?.isRefused) return refuse(turn, caller, `${reuse.reason}; ${reuse.remedy ?? "use a new key"}`);
   if (caller.hasUndo) persist({ type: "undoClaimed", id: watcherId(caller) });
   if (!history.isOver && caller.timeout !== undefined) {
     const reason = `The call of /${streamOf(self.kind, self.key)} has timed out after ${caller.timeout} ms`;

@@ -39,6 +39,7 @@ export type Operation =
   | ({ readonly name: "history" } & TimelineRange)
   | { readonly name: "pause" | "resume" | "delete" }
   | { readonly name: "readFork"; readonly from: string | undefined; readonly after: number }
+  | { readonly name: "readForkCalls"; readonly from: string | undefined; readonly to: string }
   | { readonly name: "writeFork"; readonly origin: ForkOrigin; readonly page: ForkPage }
   | { readonly name: "noteFork"; readonly note: ForkNote; readonly endedAt: number | undefined }
   /** Like `skip`, for only the step or only its undo. An older node must not take it for either. */

@@ -94,9 +94,11 @@ function timeOf(name: string, time: number | Date, isRealTime: boolean): number 
   if (typeof ms !== "number" || Number.isNaN(ms)) {
     throw refusal(`${name} must be a valid Date or ms since 1970, but is ${shown(ms)}`);
   }
-  // Seconds since 1970, and dates such as 20261225, are in this range.
-  if (isRealTime && ms >= 1e7 && ms < 1e11) {
-    throw refusal(`${name} is in ${new Date(ms).getUTCFullYear()}: pass a Date or ms since 1970, not seconds`);
+  // Ages, seconds since 1970, and dates such as 20261225 are in this range.
+  if (isRealTime && ms !== 0 && Math.abs(ms) < 1e11) {
+    throw refusal(
+      `${name} is in ${new Date(ms).getUTCFullYear()}: pass a Date or ms since 1970, not seconds or an age`,
+    );
   }
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Math.ceil(ms), Number.MAX_SAFE_INTEGER));
 }

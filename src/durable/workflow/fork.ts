@@ -5,15 +5,11 @@
  */
 
 import { Rejection } from "../../errors.ts";
-import { randomUuid } from "../../random.ts";
 import { PAGE_LENGTH } from "../limits.ts";
-import { keyOf, streamOf } from "../store/turn.ts";
-import type { WorkflowClient } from "./client.ts";
+import { streamOf } from "../store/turn.ts";
 import { type Command, COMMANDS, type Entry, hasUndo, isNotBegun, lengthOfEntry } from "./commands.ts";
 import { type History, taskKey } from "./history.ts";
-import type { Labels } from "./labels.ts";
 import { wasForgotten } from "./retention.ts";
-import type { TimelinePage } from "./timeline_pages.ts";
 import type { Address } from "./watchers.ts";
 
 /** Identifies one call of `fork`, and names the original. */
@@ -32,11 +28,12 @@ export interface ForkPage {
   readonly heard: number;
   readonly input: string | undefined;
   readonly scheduledAt?: number | undefined;
-  readonly labels: Labels;
   /** Tells the original from a later workflow with its key. */
   readonly endedAt: number | undefined;
   /** The first of the copied steps that has an undo. Every fork that copies such a step has this one. */
   readonly undoable: string | undefined;
+  /** The key of the fork that has copied such a step already. */
+  readonly owner: string | undefined;
 }
 
 /**
@@ -63,15 +60,16 @@ export interface ForkCopy {
  * @throws {Rejection} If that part cannot be copied.
  */
 export function forkPage(key: string, history: History, from: string | undefined, after: number): ForkPage {
-  const { isStarted, isOver, input, scheduledAt, shown, tags, endedAt } = history;
-  if (!isStarted) refuse("it has not begun, or was deleted");
-  if (!isOver) refuse("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
+  const { isStarted, isOver, input, scheduledAt, endedAt, forks } = history;
+  if (!isStarted) refuseFork("it has not begun, or was deleted");
+  if (!isOver) refuseFork("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
   const { all, heard } = from === undefined ? { all: [], heard: 0 } : copiedBefore(history, from);
   let to = after;
   for (let length = 0; to < all.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(all[to]!) + key.length;
   const entries = all.slice(after, to).map((entry) => copyOf(entry, key));
   const undoable = after === 0 ? firstUndoable(all) : undefined;
-  return { after, total: all.length, entries, heard, input, scheduledAt, labels: { shown, tags }, endedAt, undoable };
+  const owner = forks?.find(({ state, undoable }) => state === "made" && undoable !== undefined)?.to;
+  return { after, total: all.length, entries, heard, input, scheduledAt, endedAt, undoable, owner };
 }
 
 /**
@@ -80,47 +78,17 @@ export function forkPage(key: string, history: History, from: string | undefined
  * @throws {Rejection} If it cannot begin.
  */
 export function checkBegin(history: History, { id, to, undoable }: ForkNote, endedAt: number | undefined): void {
-  if (!history.isOver || history.endedAt !== endedAt) refuse("it was deleted meanwhile");
+  if (!history.isOver || history.endedAt !== endedAt) refuseFork("it was deleted meanwhile");
   if (undoable === undefined) return;
   // Of two calls with one key, only one can start it.
   const isRival = (other: ForkNote) => other.id !== id && (other.state === "made" || other.to !== to);
   const owner = history.forks?.find((other) => other.undoable !== undefined && isRival(other));
   if (owner === undefined) return;
   const remedy = owner.state === "made" ? "Fork that one instead" : "If that has not begun, fork to its key again";
-  refuse(
+  refuseFork(
     `"${undoable}" has an undo, and belongs to its fork "${owner.to}", which may undo it. ` +
       `${remedy}, or fork from "${undoable}" to run that again`,
   );
-}
-
-/** Forks the workflow `source` to `target`. Returns `false` if that key was started already. */
-export async function fork(
-  client: WorkflowClient,
-  source: string,
-  target: string,
-  from: string | undefined,
-): Promise<boolean> {
-  const origin = { id: randomUuid(), key: keyOf(source) };
-  const read = (after: number) => client.operate<ForkPage>(source, { name: "readFork", from, after });
-  let page = await read(0);
-  const { endedAt, total, undoable } = page;
-  const note = (state: ForkNote["state"]) =>
-    client.operate(source, { name: "noteFork", note: { id: origin.id, to: keyOf(target), state, undoable }, endedAt });
-  const taken = await client.operate<TimelinePage | null>(target, { name: "history", from: 0, limit: 0 });
-  if (taken !== null) {
-    // An earlier call may have ended before it could say so.
-    if (taken.forkOf === origin.key) await note("made");
-    return false;
-  }
-  await note("begun");
-  while (await client.operate<boolean>(target, { name: "writeFork", origin, page })) {
-    const after = page.after + page.entries.length;
-    if (after === total) return await note("made").then(() => true);
-    page = await read(after);
-    if (page.endedAt !== endedAt || page.total !== total) refuse("it was deleted meanwhile");
-  }
-  await note("dropped");
-  return false;
 }
 
 /**
@@ -130,7 +98,7 @@ export async function fork(
  */
 export function isNextPage(copy: ForkCopy | undefined, { id }: ForkOrigin, { after }: ForkPage): boolean {
   const length = copy?.id === id ? copy.entries.length : 0;
-  if (length < after) refuse("another fork to the same key is under way");
+  if (length < after) refuseFork("another fork to the same key is under way");
   return length === after;
 }
 
@@ -174,7 +142,8 @@ function refusedIn(entries: readonly Entry[]): Set<string> {
   return new Set(entries.flatMap((entry) => "settled" in entry && entry.settled.refusal ? entry.settled.name : []));
 }
 
-function refuse(why: string): never {
+/** Throws the `Rejection` of a fork that cannot be made. */
+export function refuseFork(why: string): never {
   throw new Rejection(`Cannot fork the workflow: ${why}`);
 }
 
@@ -182,20 +151,24 @@ function refuse(why: string): never {
  * The entries before a command, and the later outcomes of the steps and children that were running beside it: those
  * must not run again. Waits that were pending start over.
  */
-function copiedBefore(history: History, from: string): { readonly all: Entry[]; readonly heard: number } {
+export function copiedBefore(history: History, from: string): { readonly all: Entry[]; readonly heard: number } {
   const { entries } = history;
   const named = (name: string) => entries.findIndex((entry) => "asked" in entry && entry.asked.name === name);
   const find = (name: string) => named(name) < 0 ? named(`~${name}`) : named(name);
   const heard = find(from) < 0 ? find(from.replace(/#1$/, "")) : find(from);
-  if (wasForgotten(history)) refuse("its history was removed. Without from, a fork starts over with the same input");
-  if (heard < 0) refuse(`it has no step "${from}"; see its history()`);
-  if (find(`${from}#2`) >= 0) refuse(`it has "${from}" more than once: say which, as in "${from}#1" or "${from}#2"`);
+  if (wasForgotten(history)) {
+    refuseFork("its history was removed. Without from, a fork starts over with the same input");
+  }
+  if (heard < 0) refuseFork(`it has no step "${from}"; see its history()`);
+  if (find(`${from}#2`) >= 0) {
+    refuseFork(`it has "${from}" more than once: say which, as in "${from}#1" or "${from}#2"`);
+  }
   const all = entries.slice(0, heard);
   const undone = new Set(history.undone);
   /** Whether each pending command is a step. */
   const pending = new Map<string, boolean>();
   for (const entry of all) {
-    if ("cancelled" in entry) refuse(`it was cancelled before "${from}"`);
+    if ("cancelled" in entry) refuseFork(`it was cancelled before "${from}"`);
     if ("settled" in entry) pending.delete(entry.settled.name);
     else if (COMMANDS[entry.asked.kind].delaysEnd) pending.set(entry.asked.name, COMMANDS[entry.asked.kind].runsHere);
   }
@@ -206,19 +179,20 @@ function copiedBefore(history: History, from: string): { readonly all: Entry[]; 
     if (pending.delete(entry.settled.name)) all.push(entry);
   }
   for (const [name, isStep] of pending) {
-    if (!isStep) refuse(`"${name.replace(/^~/, "")}" has no result to copy: fork from that`);
+    if (!isStep) refuseFork(`"${name.replace(/^~/, "")}" has no result to copy: fork from that`);
   }
   const refused = refusedIn(all);
   for (const entry of all) {
     const name = "asked" in entry ? entry.asked.name : undefined;
     if (name === undefined || refused.has(name)) continue;
     if (!undone.has(name) && history.log?.[taskKey(name, true)] === undefined) continue;
-    refuse(`"${name}" was undone, so its effect is gone: fork from that step`);
+    refuseFork(`"${name}" was undone, so its effect is gone: fork from that step`);
   }
   return { all, heard };
 }
 
-function copyOf(entry: Entry, key: string): Entry {
+/** An entry of the workflow `key`, as its fork has it. */
+export function copyOf(entry: Entry, key: string): Entry {
   if ("asked" in entry) return { ...entry, asked: { copiedFrom: key, ...entry.asked } };
   // The sender of a message waits for the reply of the original.
   return "settled" in entry ? { ...entry, settled: { ...entry.settled, ticket: undefined } } : entry;

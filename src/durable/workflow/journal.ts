@@ -29,6 +29,7 @@ import {
 } from "./calls.ts";
 import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
 import { checkBegin, type ForkPage, forkPage, isNextPage } from "./fork.ts";
+import { type StoredCalls, storedCalls } from "./fork_calls.ts";
 import { type EarlyCancel, History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
 import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
@@ -226,6 +227,10 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return forkPage(ctx.key, this.#history, from, after);
   }
 
+  readForkCalls({ from }: Request.ReadForkCalls, ctx: TurnContext): StoredCalls {
+    return storedCalls(ctx.key, this.#history, from);
+  }
+
   noteFork({ note, endedAt }: Request.NoteFork): true {
     if (note.state === "begun") checkBegin(this.#history, note, endedAt);
     const isUnderWay = this.#history.forks?.some(({ to, state }) => to === note.to && state === "begun");
@@ -234,17 +239,14 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   writeFork({ origin, page }: Request.WriteFork, ctx: TurnContext): boolean {
-    const { after, total, entries, heard, input, scheduledAt, labels } = page;
+    const { after, total, entries, heard, input, scheduledAt } = page;
     if (this.#history.isStarted) return this.#history.origin?.id === origin.id;
     if (isNextPage(this.#history.copy, origin, page)) {
       this.persist({ type: "copied", id: origin.id, entries: [...entries] });
     }
     ctx.runLater(EARLY_KEPT_MS, { type: "forget" });
     if (after + entries.length < total) return true;
-    this.#change(ctx, () => {
-      this.persist({ type: "forked", origin, heard, now: Math.floor(ctx.now) });
-      this.#label(labels);
-    });
+    this.#change(ctx, () => this.persist({ type: "forked", origin, heard, now: Math.floor(ctx.now) }));
     ctx.cancelLater("forget");
     return this.start({ type: "start", input, scheduledAt }, ctx) !== false;
   }

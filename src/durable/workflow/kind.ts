@@ -374,6 +374,9 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
    * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step. With
    * `isUndo`, it skips only the undo, or with `false` only the step.
+   *
+   * @throws {Rejection} If several steps of that name are running, and the first is neither held nor failing. Say
+   * which: `"pay#1"`, `"pay#2"`.
    */
   skip(step: string, result?: unknown, options?: { readonly isUndo?: boolean | undefined }): Promise<boolean>;
   /**
@@ -393,7 +396,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
    * code from there. Without `from`, it starts over. Resolves with `false` if that key was already started.
    *
    * @throws {Rejection} If this workflow has not ended, has no such step, has undone an earlier one, or has passed an
-   * earlier one with an `undo` on to another fork.
+   * earlier one with an `undo` on to another fork; if the fork would get the old outcome of a child; or if this is a
+   * child that its caller has given up.
    */
   fork(key: string, options?: { readonly from?: string | undefined }): Promise<boolean>;
   /**

@@ -18,7 +18,7 @@ import { type OutputOptions, outputStream } from "../output/reader.ts";
 import { streamOf } from "../store/turn.ts";
 import type { WorkflowClient } from "./client.ts";
 import type { StepResult } from "./commands.ts";
-import { fork } from "./fork.ts";
+import { fork } from "./fork_client.ts";
 import type { Summary } from "./history.ts";
 import type { EarlyOptions, WorkflowRef } from "./kind.ts";
 import { rejectionFrom } from "./refusal.ts";

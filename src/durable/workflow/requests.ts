@@ -10,6 +10,7 @@ import type { AnsweredId } from "../store/turn.ts";
 import type { Withdrawn } from "./calls.ts";
 import type { Entry, Settlement, StepResult, TicketReply } from "./commands.ts";
 import type { ForkNote, ForkOrigin, ForkPage } from "./fork.ts";
+import type { StoredCalls } from "./fork_calls.ts";
 import type { Hold, Source, StepFailure, Summary, Tries } from "./history.ts";
 import type { Labels } from "./labels.ts";
 import type { TimelinePage, TimelineRange } from "./timeline_pages.ts";
@@ -145,7 +146,12 @@ export interface ReadFork extends Message<ForkPage> {
   readonly from: string | undefined;
   readonly after: number;
 }
-/** Takes such a page, and starts the workflow with the last. The reply is `false` if another start came first. */
+/** Reads the calls that could spoil such a fork. */
+export interface ReadForkCalls extends Message<StoredCalls> {
+  readonly type: "readForkCalls";
+  readonly from: string | undefined;
+}
+/** Takes a page of a fork, and starts the workflow with the last. Replies `false` if another start came first. */
 export interface WriteFork extends Message<boolean> {
   readonly type: "writeFork";
   readonly origin: ForkOrigin;
@@ -325,7 +331,7 @@ export interface Forget extends Message {
 /** Everything that a journal is sent: by clients, by other durable actors, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
-  | (SetPaused | Remove | ReadTimeline | ReadFork | WriteFork | NoteFork)
+  | (SetPaused | Remove | ReadTimeline | ReadFork | ReadForkCalls | WriteFork | NoteFork)
   | (Read | Advance | Settle | Label | DropCode | NoteTries | Admit | SetHold | GiveUp | Undo | Finish)
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (TakeSlot | Dismiss | EnterQueue | TimeOut)

@@ -4,6 +4,7 @@
  */
 
 import { CinemaError } from "../../errors.ts";
+import { refuseText } from "../../internal/check_number.ts";
 import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, KEEP_MIN_MS } from "../limits.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import type { History } from "./history.ts";
@@ -13,6 +14,7 @@ export const DELETED_ID = "deleted";
 
 /** Returns the option `keep`, or throws if it is invalid. */
 export function checkKeep(kind: string, keep: number | undefined): number | undefined {
+  refuseText("keep (in ms)", keep);
   if (keep === undefined || (typeof keep === "number" && keep >= KEEP_MIN_MS)) return keep;
   throw new RangeError(
     `Cannot host "${kind}": keep must be at least ${KEEP_MIN_MS} ms, so that callers get the result, but is ${keep}`,

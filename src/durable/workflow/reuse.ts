@@ -15,6 +15,8 @@ import type { Watcher } from "./watchers.ts";
 export interface Reuse {
   readonly reason: string;
   readonly isRefused: boolean;
+  /** What to do instead of using a new key. */
+  readonly remedy?: string;
 }
 
 /** What is wrong with this start, if anything. `sender` is the workflow that has sent it, by `start` or `call`. */
@@ -25,7 +27,11 @@ export function reuseOf(history: History, start: Omit<Start, "type">, sender: Wa
   if (sender === undefined) return undefined;
   const isParent = parent?.kind === sender.kind && parent.key === sender.key;
   // A workflow may start a child, and call it later.
-  if (isParent && (parent.isCall || !sender.isCall)) return refused("the same workflow has used that key before");
+  if (isParent && (parent.isCall || !sender.isCall)) {
+    if (endedAt >= (start.parentStartedAt ?? -Infinity)) return refused("the same workflow has used that key before");
+    const reason = "it is a child of an earlier workflow with the same key, which was deleted";
+    return { reason, isRefused: true, remedy: "delete() its children too before starting that key again" };
+  }
   if (sender.hasUndo && undoneBy !== undefined && !(isOver && end!.refusal !== undefined)) {
     return refused("another call of that key has an undo, and both might run");
   }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import { Rejection } from "../../errors.ts";
 import type { Deadlines } from "../../internal/deadlines.ts";
 import { textOf } from "../../internal/error_text.ts";
 import type { Handling } from "../../internal/instrument.ts";
@@ -210,13 +211,33 @@ export class StepRunner implements TaskHost {
   /**
    * Completes a running step or undo manually, and resolves once that is stored. Returns nothing if there is none.
    * Without `isUndo`, it takes either.
+   *
+   * @throws {Rejection} If the name may mean another step.
    */
-  skip(step: string, value: string | undefined, isUndo: boolean | undefined): Promise<boolean> | undefined {
+  skip(name: string, value: string | undefined, isUndo: boolean | undefined): Promise<boolean> | undefined {
+    const step = this.#steps?.has(name) || this.#tasks.has(name) ? name : name.replace(/#1$/, "");
     if (isUndo !== undefined && this.#tasks.get(step)?.isUndo !== isUndo) return undefined;
+    this.#refuseAmbiguous(name);
     if (!this.#settle(step, { value, isSkipped: true })) return undefined;
     const stored = Promise.withResolvers<boolean>();
     (this.#skips ??= new Map()).set(step, stored);
     return stored.promise;
+  }
+
+  /** The first step of a name has no number, but whoever skips a healthy one has probably meant another. */
+  #refuseAmbiguous(name: string): void {
+    const isStuck = ({ step, tries }: Task) => tries.error !== undefined || this.#heldSteps?.has(step) === true;
+    const first = this.#tasks.get(name);
+    if (first === undefined || first.isOver || isStuck(first)) return;
+    const others = [...this.#tasks.values()].filter((task): task is Task => {
+      return task !== undefined && task !== first && task.step.replace(/#\d+$/, "") === name;
+    });
+    const other = others.find(isStuck) ?? others[0];
+    if (other === undefined) return;
+    throw new Rejection(
+      `Cannot skip "${name}": several steps have that name. Say which, as in "${name}#1" or "${other.step}"` +
+        (isStuck(other) ? ", which is stuck" : ""),
+    );
   }
 
   /** Queues outcomes that have yet to be stored, ahead of the others. */

@@ -19,6 +19,7 @@ import type { ActorOperation } from "../repair/operations.ts";
 import { keyOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "./client.ts";
 import type { StepResult } from "./commands.ts";
+import { forkCalls, type StoredCalls } from "./fork_calls.ts";
 import type { History, Hold, Summary } from "./history.ts";
 import { isTemporary } from "./inbox.ts";
 import { Journal, type JournalHost } from "./journal.ts";
@@ -212,6 +213,11 @@ export class Workflows implements RunHost {
         return await this.#send(key, { type: "remove" });
       case "readFork":
         return await this.#send(key, { type: "readFork", from: operation.from, after: operation.after });
+      case "readForkCalls": {
+        const stored = await this.#send<StoredCalls>(key, { type: "readForkCalls", from: operation.from });
+        const { codes } = this.plan;
+        return await forkCalls(stored, codes.codeOf(codes.current), operation.to, this.clock);
+      }
       case "writeFork":
         return await this.#send(key, { type: "writeFork", origin: operation.origin, page: operation.page });
       case "noteFork":

@@ -127,6 +127,7 @@ Deno.test("the rows of a collection are read in pages, and checked against new c
     const shelf = entities.inspect(Shelves, "top");
     assertEquals((await shelf.state()).collections, [{ name: "books", size: 1_200 }]);
     assertEquals((await Array.fromAsync(shelf.rows("books"))).length, 1_200);
+    await assertRejects(() => Array.fromAsync(shelf.rows("boks")), TypeError, "use books");
     assertEquals(await Array.fromAsync(shelf.rows("books", { after: ["a", 9], limit: 1 })), [{
       key: ["a", 10],
       value: 10,

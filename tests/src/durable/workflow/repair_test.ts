@@ -260,7 +260,7 @@ test("copied steps with an undo belong to one fork, even if that was deleted", a
     await assertRejects(() => at(entities, "b").result());
     assertEquals(await job.fork("b", { from: "ship" }), false);
     await at(entities, "b").delete();
-    for (const key of ["b", "c"]) await assertRejects(() => job.fork(key, { from: "ship" }), Rejection, 'its fork "b"');
+    for (const key of ["b", "c"]) await assertRejects(() => job.fork(key, { from: "ship" }), Rejection, "was deleted");
     await job.fork("c", { from: "charge" });
     assertEquals((await job.history())!.forks, ["b", "c"]);
   });
@@ -371,6 +371,8 @@ test("keep deletes a workflow after its end, and a deployment can change it", as
     assertEquals((await at(entities, "old").history())!.isForgotten, true);
     await assertRejects(() => at(entities, "old").fork("b", { from: "a" }), Rejection, "history was removed");
     assertThrows(() => entities.host(workflow<void>("other"), hang, { keep: 0 }), RangeError, "keep");
+    const keep = "30d" as never;
+    assertThrows(() => entities.host(workflow<void>("other"), hang, { keep }), RangeError, "not a string");
   }, world);
 });
 
@@ -426,4 +428,84 @@ test("checkHistories names the workflows that new code would hold, runs no step,
   assertEquals(await check(code("b"), { version: "2", older: { 0: code("a") } }), []);
   assertEquals((await check(code("a"), { version: "2" })).length, 3);
   assertEquals([runs, [...calls].sort()], [3, ["journals", "keys", "load"]]);
+});
+
+test("a skip of a repeated name takes no healthy step unless it says which", async () => {
+  const pay = (n: number) => n === 2 ? fail("Down") : hang();
+  await live((_, { step }) => Promise.all([1, 2, 3].map((n) => step("pay", () => pay(n)))), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    await assertRejects(() => job.skip("pay", 0), Rejection, '"pay#1" or "pay#2", which is stuck');
+    for (const n of [1, 2, 3]) assertEquals(await job.skip(`pay#${n}`, n), true);
+    assertEquals(await job.result(), [1, 2, 3]);
+  });
+});
+
+test("a fork is refused until the children that it would only join are deleted", async () => {
+  let runs = 0;
+  await live(async (input, { key, step, call }) => {
+    if (input === "child") return await step("count", () => ++runs);
+    await step("first", () => {});
+    // The key of the first child comes from elsewhere, although it contains that of the workflow.
+    return [await call(Jobs, "a1", "child"), await call(Jobs, `${key}/2`, "child"), await call(Jobs, "all", "child")];
+  }, async (job, _, entities) => {
+    await at(entities, "all").start("child");
+    await at(entities, "all").result();
+    await job.start(1);
+    await job.result();
+    for (const from of [undefined, "first", "call job/a1"]) {
+      await assertRejects(() => job.fork("b", { from }), Rejection, "would call /job/a1 again");
+    }
+    await assertRejects(() => job.fork("b", { from: "call job/all" }), Rejection, "would call /job/all again");
+    await job.fork("b", { from: "call job/a/2" });
+    assertEquals(await at(entities, "b").result(), [2, 4, 1]);
+    await at(entities, "a1").delete();
+    await job.fork("c", { from: "first" });
+    assertEquals(await at(entities, "c").result(), [5, 6, 1]);
+    await assertRejects(() => job.fork("d"), Rejection, "would call /job/a1 again");
+  });
+});
+
+test("a child that its caller has given up cannot be forked, but one whose call was skipped can", async () => {
+  await live((input, { key, step, call }) => {
+    return input === "child" ? step("ship", () => key === "fork" ? key : hang()) : call(Jobs, `${key}1`, "child");
+  }, async (job, clock, entities) => {
+    await Promise.all([job.start(1), at(entities, "b").start(1)]);
+    await clock.advance(10);
+    await at(entities, "b").skip("call job/b1");
+    for (const key of ["a1", "b1"]) await at(entities, key).terminate();
+    for (const ms of [0, 10]) {
+      await clock.advance(ms);
+      await assertRejects(() => at(entities, "a1").fork("fork", { from: "ship" }), Rejection, "its caller /job/a");
+    }
+    await at(entities, "b1").fork("fork", { from: "ship" });
+    assertEquals(await at(entities, "fork").result(), "fork");
+  });
+});
+
+test("a fork has only the tags and the progress that its code has come to", async () => {
+  await live(async (_, { key, step, tag, show }) => {
+    tag({ customer: "ada" });
+    await step("pay", () => key === "a" ? undefined : hang());
+    tag({ paid: "yes" });
+    show("paid");
+  }, async (job, clock, entities) => {
+    await job.start(1);
+    await job.result();
+    await job.fork("b", { from: "pay" });
+    await clock.advance(1);
+    const { tags, shown } = await at(entities, "b").status();
+    assertEquals([tags, shown], [{ customer: "ada" }, undefined]);
+  });
+});
+
+test("a key that is started again is told of the children that its deletion has left", async () => {
+  await live(async (input, { call }) => input === "child" || await call(Jobs, "a1", "child"), async (job, clock) => {
+    await job.start(1);
+    await job.result();
+    await job.delete();
+    await clock.advance(1);
+    await job.start(1);
+    await assertRejects(() => job.result(), Rejection, "delete() its children too");
+  });
 });
