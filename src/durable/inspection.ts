@@ -86,6 +86,8 @@ export interface DurableView {
   queues(): Promise<readonly QueueView[]>;
   /** A limited number of the schedules of each kind that this process hosts. */
   schedules(): Promise<readonly ScheduleTimes[]>;
+  /** The kinds of which the store has unfinished workflows, whether or not anybody hosts them. */
+  unfinishedKinds(): Promise<readonly string[]>;
   /**
    * How many workflows of this process's shards are under way, and some of them: first those that are held, then those
    * whose step fails. Waiting ones that only the store knows are read in the background, for a later call.
@@ -244,6 +246,10 @@ export class EntitiesView implements DurableView {
   schedules(): Promise<readonly ScheduleTimes[]> {
     const kinds = [...this.#parts.hosted.values()].filter((hosting) => "codes" in hosting).map(({ name }) => name);
     return scheduleTimes(this.entities, kinds, this.#parts.clock);
+  }
+
+  async unfinishedKinds(): Promise<readonly string[]> {
+    return await this.#parts.home().store?.unfinishedKinds() ?? [];
   }
 
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number } {

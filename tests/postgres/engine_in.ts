@@ -20,6 +20,7 @@ export function engineIn(store: SharedStore): ExclusiveStore {
     isIndexed: store.isIndexed.bind(store),
     findRuns: store.findRuns.bind(store),
     tallyRuns: store.tallyRuns.bind(store),
+    unfinishedKinds: store.unfinishedKinds.bind(store),
     keys: store.keys.bind(store),
   });
 }

@@ -105,6 +105,8 @@ export interface RunStore {
   findRuns(range: RunRange, statuses: readonly RunRow["status"][]): Promise<readonly FoundRun[]>;
   /** Counts the workflows in a range that have a status. */
   tallyRuns(range: RunRange, status: RunRow["status"]): Promise<RunTally>;
+  /** The kinds that have unfinished workflows, in any order. Its cost depends only on the number of kinds. */
+  unfinishedKinds(): Promise<readonly string[]>;
 }
 
 /** Oldest first. */

@@ -71,6 +71,7 @@ async function mostPages({ engine, run }: Trial): Promise<number> {
     await shard.rowsIn("a/1", "x", { low: "", high: "z", isReverse, limit: 5 }, 100);
   }
   await engine.isIndexed("k");
+  await engine.unfinishedKinds();
   for (const tag of [undefined, "t"]) {
     const range = { kind: "k", tag, since: 0, before: { startedAt: 0, stream: "a/5" }, limit: 5 };
     await engine.findRuns(range, STATUSES);

@@ -485,4 +485,5 @@ rule("RunStore finds and counts workflows by status, tag and time, newest first"
   assertEquals(await engine.tallyRuns({ ...all, tag }, "running"), { count: 1, last: undefined });
   assertEquals(await engine.tallyRuns({ ...all, tag }, "done"), { count: 0, last: undefined });
   assertEquals(await engine.isIndexed("k"), true);
+  assertEquals((await engine.unfinishedKinds()).toSorted(), ["k", "kk"]);
 });

@@ -46,6 +46,13 @@ export class MemoryRuns {
       .toArray().sort(compareRuns);
   }
 
+  /** See `RunStore.unfinishedKinds`. */
+  unfinishedKinds(): string[] {
+    return [
+      ...new Set(this.#rows.values().filter(({ status }) => !isEnded(status)).map(({ stream }) => kindOf(stream))),
+    ];
+  }
+
   /** See `RunStore.findRuns`. */
   find({ kind, tag, since, before, limit }: RunRange, statuses: readonly RunRow["status"][]): FoundRun[] {
     const found = this.#rows.values()

@@ -234,6 +234,10 @@ export class MemoryShard implements ExclusiveStore {
     return tallyOf(await this.findRuns(range, [status]), range);
   }
 
+  unfinishedKinds(): Promise<readonly string[]> {
+    return Promise.resolve(this.#runs.unfinishedKinds());
+  }
+
   async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
     const keys = await this.keys(kind, { prefix: "", after, limit: PAGE_ROWS });
     return keys.map((key) => ({ key, hasEnded: this.#runs.hasEnded(streamOf(kind, key)) }));

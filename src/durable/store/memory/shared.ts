@@ -89,6 +89,10 @@ export class SharedMemory implements SharedStore {
     return tallyOf(await this.findRuns(range, [status]), range);
   }
 
+  async unfinishedKinds(): Promise<readonly string[]> {
+    return [...new Set((await Promise.all(this.#shards.values().map((shard) => shard.unfinishedKinds()))).flat())];
+  }
+
   sendersTo(target: string): Promise<readonly string[]> {
     const senders = [...this.#shards].filter(([, shard]) => shard.hasTellTo(target));
     return Promise.resolve(senders.map(([id]) => id).sort(compareText));

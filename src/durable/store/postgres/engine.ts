@@ -183,6 +183,10 @@ export class PostgresEngine implements SharedStore {
     return { count, last: count === range.limit ? { startedAt, stream } : undefined };
   }
 
+  async unfinishedKinds(): Promise<readonly string[]> {
+    return (await this.ask("list the kinds of workflows", sql.UNFINISHED_KINDS)).map(([kind]) => `${kind}`);
+  }
+
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */
   commit(commit: ShardCommit): Promise<Commit> {
     if (this.#closed !== undefined) return Promise.resolve({ kind: "failed", error: this.#closed });

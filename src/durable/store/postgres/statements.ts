@@ -27,6 +27,12 @@ export const CHANGE_SHARDS: string = statement(
   union all select null, null, ${TIMELINE}`,
 );
 export const SENDERS_TO = "select distinct shard from cinema.tell where target = $1 order by shard";
+/** It jumps through the index from one kind to the next. The `order by` keeps the planner from scanning the table. */
+export const UNFINISHED_KINDS = `with recursive kinds(kind) as (select min(kind) from cinema.run
+    union all select (select min(kind) from cinema.run where kind > kinds.kind) from kinds where kind is not null)
+  select distinct kind from kinds, unnest(array['running', 'undoing', 'held']) as s(wanted),
+    lateral (select from cinema.run where kind = kinds.kind and status = s.wanted
+      order by started_at, stream limit 1) as found`;
 
 // --------------------------------------------------------------------------------------------------- nodes
 export const RENEW_LEASE: string = statement(

@@ -242,6 +242,10 @@ export class SqliteEngine implements ExclusiveStore {
     return { count: Number(count), last: stream ? { startedAt: Number(startedAt), stream } : undefined };
   }
 
+  async unfinishedKinds(): Promise<readonly string[]> {
+    return (await this.#read(["unfinishedKinds", 0], 1)).map(([kind]) => kind!);
+  }
+
   async journals(kind: string, after: string | undefined): Promise<readonly JournalKey[]> {
     const rows = await this.#read(["journals", 0, ...journalRange(kind, after), PAGE_ROWS], 2);
     return rows.map(([stream, ended]) => ({ key: keyOf(stream!), hasEnded: ended === "1" }));

@@ -141,6 +141,11 @@ const SQL = {
   findTagged: findRuns("tag") as string,
   tallyRuns: tallyRuns("run") as string,
   tallyTagged: tallyRuns("tag") as string,
+  // It jumps through the index from one kind to the next.
+  unfinishedKinds: `with recursive kinds(kind) as (select min(kind) from run
+      union all select (select min(kind) from run where kind > kinds.kind) from kinds where kind is not null)
+    select kind from kinds
+    where exists(select 1 from run where kind = kinds.kind and status in ('running', 'undoing', 'held'))`,
   journals: `select stream, (select count(ended_at) from run where run.stream = state.stream) from state
     where stream >= ? and stream < ? and text <> '' order by stream limit ? + 0`,
   history: `select id, iif(stream >= ? and stream < ?, stream, ''), seq, version, name, at,
