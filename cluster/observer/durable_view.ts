@@ -142,6 +142,10 @@ function troubleOf(
     case "schedule-failed":
     case "key-reused":
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error: event.reason };
+    case "gateway-failed": {
+      const about = event.entity === "" ? "" : idText(`/${event.entity}/${event.key}`);
+      return { kind, about, error: `cannot ${event.action}: ${errorText(event.error)}` };
+    }
     case "shard-lost":
       return { kind, about: idText(`/${event.entity}`), error: `shard ${event.shard}: ${errorText(event.error)}` };
     case "changes-lost":
@@ -155,7 +159,6 @@ function troubleOf(
       return { kind, about: "", error: event.error };
     case "committed":
     case "slow":
-    case "gateway-failed":
     case "repaired":
     case "shard-taken":
     case "shard-given-up":

@@ -248,6 +248,7 @@ export interface DurableTroubleState {
     | "schedule-skipped"
     | "schedule-failed"
     | "key-reused"
+    | "gateway-failed"
     | "held"
     | "shard-lost"
     | "store-silent"

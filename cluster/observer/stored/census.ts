@@ -23,6 +23,12 @@ export interface NodeReport {
   readonly gaps: readonly string[];
 }
 
+/** The reports of all nodes as one. */
+export interface ClusterReport extends NodeReport {
+  /** Whether every node has given one, so that no other kind is hosted anywhere. */
+  readonly hasAllKinds: boolean;
+}
+
 /** A kind, and the entities through which it is reached. */
 export interface ReachedKind extends StoredKind {
   readonly view: DurableView;
@@ -30,8 +36,7 @@ export interface ReachedKind extends StoredKind {
 
 /** Asks all nodes, and finds kinds by name. */
 export class Census {
-  /** The reports of all nodes as one, without their kinds. */
-  readonly reports: SharedRead<Omit<NodeReport, "kinds">>;
+  readonly reports: SharedRead<ClusterReport>;
   readonly #stores: DurableStores;
   readonly #others: OtherNodes | undefined;
   /** The kinds of other nodes. They are kept, because their data outlives those nodes. */
@@ -87,7 +92,20 @@ export class Census {
     return kind;
   }
 
-  async #gather(): Promise<Omit<NodeReport, "kinds">> {
+  /** The kinds with unfinished workflows in a store, which no node that has reported hosts. */
+  async unhostedKinds(): Promise<ReachedKind[]> {
+    const { kinds } = await this.reports.get();
+    const found = await Promise.all(this.#stores.views.map(async (view) => {
+      const stored = await view.unfinishedKinds();
+      const hosted = new Set([...view.kinds, ...view.isClustered ? kinds : []].map(({ name }) => name));
+      return stored.filter((name) => !hosted.has(name)).map((name): ReachedKind => {
+        return { name, type: "workflow", hasQueue: false, view };
+      });
+    }));
+    return found.flat();
+  }
+
+  async #gather(): Promise<ClusterReport> {
     const others = await Promise.all(
       this.#others?.askAll(REPORT_ROUTE).map(async ({ id, answer }): Promise<Partial<NodeReport>> => {
         try {
@@ -104,6 +122,8 @@ export class Census {
     this.#hasAsked = true;
     const all = [this.own, ...others];
     return {
+      kinds: all.flatMap(({ kinds = [] }) => kinds),
+      hasAllKinds: this.#others !== undefined && others.every(({ kinds }) => kinds !== undefined),
       projections: all.flatMap(({ projections = [] }) => projections),
       troubles: all.flatMap(({ troubles = [] }) => troubles),
       gaps: [...new Set(all.flatMap(({ gaps = [] }) => gaps))],

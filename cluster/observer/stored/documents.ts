@@ -31,8 +31,11 @@ export interface StoredKinds {
 
 /** Workflows or actors of one kind that are in trouble for one cause. */
 export interface TroubleGroup {
-  /** `"held"` and `"failing"` are workflows, and `"state"` is an actor that cannot be read. */
-  readonly source: "held" | "failing" | "state" | "timer" | "tell" | "projection";
+  /**
+   * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts, and
+   * `"state"` is an actor that cannot be read.
+   */
+  readonly source: "held" | "failing" | "unhosted" | "state" | "timer" | "tell" | "projection";
   readonly kind: string;
   /** The step, the type of the message, or the projection, of the first of them. */
   readonly name?: string | undefined;

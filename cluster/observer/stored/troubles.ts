@@ -21,21 +21,35 @@ const TROUBLED = {
   failing: { status: ["running", "undoing"], isFailing: true },
 } as const satisfies Record<string, ListOptions>;
 
+const UNFINISHED = { status: ["running", "undoing", "held"], partial: true } as const satisfies ListOptions;
+
 /** What cannot end by itself comes first. */
-const ORDER: readonly TroubleGroup["source"][] = ["held", "state", "projection", "failing", "tell", "timer"];
+const ORDER: readonly TroubleGroup["source"][] = [
+  "unhosted",
+  "held",
+  "state",
+  "projection",
+  "failing",
+  "tell",
+  "timer",
+];
 
 /** Reads `troubles.json`. */
 export async function readTroubles(census: Census, clock: Clock): Promise<TroublesDocument> {
   const { troubles, gaps } = await census.reports.get();
-  const kinds = (await census.kinds()).filter(({ type }) => type === "workflow");
-  const read = (kind: ReachedKind, source: keyof typeof TROUBLED) =>
-    within(clock, SURVEY_TIMEOUT_MS, workflowsOf(kind, source)).catch((error): TroublesDocument => {
-      return { total: 0, groups: [], gaps: [`Cannot read the workflows of ${kind.name}: ${textOf(error)}`] };
+  const read = (what: string, part: Promise<TroublesDocument>) =>
+    within(clock, SURVEY_TIMEOUT_MS, part).catch((error): TroublesDocument => {
+      return { total: 0, groups: [], gaps: [`Cannot read ${what}: ${textOf(error)}`] };
     });
-  const parts = [
-    { total: troubles.length, groups: groupsOf(troubles), gaps },
-    ...await Promise.all(kinds.flatMap((kind) => [read(kind, "held"), read(kind, "failing")])),
-  ];
+  const unhosted = await read("the kinds of the stored workflows", unhostedWorkflows(census));
+  // The census remembers the kinds of nodes that are gone. Their workflows must not count twice.
+  const kinds = (await census.kinds()).filter(({ name, type }) =>
+    type === "workflow" && !unhosted.groups.some(({ kind }) => kind === name)
+  );
+  const reads = kinds.flatMap((kind) =>
+    [workflowsOf(kind, "held"), workflowsOf(kind, "failing")].map((part) => read(`the workflows of ${kind.name}`, part))
+  );
+  const parts = [{ total: troubles.length, groups: groupsOf(troubles), gaps }, unhosted, ...await Promise.all(reads)];
   const groups = parts.flatMap(({ groups }) => groups).sort((a, b) =>
     ORDER.indexOf(a.source) - ORDER.indexOf(b.source) || a.kind.localeCompare(b.kind) ||
     (a.cause === undefined ? 1 : b.cause === undefined ? -1 : a.cause.localeCompare(b.cause))
@@ -74,6 +88,25 @@ async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Pr
     ...total > rows.length ? [`Of ${total} ${source} workflows of ${name}, the newest ${rows.length} are listed`] : [],
   ];
   return { total, gaps, groups: groupsOf(rows.map(({ key, error = "" }) => ({ source, kind: name, key, error }))) };
+}
+
+/** Nothing fails for these, because nothing runs. */
+async function unhostedWorkflows(census: Census): Promise<TroublesDocument> {
+  const { hasAllKinds } = await census.reports.get();
+  const [groups, gaps]: [TroubleGroup[], string[]] = [[], []];
+  for (const kind of await census.unhostedKinds()) {
+    const { name, view: { entities, isClustered } } = kind;
+    if (isClustered && !hasAllKinds) {
+      gaps.push(`The workflows of ${name} are not listed, because no node that the observer can ask hosts them`);
+      continue;
+    }
+    const rows = await Array.fromAsync(entities.list(kind, { ...UNFINISHED, limit: NAMED_MAX }));
+    if (rows.length === 0) continue;
+    const count = rows.length < NAMED_MAX ? rows.length : await entities.count(kind, UNFINISHED);
+    const error = `No node hosts the kind "${name}". Host it again, to let its workflows go on or to terminate them`;
+    groups.push({ source: "unhosted", kind: name, error, cause: error, count, some: rows.map(({ key }) => ({ key })) });
+  }
+  return { total: groups.reduce((sum, { count }) => sum + count, 0), groups, gaps };
 }
 
 function groupsOf(troubles: readonly Troubled[]): TroubleGroup[] {

@@ -3,6 +3,7 @@ import type { DurableState, ObserverState } from "../../../cluster/observer/mod.
 import { observer } from "../../../cluster/observer/mod.ts";
 import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, MemoryStore, type Workflow, workflow } from "../../../src/durable/mod.ts";
+import { durableStoresOf } from "../../../src/spi.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Balance, Kept, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
@@ -158,6 +159,17 @@ Deno.test("observer keeps what went wrong with a store, also while nobody looks"
     await entities.at(Plain, "ada").send(add(1)).catch((error) => assertEquals(error.name, "NotStoredError"));
     const { troubles, troublesTotal } = await durableOf(page);
     assertEquals([troubles.length, troublesTotal, troubles[0]!.kind, troubles[0]!.about], [1, 1, "not-stored", ""]);
+    const error = new Error("A bug");
+    durableStoresOf(system).views[0]!.report({
+      kind: "gateway-failed",
+      entity: "cart",
+      key: "1",
+      action: "send",
+      error,
+    });
+    await clock.advance(1_000);
+    const { kind, about, error: text } = (await durableOf(page)).troubles[0]!;
+    assertEquals([kind, about, text], ["gateway-failed", "/cart/1", "cannot send: Error: A bug"]);
     page[Symbol.dispose]();
   });
 });

@@ -1,6 +1,7 @@
 // The routes that list, read and repair what is stored, and who may use them.
 
 import { assert, assertEquals, assertFalse, assertMatch, assertThrows } from "@std/assert";
+import { createHash } from "node:crypto";
 import { ClusterNode } from "../../../cluster/mod.ts";
 import { type Observer, observer } from "../../../cluster/observer/mod.ts";
 import type { TroubleGroup } from "../../../cluster/observer/stored/documents.ts";
@@ -17,6 +18,10 @@ import {
 } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { HERE } from "../../support/observer.ts";
+
+// The token is hashed on another thread. On a busy machine, virtual time would run out meanwhile.
+crypto.subtle.digest = (_name, bytes) =>
+  Promise.resolve(new Uint8Array(createHash("sha256").update(bytes).digest()).buffer);
 
 const TOKEN = "0123456789abcdef";
 const OPEN = { token: TOKEN, control: true, data: true };
@@ -444,5 +449,33 @@ Deno.test("a node that hosts nothing shows and repairs the troubles of another, 
     assertEquals((await post({ action: source === "held" ? "retry" : "drop", kind, ...first })).status, 200);
   }
   await sim.advance(2_000);
+  assertEquals((await read("troubles.json")).total, 0);
+
+  await sim.run(entities.at(Orders, "2").start({ way: "breaks" }));
+  await sim.advance(2_000);
+  sim.crash("b");
+  await sim.advance(30_000);
+  assertMatch((await read("troubles.json")).gaps.join(), /workflows of order are not listed/, "c may host them");
+  sim.crash("c");
+  await sim.advance(30_000);
+  assertEquals(fieldsOf((await read("troubles.json")).groups, "source", "kind", "count"), ["unhosted order 1"]);
+});
+
+Deno.test("the unfinished workflows of a kind that is no longer hosted are in trouble", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock });
+  const store = new MemoryStore();
+  const before = await Entities.open(system, { store });
+  host(before, { isBroken: false });
+  for (const key of keysOf(8)) await before.at(Orders, key).start(key === "k0" ? {} : { way: "sleeps" });
+  await clock.advance(1_500);
+  await before.close();
+  await using entities = await Entities.open(system, { store });
+  using page = observer(system, { clock });
+  const { read } = client(page, (promise) => promise);
+  const { total, groups, gaps } = await read("troubles.json");
+  assertEquals([total, fieldsOf(groups, "source", "kind", "count"), gaps], [7, ["unhosted order 7"], []]);
+  host(entities, { isBroken: false });
+  await clock.advance(5_000);
   assertEquals((await read("troubles.json")).total, 0);
 });
