@@ -89,14 +89,15 @@ export const DURABLE_CHECKS: readonly Check[] = [
       assertEquals(texts[0], "/order/breaks held reserve, 1 done its code has failed: A bug in <b>the code</b>");
       assertMatch(
         texts[1]!,
-        /^\/order\/fails running charge, \d+ (?:try|tries), 1 done The card processor answered 503$/,
+        /^\/order\/fails failing charge, \d+ (?:try|tries), 1 done The card processor answered 503$/,
       );
       assertEquals(texts.slice(2), [
         "/order/refused undoing reserve, 1 done No money",
         "/order/sleeps waiting sleep, 1 done",
       ]);
       assertEquals(await page.locator("#workflows-note").innerText(), "4 under way, 1 held");
-      assertEquals(await page.locator("#troubled-count").innerText(), "2");
+      // The projection is stuck too.
+      await page.locator("#troubled-count", { hasText: /^3$/ }).waitFor();
       await page.getByRole("link", { name: "/order/fails" }).click();
       // Without options there is neither stored data nor a button.
       await page.locator("#view-problem", { hasText: "that needs its option data or control" }).waitFor();

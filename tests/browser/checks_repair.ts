@@ -84,12 +84,19 @@ export const REPAIR_CHECKS: readonly Check[] = [
       const page = await enter(world);
       const trouble = (text: string) => page.locator("#attention li", { hasText: text });
       await page.locator("#troubles-count", { hasText: "44" }).waitFor();
+      await page.locator("#troubled-count", { hasText: "44" }).waitFor();
+      await page.locator(".figure", { hasText: "44 troubled" }).waitFor();
+      await page.getByText("44 in trouble: 40 held, 1 stuck, 3 failing").waitFor();
+      assert(await page.locator(".side").evaluate((side) => side.scrollHeight <= side.clientHeight), "It is cut off");
       assertEquals((await shop.problems()).length, 5);
 
       await trouble("no tax rate").getByRole("button", { name: "Retry all" }).click();
       await page.getByRole("button", { name: "Retry 40 workflows" }).click();
       await page.getByText("Finished: 40 changed.").waitFor();
       await page.getByRole("button", { name: "Close", exact: true }).click();
+      await trouble("Cannot restock").getByRole("button", { name: "Drop message" }).click();
+      await page.getByRole("dialog").getByText('"count": -9999').waitFor();
+      await page.getByRole("button", { name: "Back" }).click();
       await repair(trouble("Cannot restock"), "Drop message");
       await repair(trouble("search index"), "Skip event");
 
@@ -104,10 +111,13 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByRole("heading", { name: /It waits for its child parcel.* failing/ }).waitFor();
       await repair(page, "Cancel", { Reason: "No such street" });
       await page.getByRole("heading", { name: "Its steps that have an undo were undone." }).waitFor();
+      await page.locator(".entry", { hasText: "call parcel" }).locator(".badge", { hasText: "cancelled" }).waitFor();
       await page.locator("#troubles-count").waitFor({ state: "hidden" });
       assertEquals(await shop.problems(), []);
       await page.getByRole("link", { name: "Overview" }).click();
       await page.getByRole("heading", { name: "All clear" }).waitFor();
+      await page.locator(".figure", { hasText: "none troubled" }).waitFor();
+      await page.locator('.figure[data-level="calm"]', { hasText: "Failures" }).waitFor();
     },
   },
   {

@@ -210,7 +210,8 @@ export const ASSETS: Readonly<
           up. Those that have left are not counted.</dd>
         <dt>Actors</dt>
         <dd>Actors that live. A troubled one is restarting, has failed in the last minute, has a mailbox that is 80 % full
-          and more, or a handler that has run for more than a second; or it is a workflow that is held or failing.</dd>
+          and more, or a handler that has run for more than a second; or it is listed under “Needs attention”. That also
+          has what is not in memory, and so has no row in the tree.</dd>
         <dt>Throughput</dt>
         <dd>What all actors have done each second since the last look: messages, ticks, items of streams, starts and ends.</dd>
         <dt>Queued</dt>
@@ -395,7 +396,7 @@ export const ASSETS: Readonly<
         </section>
         <section class="panel" id="store-troubles" aria-labelledby="troubles-title" hidden>
           <header class="panel-head">
-            <h2 id="troubles-title">Troubles</h2>
+            <h2 id="troubles-title">Past errors</h2>
             <p class="note" id="troubles-note"></p>
           </header>
           <div id="troubles-body"></div>
@@ -1354,18 +1355,21 @@ code {
 
 @container actors (width < 34rem) {
   .row {
-    grid-template-columns: minmax(0, 1fr) 1rem 5.25rem 2.75rem;
+    grid-template-columns: minmax(0, 1fr) 3.875rem 4.25rem 2.5rem;
     column-gap: 0.5rem;
     padding-inline: 0.625rem;
   }
 
   .c-restarts,
   .class-name,
-  .state-text {
+  .c-state .icon {
     display: none;
   }
 
-  .tree-head .c-state,
+  .c-state {
+    font-size: 0.75rem;
+  }
+
   .tree-head .c-rate {
     font-size: 0;
   }
@@ -1797,12 +1801,28 @@ td[data-status="down"] {
   width: 5.5rem;
 }
 
-.workflows .c-who {
-  width: 36%;
+/* A third of the side is too narrow for an error, so the last cell has a line of its own. */
+:is(.workflows, .projections, .store-troubles) tr {
+  display: grid;
+  grid-template-columns: minmax(0, 1fr) 6rem;
 }
 
-.workflows .c-status {
-  width: 5.625rem;
+.store-troubles tr {
+  grid-template-columns: auto minmax(0, 1fr);
+}
+
+:is(.workflows, .projections, .store-troubles) tbody tr + tr {
+  border-top: 1px solid var(--line);
+}
+
+:is(.workflows, .projections, .store-troubles) tr > :last-child {
+  grid-column: 1 / -1;
+  padding: 0 0.875rem 0.1875rem;
+}
+
+:is(.workflows, .projections, .store-troubles) thead tr > :last-child {
+  height: 0;
+  padding: 0;
 }
 
 .workflows td[data-status="held"],
@@ -1810,25 +1830,13 @@ td[data-status="down"] {
   color: var(--bad);
 }
 
-.workflows td[data-status="undoing"] {
+.workflows td:is([data-status="undoing"], [data-status="failing"]) {
   color: var(--warn);
 }
 
 .step {
   overflow-wrap: anywhere;
   white-space: normal;
-}
-
-.projections .c-behind {
-  width: 4.5rem;
-}
-
-.projections .c-failing {
-  width: 50%;
-}
-
-.store-troubles .c-what {
-  width: 40%;
 }
 
 @media (width < 30rem) {
@@ -1968,7 +1976,7 @@ tbody th {
 
 .badge {
   display: inline-flex;
-  align-items: center;
+  align-items: baseline;
   justify-self: start;
   gap: 0.25rem;
   padding: 0 0.4375rem 0 0.3125rem;
@@ -1980,6 +1988,7 @@ tbody th {
 }
 
 .badge .icon {
+  align-self: center;
   width: 0.75rem;
   height: 0.75rem;
 }
@@ -2052,7 +2061,7 @@ button:disabled {
 
 .attention li {
   display: grid;
-  grid-template-columns: 4.75rem minmax(0, 2fr) minmax(0, 3fr) 16rem;
+  grid-template-columns: 4.75rem minmax(0, 2fr) minmax(0, 3fr) 19rem;
   align-items: center;
   gap: 0.125rem 0.75rem;
   padding: 0.4375rem 0.875rem;
@@ -2078,7 +2087,7 @@ button:disabled {
   justify-content: end;
 }
 
-.attention .open {
+.attention .open:not(:first-child) {
   margin-inline-start: 0.375rem;
 }
 
@@ -2131,11 +2140,12 @@ body:not(.in-view) .view {
 
 .view-head {
   justify-content: space-between;
+  column-gap: 1rem;
   min-height: 2.125rem;
 }
 
 .view-head .actions:has(.choices) {
-  margin-inline: 0.5rem auto;
+  margin-inline-end: auto;
 }
 
 .view-head h2 {
@@ -2212,6 +2222,12 @@ body:not(.in-view) .view {
 .narrowing {
   display: grid;
   gap: 0.5rem;
+}
+
+.statuses {
+  display: flex;
+  flex-wrap: wrap;
+  gap: 0.25rem 1rem;
 }
 
 .filters {
@@ -2325,7 +2341,7 @@ body:not(.in-view) .view {
 
 .key-list {
   display: grid;
-  grid-template-columns: repeat(auto-fill, minmax(12rem, 1fr));
+  grid-template-columns: repeat(auto-fill, minmax(min(12rem, 45%), 1fr));
   gap: 0.375rem 1rem;
   margin: 0;
   padding: 0 0.875rem 0.875rem;
@@ -2360,6 +2376,15 @@ body:not(.in-view) .view {
   font-size: 1rem;
   font-weight: 650;
   overflow-wrap: anywhere;
+}
+
+.repair .message {
+  max-height: 12rem;
+  padding: 0.375rem 0.625rem;
+  overflow: auto;
+  border: 1px solid var(--line);
+  border-radius: 0.375rem;
+  background: var(--raised);
 }
 
 .repair progress {
@@ -2401,6 +2426,11 @@ body:not(.in-view) .view {
     justify-content: start;
   }
 
+  .attention .lines {
+    -webkit-line-clamp: 6;
+    line-clamp: 6;
+  }
+
   #find,
   #find input {
     width: 100%;
@@ -2423,6 +2453,7 @@ body:not(.in-view) .view {
   .listing tr {
     display: flex;
     flex-wrap: wrap;
+    align-items: baseline;
     gap: 0.25rem 0.75rem;
     padding: 0.5rem 0.875rem;
   }
@@ -2593,6 +2624,12 @@ summary {
   white-space: nowrap;
 }
 
+/* A message that is not delivered is what somebody has come to see. */
+[data-title="Message"] .folded > summary {
+  white-space: normal;
+  overflow-wrap: anywhere;
+}
+
 .value details[open] > summary > .preview {
   display: none;
 }
@@ -2732,11 +2769,6 @@ p.value {
     min-height: 0;
   }
 
-  /* Troubles push the rest down instead of squeezing it. */
-  .attention:not([hidden]) ~ .main {
-    min-height: 36rem;
-  }
-
   .actors {
     min-height: 0;
   }
@@ -2745,6 +2777,24 @@ p.value {
     min-height: 0;
     overflow: auto;
     scrollbar-width: thin;
+  }
+
+  /* With a store there is more than a window holds. The page scrolls, and the tree is as high as what is beside it. */
+  body:not(.in-view):has(#durable:not([hidden])) {
+    height: auto;
+    min-height: 100vh;
+  }
+
+  .main:has(#durable:not([hidden])) > .actors {
+    min-height: 26rem;
+    overflow: clip;
+    contain: size;
+  }
+
+  .main:has(#durable:not([hidden])) .details {
+    position: sticky;
+    z-index: 2;
+    bottom: 0;
   }
 
   .logs .table-scroll {
@@ -4134,12 +4184,38 @@ const FULL_SHARE = 0.8;
 const SLOW_MS = 1_000;
 
 /**
- * Whether a failure is still news.
+ * By kind: until when "Needs attention" has listed it, which is \`Infinity\` while it does. @type {Map<string, number>}
+ */
+const listedUntil = new Map();
+
+/**
+ * Notes what "Needs attention" lists.
+ * @param {readonly TroubleGroup[]} groups
+ * @param {number} now Unix ms
+ */
+function noteListed(groups, now) {
+  for (const [kind, until] of listedUntil) listedUntil.set(kind, Math.min(until, now));
+  for (const { kind } of groups) listedUntil.set(kind, Infinity);
+}
+
+/** Whether "Needs attention" counts the troubles of this actor's kind. @param {string} id */
+function isListed(id) {
+  return listedUntilOf(id) === Infinity;
+}
+
+/** @param {string} id */
+function listedUntilOf(id) {
+  return listedUntil.get(id.split("/")[1] ?? "") ?? 0;
+}
+
+/**
+ * Whether a failure of an actor is still news. It is not once its trouble has been repaired.
+ * @param {string} id
  * @param {ActorState["lastFailure"]} failure
  * @param {number} now Unix ms
  */
-function isRecent(failure, now) {
-  return failure !== null && now - failure.at < RECENT_MS;
+function isRecent(id, failure, now) {
+  return failure !== null && now - failure.at < RECENT_MS && (isListed(id) || failure.at > listedUntilOf(id));
 }
 
 /**
@@ -4179,7 +4255,7 @@ function troublesOf(actor, { at: now, durable }) {
   else if (workflow?.tries) troubles.push(\`Its step "\${workflow.step}" fails: \${workflow.error}\`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
-  if (lastFailure !== null && isRecent(lastFailure, now)) troubles.push(\`It failed \${ago(now - lastFailure.at)}.\`);
+  if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(\`It failed \${ago(now - lastFailure.at)}.\`);
   if (waiting > 0) troubles.push(\`\${plural(waiting, "sender waits", "senders wait")} for room in its mailbox.\`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(\`Its mailbox is \${Math.round(full * 100)} % full.\`);
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(\`Its handler has been running for \${duration(busyMs)}.\`);
@@ -4374,7 +4450,13 @@ function startHints() {
  * @module
  */
 
-const WORKFLOW_ICONS = { running: "busy", waiting: "idle", undoing: "restarting", held: "warning" };
+const WORKFLOW_ICONS = {
+  running: "busy",
+  waiting: "idle",
+  undoing: "restarting",
+  failing: "restarting",
+  held: "warning",
+};
 
 /** What is there to see of them; its panels are there where there is something. */
 class Durable {
@@ -4450,7 +4532,7 @@ class Durable {
           text: ({ id }) => id,
           draw: drawWorkflowLink,
         },
-        { title: "Status", name: "status", text: ({ status }) => status, draw: drawWorkflowStatus },
+        { title: "Status", name: "status", text: statusOf, draw: drawWorkflowStatus },
         { title: "Step", name: "step", text: stepText, draw: drawStep },
       ],
     };
@@ -4498,7 +4580,7 @@ class Durable {
     this.#workflows.update(workflows);
     setText(byId("projections-note"), count(projections.length + projectionsOmitted));
     this.#projections.update(projections);
-    setText(byId("troubles-note"), count(troublesTotal));
+    setText(byId("troubles-note"), \`\${count(troublesTotal)} since the start\`);
     this.#troubles.update(troubles);
   }
 }
@@ -4532,6 +4614,7 @@ function whatText({ kind, about }) {
     "schedule-skipped": "runs skipped",
     "schedule-failed": "run failed",
     "key-reused": "key reused",
+    "gateway-failed": "gateway failed",
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",
@@ -4540,6 +4623,11 @@ function whatText({ kind, about }) {
     "closed": "store lost",
   };
   return about === "" ? words[kind] : \`\${words[kind]}: \${about}\`;
+}
+
+/** The word that the lists of stored workflows use too. @param {WorkflowState} workflow */
+function statusOf({ status, tries }) {
+  return status === "running" && tries > 0 ? "failing" : status;
 }
 
 /** @param {WorkflowState} workflow */
@@ -4569,7 +4657,8 @@ function drawStep(cell, workflow) {
  * @param {HTMLElement} cell
  * @param {WorkflowState} workflow
  */
-function drawWorkflowStatus(cell, { status }) {
+function drawWorkflowStatus(cell, workflow) {
+  const status = statusOf(workflow);
   if (cell.dataset["status"] !== status) {
     cell.replaceChildren(new Icon(WORKFLOW_ICONS[status]).node, html("span", {}, status));
   }
@@ -4688,15 +4777,11 @@ class Figures {
   /**
    * @param {ObserverState} state
    * @param {number} troubled
-   * @param {number} stuck Workflows and durable actors that are held or failing, loaded or not.
    */
-  show(state, troubled, stuck) {
+  show(state, troubled) {
     const { actors, queued, lagMs, failures, deadLetters } = state.system;
     const { handledPerSecond } = state.elapsedMs === 0 ? this.#samples.at(-1) ?? state.system : state.system;
-    const note = stuck > 0
-      ? \`\${count(stuck)} held or failing\`
-      : \`\${troubled === 0 ? "none" : count(troubled)} troubled\`;
-    this.#actors.show({ value: count(actors), note });
+    this.#actors.show({ value: count(actors), note: \`\${troubled === 0 ? "none" : count(troubled)} troubled\` });
     this.#handled.show({
       value: rate(handledPerSecond),
       unit: "/ s",
@@ -4712,7 +4797,7 @@ class Figures {
     this.#failures.show({
       value: count(failures),
       note: failure === undefined ? "none" : \`last \${ago(state.at - failure.at)}\`,
-      level: this.#failures.peak > 0 ? "alarming" : "calm",
+      level: state.failures.some((one) => isRecent(one.id, one, state.at)) ? "alarming" : "calm",
     });
     const [letter] = state.deadLetters;
     const lettersNote = letter === undefined ? "none" : \`last \${ago(state.at - letter.at)}\`;
@@ -5407,7 +5492,8 @@ const OPEN_CHILDREN_MAX = 24;
  */
 
 /**
- * The rows, from top to bottom, how many actors were looked at, and how many of them are troubled, or fit.
+ * The rows, from top to bottom, how many actors were looked at, and how many of them are troubled, or fit. \`troubled\`
+ * leaves out those that "Needs attention" counts.
  * @param {ObserverState} state
  * @param {Choice} choice
  * @returns {{ rows: Row[], seen: number, troubled: number, fitting: number }}
@@ -5425,7 +5511,7 @@ function treeRows(state, choice) {
       const children = find(actor.children);
       const troubles = troublesOf(actor, state);
       seen++;
-      if (troubles.length > 0) troubled++;
+      if (troubles.length > 0 && !isListed(actor.id)) troubled++;
       const fits = (!choice.troubledOnly || troubles.length > 0) && hasWords(actor, words);
       if (fits) fitting++;
       return {
@@ -5645,16 +5731,16 @@ class RowView {
     this.#rate.classList.toggle("zero", actor.handledPerSecond === 0);
     setText(this.#restarts, count(actor.restarts));
     this.#restarts.classList.toggle("zero", actor.restarts === 0);
-    this.#showFailure(actor.lastFailure, row.now);
+    this.#showFailure(actor, row.now);
   }
 
   /**
-   * @param {NonNullable<Row["actor"]>["lastFailure"]} failure
+   * @param {NonNullable<Row["actor"]>} actor
    * @param {number} now
    */
-  #showFailure(failure, now) {
+  #showFailure({ id, lastFailure: failure }, now) {
     setText(this.#failureAge, failure === null ? "" : ago(now - failure.at));
-    this.#failureAge.classList.toggle("recent", isRecent(failure, now));
+    this.#failureAge.classList.toggle("recent", isRecent(id, failure, now));
     setText(this.#failureText, failure?.error ?? "");
     setAttribute(this.#failure, "title", failure?.error ?? null);
   }
@@ -5735,7 +5821,7 @@ class Tree {
     });
   }
 
-  /** How many actors are troubled. */
+  /** How many actors are troubled, apart from those that "Needs attention" counts. */
   troubled = 0;
 
   /** Whether a filter is set. */
@@ -5997,6 +6083,7 @@ const LOOKS = {
   "waiting": ["accent", "idle"],
   "done": ["good", "up"],
   "active": ["good", "up"],
+  "cancelled": ["calm", "close"],
   "skipped": ["calm", "chevron"],
   "undone": ["calm", "undo"],
 };
@@ -6574,9 +6661,9 @@ function fieldsOf(action, key, step) {
  * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
  * @param {{ kind: string, key: string, id: string, source: string, name: string, error: string }} delivery \`name\`
  * is the type of the message, or the name of the projection.
- * @param {() => Part} [drawMessage]
+ * @param {{ data: boolean }} known
  */
-function deliveryButtons({ kind, key, id, source, name, error }, drawMessage) {
+function deliveryButtons({ kind, key, id, source, name, error }, { data }) {
   const isEvent = source === "projection";
   const subject = isEvent ? \`of \${kind}/\${key} in the projection \${name}\` : \`"\${name}" of \${kind}/\${key}\`;
   const noun = isEvent ? "event" : source === "tell" ? "message" : source;
@@ -6593,10 +6680,21 @@ function deliveryButtons({ kind, key, id, source, name, error }, drawMessage) {
     body: { action: "drop", kind, key, id },
     isFinal: true,
   };
-  const fields = () => [errorBlock({ error }), drawMessage?.()];
+  const fields = () => [data && drawMessage(queryOf({ kind, key, value: \`pending \${id}\` })), errorBlock({ error })];
   return [retry, drop].map((repair) =>
     actionButton(repair.verb, () => confirmRepair({ ...repair, subject, fields: fields() }))
   );
+}
+
+/** A pending message, which is filled in once it has been read. @param {URLSearchParams} query */
+function drawMessage(query) {
+  const node = Object.assign(box("pre", "value message", "Reading it…"), { tabIndex: 0 });
+  readRoute("actor", query).then(
+    ({ value, omitted }) =>
+      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\\n(cut short)" : ""),
+    (error) => node.textContent = \`It cannot be shown: \${problemOf(error)}\`,
+  );
+  return node;
 }
 
 const SCHEDULE_REPAIRS = {
@@ -6806,12 +6904,12 @@ function drawPending({ kind, key, pending }, known) {
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: \`Try \${tries}: \${error}\` })),
       Repair: known.control && isFailing &&
-        (({ id, source, projection, type, error, message }) =>
+        (({ id, source, projection, type, error }) =>
           error !== undefined &&
           box(
             "div",
             "actions",
-            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, () => valueLine(message)),
+            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, known),
           )),
     }),
   );
@@ -6877,13 +6975,23 @@ function drawEvents({ events, seq }, known) {
 /** The filter for the workflows that are failing and not held. */
 const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
 
+/** The word for each source of trouble. */
+const STATUSES = {
+  held: "held",
+  state: "held",
+  unhosted: "stuck",
+  projection: "stuck",
+  failing: "failing",
+  timer: "failing",
+  tell: "failing",
+};
+
 /**
  * The content of the panel.
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
 function drawAttention({ total, groups, gaps }, known) {
-  const note = box("p", "note", \`\${count(total)} in trouble\`);
   if (total === 0 && gaps.length === 0) {
     return [
       box(
@@ -6894,12 +7002,27 @@ function drawAttention({ total, groups, gaps }, known) {
       ),
     ];
   }
+  const shares = [...Map.groupBy(groups, ({ source }) => STATUSES[source])].map(([status, alike]) =>
+    \`\${count(alike.reduce((sum, group) => sum + group.count, 0))} \${status}\`
+  );
+  // Where some are not listed, the shares would not add up.
+  const note = box("p", "note", \`\${count(total)} in trouble\${gaps.length === 0 ? \`: \${shares.join(", ")}\` : ""}\`);
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
-    keyed(\`\${group.source} \${group.kind} \${group.name} \${group.cause}\`, drawGroup(group, known))
+    keyed(
+      \`\${group.source} \${group.kind} \${group.name} \${group.cause}\`,
+      group.source === "unhosted" ? drawUnhosted(group) : drawGroup(group, known),
+    )
   );
   const notes = [...gaps.map((gap) => box("p", "soft", \`\${gap}.\`)), total > 0 && readOnlyNote(known)];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/** These cannot be opened or repaired. @param {TroubleGroup} group */
+function drawUnhosted({ kind, error, some, count: total }) {
+  const what = box("p", "", box("strong", "", \`\${count(total)} × \${kind}\`), " ", box("span", "soft", "not finished"));
+  const keys = box("p", "some soft", ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
+  return box("li", "", badge(STATUSES.unhosted), box("div", "who", what, keys), errorLines(error));
 }
 
 /**
@@ -6924,7 +7047,7 @@ function drawGroup(group, { control, data }) {
     timer: \`timer "\${name}" fails\`,
     tell: \`message "\${name}" fails\`,
     projection: \`its event blocks the projection "\${name}"\`,
-  }[source];
+  }[/** @type {Exclude<typeof source, "unhosted">} */ (source)];
   const others = isMany &&
     box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
   const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
@@ -6935,12 +7058,12 @@ function drawGroup(group, { control, data }) {
     // One that is failing is retried anyway, and its own view has the other repairs.
     ? isMany ? [workflowButton("retry", target)] : []
     : !isMany && id !== undefined
-    ? deliveryButtons({ kind, key, id, source, name, error })
+    ? deliveryButtons({ kind, key, id, source, name, error }, { data })
     : [];
   return box(
     "li",
     "",
-    badge({ held: "held", state: "held", projection: "stuck" }[/** @type {"held"} */ (source)] ?? "failing"),
+    badge(STATUSES[source]),
     box(
       "div",
       "who",
@@ -7039,7 +7162,7 @@ async function schedulesView(query, known) {
   const parts = [
     viewHead(["Schedules"], [readOnlyNote(known)]),
     filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
-    card("Schedules", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
+    card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
 }
@@ -7059,7 +7182,7 @@ async function projectionsView(_query, known) {
         "Error": errorBlock,
         "Repair": known.control &&
           (({ key, id = "", source, error }) =>
-            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }))),
+            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }, known))),
       }),
     )
   );
@@ -7143,10 +7266,12 @@ function drawTimeline(workflow, known) {
   const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
   const rows = entries.map((entry) => {
     const { startedAt } = entry;
-    const ms = startedAt === undefined ? undefined : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
+    const ms = startedAt === undefined || entry.kind === "cancelled"
+      ? undefined
+      : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
     const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
     const size = { x: \`\${left}%\`, width: \`\${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%\`, height: "100%", rx: "2" };
-    const bar = svg("svg", { class: \`bar \${toneOf(statusOfEntry(entry))}\`, "aria-hidden": "true" });
+    const bar = svg("svg", { class: \`bar \${toneOf(statusOfEntry(entry, workflow))}\`, "aria-hidden": "true" });
     if (ms !== undefined) bar.append(svg("rect", size));
     const time = box("span", "took", ms !== undefined && duration(ms));
     const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
@@ -7164,8 +7289,14 @@ function drawTimeline(workflow, known) {
   );
 }
 
-/** @param {TimelineEntry} entry */
-function statusOfEntry({ kind, status }) {
+/**
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ */
+function statusOfEntry({ kind, status, error }, { entries }) {
+  // What a cancel has ended is stored as refused, with the reason of the cancel.
+  const isReason = entries.some((other) => other.kind === "cancelled" && other.error === error);
+  if (kind === "cancelled" || status === "refused" && isReason) return "cancelled";
   return status !== "pending" ? status : kind === "step" ? "running" : "waiting";
 }
 
@@ -7178,7 +7309,10 @@ function drawLabel(entry, workflow, { at, kinds }) {
   const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
   const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
   const label = target === undefined ? [html("bdi", {}, name)] : [\`\${kind} \`, linkTo(view, target)];
-  const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  const shown = statusOfEntry(entry, workflow);
+  const note = error === undefined || shown === "done"
+    ? valueLine(result)
+    : box("span", shown === "cancelled" ? "preview" : "preview step-error", error);
   const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
   const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
@@ -7193,7 +7327,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       undo && box("span", "tag", undo),
       note,
     ),
-    badge(statusOfEntry(entry)),
+    badge(shown),
   ];
 }
 
@@ -7311,13 +7445,15 @@ async function tallyOf(filter) {
 const STATUS_CHOICES = {
   all: { filter: "", actions: ["retry", "pause", "resume", "cancel"] },
   held: { filter: "status=held", actions: ["retry", "skip", "pause", "cancel", "terminate"] },
-  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
-  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
   running: { filter: "status=running", actions: ["retry", "skip", "pause", "resume", "cancel"] },
   undoing: { filter: "status=undoing", actions: ["retry", "skip", "terminate"] },
   done: { filter: "status=done", actions: ["fork", "delete"] },
   undone: { filter: "status=undone", actions: ["fork", "delete"] },
+  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
 };
+/** The last choices are not statuses: their workflows are counted under one of the others too. */
+const MARKS = 2;
 
 /** @type {StoredView} */
 async function workflowsView(given, known) {
@@ -7345,6 +7481,7 @@ async function workflowsView(given, known) {
     const parts = [name, n !== undefined && box("span", \`tally \${tone}\`, count(n))];
     return { href: addressOf("workflows", {}, own), isChosen, parts };
   });
+  const marks = box("div", "actions soft", "among these:", choiceLinks("Among these", links.slice(-MARKS)));
   const adjective = chosen === undefined || chosen.name === "all" ? "" : \`\${chosen.name} \`;
   const subject = \`all \${adjective}workflows of \${kind}\${rest.size > 1 || !chosen ? " that match the filter" : ""}\`;
   const actions = known.control && list.workflows.length > 0 && filter.size > 1
@@ -7354,7 +7491,12 @@ async function workflowsView(given, known) {
   const note = matches !== undefined && box("p", "note", \`\${plural(matches, "match", "matches")}, the newest first\`);
   const parts = [
     viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
-    box("div", "narrowing", choiceLinks("Status", links), drawFilters(query, known)),
+    box(
+      "div",
+      "narrowing",
+      box("div", "statuses", choiceLinks("Status", links.slice(0, -MARKS)), marks),
+      drawFilters(query, known),
+    ),
     list.isPartial && box("p", "banner calm", "The store is still indexing workflows, so some are missing here."),
     card(
       kind,
@@ -7758,6 +7900,7 @@ class Views {
     show(byId("find"), known.data || known.control);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
+    noteListed(troubles.groups, known.at);
     setText(byId("troubles-count"), count(troubles.total));
     show(byId("troubles-count"), troubles.total > 0);
     // Once there was trouble, the panel stays, to say that it is over.
@@ -7864,7 +8007,12 @@ class Page {
   async #loadHistory() {
     this.#needsHistory = false;
     this.#figures.restore(await fetchHistory());
-    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled, this.#views.troubled);
+    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#troubled);
+  }
+
+  /** Actors in this process, and workflows and durable actors anywhere. */
+  get #troubled() {
+    return this.#tree.troubled + this.#views.troubled;
   }
 
   /** @param {ObserverState} state */
@@ -7879,9 +8027,9 @@ class Page {
   #show(state) {
     this.#shown = state;
     this.#tree.update(state);
-    this.#figures.show(state, this.#tree.troubled, this.#views.troubled);
-    setText(byId("troubled-count"), count(this.#tree.troubled));
-    setAttribute(byId("troubled"), "data-none", this.#tree.troubled === 0 ? "" : null);
+    this.#figures.show(state, this.#troubled);
+    setText(byId("troubled-count"), count(this.#troubled));
+    setAttribute(byId("troubled"), "data-none", this.#troubled === 0 ? "" : null);
     this.#details.update(state);
     this.#durable.update(state);
     this.#logs.update(state);

@@ -127,12 +127,12 @@ function drawPending({ kind, key, pending }, known) {
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: `Try ${tries}: ${error}` })),
       Repair: known.control && isFailing &&
-        (({ id, source, projection, type, error, message }) =>
+        (({ id, source, projection, type, error }) =>
           error !== undefined &&
           box(
             "div",
             "actions",
-            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, () => valueLine(message)),
+            ...deliveryButtons({ kind, key, id, source, name: projection ?? type, error }, known),
           )),
     }),
   );

@@ -15,13 +15,23 @@ import { deliveryButtons, workflowButton } from "./repairs.js";
 /** The filter for the workflows that are failing and not held. */
 export const FAILING_FILTER = "status=running&status=undoing&isFailing=true";
 
+/** The word for each source of trouble. */
+const STATUSES = {
+  held: "held",
+  state: "held",
+  unhosted: "stuck",
+  projection: "stuck",
+  failing: "failing",
+  timer: "failing",
+  tell: "failing",
+};
+
 /**
  * The content of the panel.
  * @param {TroublesDocument} troubles
  * @param {StoredKinds} known
  */
 export function drawAttention({ total, groups, gaps }, known) {
-  const note = box("p", "note", `${count(total)} in trouble`);
   if (total === 0 && gaps.length === 0) {
     return [
       box(
@@ -32,12 +42,27 @@ export function drawAttention({ total, groups, gaps }, known) {
       ),
     ];
   }
+  const shares = [...Map.groupBy(groups, ({ source }) => STATUSES[source])].map(([status, alike]) =>
+    `${count(alike.reduce((sum, group) => sum + group.count, 0))} ${status}`
+  );
+  // Where some are not listed, the shares would not add up.
+  const note = box("p", "note", `${count(total)} in trouble${gaps.length === 0 ? `: ${shares.join(", ")}` : ""}`);
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
-    keyed(`${group.source} ${group.kind} ${group.name} ${group.cause}`, drawGroup(group, known))
+    keyed(
+      `${group.source} ${group.kind} ${group.name} ${group.cause}`,
+      group.source === "unhosted" ? drawUnhosted(group) : drawGroup(group, known),
+    )
   );
   const notes = [...gaps.map((gap) => box("p", "soft", `${gap}.`)), total > 0 && readOnlyNote(known)];
   return present([head, box("ul", "", ...rows), present(notes).length > 0 && box("footer", "", ...notes)]);
+}
+
+/** These cannot be opened or repaired. @param {TroubleGroup} group */
+function drawUnhosted({ kind, error, some, count: total }) {
+  const what = box("p", "", box("strong", "", `${count(total)} × ${kind}`), " ", box("span", "soft", "not finished"));
+  const keys = box("p", "some soft", ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
+  return box("li", "", badge(STATUSES.unhosted), box("div", "who", what, keys), errorLines(error));
 }
 
 /**
@@ -62,7 +87,7 @@ function drawGroup(group, { control, data }) {
     timer: `timer "${name}" fails`,
     tell: `message "${name}" fails`,
     projection: `its event blocks the projection "${name}"`,
-  }[source];
+  }[/** @type {Exclude<typeof source, "unhosted">} */ (source)];
   const others = isMany &&
     box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
   const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
@@ -73,12 +98,12 @@ function drawGroup(group, { control, data }) {
     // One that is failing is retried anyway, and its own view has the other repairs.
     ? isMany ? [workflowButton("retry", target)] : []
     : !isMany && id !== undefined
-    ? deliveryButtons({ kind, key, id, source, name, error })
+    ? deliveryButtons({ kind, key, id, source, name, error }, { data })
     : [];
   return box(
     "li",
     "",
-    badge({ held: "held", state: "held", projection: "stuck" }[/** @type {"held"} */ (source)] ?? "failing"),
+    badge(STATUSES[source]),
     box(
       "div",
       "who",

@@ -97,7 +97,7 @@ export async function schedulesView(query, known) {
   const parts = [
     viewHead(["Schedules"], [readOnlyNote(known)]),
     filterForm(field("Name begins with", { name: "prefix", value: query.get("prefix") ?? "" })),
-    card("Schedules", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
+    card(query.get("kind") ?? "All kinds", [], table, pages.some(Boolean) && box("nav", "pager", ...pages)),
   ];
   return { title: "Schedules", parts };
 }
@@ -117,7 +117,7 @@ export async function projectionsView(_query, known) {
         "Error": errorBlock,
         "Repair": known.control &&
           (({ key, id = "", source, error }) =>
-            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }))),
+            box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }, known))),
       }),
     )
   );

@@ -13,7 +13,13 @@ import { count, dateAndTime, duration, plural, rate, timeOrDay } from "./format.
 import { hintOf } from "./glossary.js";
 import { drawLines, Table } from "./tables.js";
 
-const WORKFLOW_ICONS = { running: "busy", waiting: "idle", undoing: "restarting", held: "warning" };
+const WORKFLOW_ICONS = {
+  running: "busy",
+  waiting: "idle",
+  undoing: "restarting",
+  failing: "restarting",
+  held: "warning",
+};
 
 /** What is there to see of them; its panels are there where there is something. */
 export class Durable {
@@ -89,7 +95,7 @@ export class Durable {
           text: ({ id }) => id,
           draw: drawWorkflowLink,
         },
-        { title: "Status", name: "status", text: ({ status }) => status, draw: drawWorkflowStatus },
+        { title: "Status", name: "status", text: statusOf, draw: drawWorkflowStatus },
         { title: "Step", name: "step", text: stepText, draw: drawStep },
       ],
     };
@@ -137,7 +143,7 @@ export class Durable {
     this.#workflows.update(workflows);
     setText(byId("projections-note"), count(projections.length + projectionsOmitted));
     this.#projections.update(projections);
-    setText(byId("troubles-note"), count(troublesTotal));
+    setText(byId("troubles-note"), `${count(troublesTotal)} since the start`);
     this.#troubles.update(troubles);
   }
 }
@@ -171,6 +177,7 @@ function whatText({ kind, about }) {
     "schedule-skipped": "runs skipped",
     "schedule-failed": "run failed",
     "key-reused": "key reused",
+    "gateway-failed": "gateway failed",
     "held": "held",
     "shard-lost": "shard lost",
     "store-silent": "store silent",
@@ -179,6 +186,11 @@ function whatText({ kind, about }) {
     "closed": "store lost",
   };
   return about === "" ? words[kind] : `${words[kind]}: ${about}`;
+}
+
+/** The word that the lists of stored workflows use too. @param {WorkflowState} workflow */
+function statusOf({ status, tries }) {
+  return status === "running" && tries > 0 ? "failing" : status;
 }
 
 /** @param {WorkflowState} workflow */
@@ -208,7 +220,8 @@ function drawStep(cell, workflow) {
  * @param {HTMLElement} cell
  * @param {WorkflowState} workflow
  */
-function drawWorkflowStatus(cell, { status }) {
+function drawWorkflowStatus(cell, workflow) {
+  const status = statusOf(workflow);
   if (cell.dataset["status"] !== status) {
     cell.replaceChildren(new Icon(WORKFLOW_ICONS[status]).node, html("span", {}, status));
   }

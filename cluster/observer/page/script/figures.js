@@ -11,6 +11,7 @@ import { ago, count, duration, rate } from "./format.js";
 import { hintOf } from "./glossary.js";
 import { badText, healthOf, statusText } from "./members.js";
 import { History, HISTORY_MAX, Sparkline } from "./sparkline.js";
+import { isRecent } from "./trouble.js";
 
 /** An event loop that is held up longer than this is felt. */
 const LAG_HIGH_MS = 100;
@@ -117,15 +118,11 @@ export class Figures {
   /**
    * @param {ObserverState} state
    * @param {number} troubled
-   * @param {number} stuck Workflows and durable actors that are held or failing, loaded or not.
    */
-  show(state, troubled, stuck) {
+  show(state, troubled) {
     const { actors, queued, lagMs, failures, deadLetters } = state.system;
     const { handledPerSecond } = state.elapsedMs === 0 ? this.#samples.at(-1) ?? state.system : state.system;
-    const note = stuck > 0
-      ? `${count(stuck)} held or failing`
-      : `${troubled === 0 ? "none" : count(troubled)} troubled`;
-    this.#actors.show({ value: count(actors), note });
+    this.#actors.show({ value: count(actors), note: `${troubled === 0 ? "none" : count(troubled)} troubled` });
     this.#handled.show({
       value: rate(handledPerSecond),
       unit: "/ s",
@@ -141,7 +138,7 @@ export class Figures {
     this.#failures.show({
       value: count(failures),
       note: failure === undefined ? "none" : `last ${ago(state.at - failure.at)}`,
-      level: this.#failures.peak > 0 ? "alarming" : "calm",
+      level: state.failures.some((one) => isRecent(one.id, one, state.at)) ? "alarming" : "calm",
     });
     const [letter] = state.deadLetters;
     const lettersNote = letter === undefined ? "none" : `last ${ago(state.at - letter.at)}`;

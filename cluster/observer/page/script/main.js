@@ -116,7 +116,12 @@ class Page {
   async #loadHistory() {
     this.#needsHistory = false;
     this.#figures.restore(await fetchHistory());
-    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#tree.troubled, this.#views.troubled);
+    if (this.#shown !== undefined) this.#figures.show(this.#shown, this.#troubled);
+  }
+
+  /** Actors in this process, and workflows and durable actors anywhere. */
+  get #troubled() {
+    return this.#tree.troubled + this.#views.troubled;
   }
 
   /** @param {ObserverState} state */
@@ -131,9 +136,9 @@ class Page {
   #show(state) {
     this.#shown = state;
     this.#tree.update(state);
-    this.#figures.show(state, this.#tree.troubled, this.#views.troubled);
-    setText(byId("troubled-count"), count(this.#tree.troubled));
-    setAttribute(byId("troubled"), "data-none", this.#tree.troubled === 0 ? "" : null);
+    this.#figures.show(state, this.#troubled);
+    setText(byId("troubled-count"), count(this.#troubled));
+    setAttribute(byId("troubled"), "data-none", this.#troubled === 0 ? "" : null);
     this.#details.update(state);
     this.#durable.update(state);
     this.#logs.update(state);

@@ -30,6 +30,7 @@ const LOOKS = {
   "waiting": ["accent", "idle"],
   "done": ["good", "up"],
   "active": ["good", "up"],
+  "cancelled": ["calm", "close"],
   "skipped": ["calm", "chevron"],
   "undone": ["calm", "undo"],
 };

@@ -6,9 +6,10 @@
 
 /** @import { Part } from "./parts.js" */
 
-import { addressOf } from "./address.js";
+import { addressOf, queryOf } from "./address.js";
 import { actionButton, box, errorBlock, field } from "./parts.js";
 import { confirmRepair } from "./repair_dialog.js";
+import { problemOf, readRoute } from "./requests.js";
 
 /** What each repair of a workflow does. */
 const WORKFLOW_REPAIRS = {
@@ -141,9 +142,9 @@ function fieldsOf(action, key, step) {
  * The buttons for a timer or a tell that fails, or an event on which a projection is stuck.
  * @param {{ kind: string, key: string, id: string, source: string, name: string, error: string }} delivery `name`
  * is the type of the message, or the name of the projection.
- * @param {() => Part} [drawMessage]
+ * @param {{ data: boolean }} known
  */
-export function deliveryButtons({ kind, key, id, source, name, error }, drawMessage) {
+export function deliveryButtons({ kind, key, id, source, name, error }, { data }) {
   const isEvent = source === "projection";
   const subject = isEvent ? `of ${kind}/${key} in the projection ${name}` : `"${name}" of ${kind}/${key}`;
   const noun = isEvent ? "event" : source === "tell" ? "message" : source;
@@ -160,10 +161,21 @@ export function deliveryButtons({ kind, key, id, source, name, error }, drawMess
     body: { action: "drop", kind, key, id },
     isFinal: true,
   };
-  const fields = () => [errorBlock({ error }), drawMessage?.()];
+  const fields = () => [data && drawMessage(queryOf({ kind, key, value: `pending ${id}` })), errorBlock({ error })];
   return [retry, drop].map((repair) =>
     actionButton(repair.verb, () => confirmRepair({ ...repair, subject, fields: fields() }))
   );
+}
+
+/** A pending message, which is filled in once it has been read. @param {URLSearchParams} query */
+function drawMessage(query) {
+  const node = Object.assign(box("pre", "value message", "Reading it…"), { tabIndex: 0 });
+  readRoute("actor", query).then(
+    ({ value, omitted }) =>
+      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\n(cut short)" : ""),
+    (error) => node.textContent = `It cannot be shown: ${problemOf(error)}`,
+  );
+  return node;
 }
 
 const SCHEDULE_REPAIRS = {

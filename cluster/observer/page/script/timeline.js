@@ -29,10 +29,12 @@ export function drawTimeline(workflow, known) {
   const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
   const rows = entries.map((entry) => {
     const { startedAt } = entry;
-    const ms = startedAt === undefined ? undefined : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
+    const ms = startedAt === undefined || entry.kind === "cancelled"
+      ? undefined
+      : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
     const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
     const size = { x: `${left}%`, width: `${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%`, height: "100%", rx: "2" };
-    const bar = svg("svg", { class: `bar ${toneOf(statusOfEntry(entry))}`, "aria-hidden": "true" });
+    const bar = svg("svg", { class: `bar ${toneOf(statusOfEntry(entry, workflow))}`, "aria-hidden": "true" });
     if (ms !== undefined) bar.append(svg("rect", size));
     const time = box("span", "took", ms !== undefined && duration(ms));
     const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
@@ -50,8 +52,14 @@ export function drawTimeline(workflow, known) {
   );
 }
 
-/** @param {TimelineEntry} entry */
-function statusOfEntry({ kind, status }) {
+/**
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ */
+function statusOfEntry({ kind, status, error }, { entries }) {
+  // What a cancel has ended is stored as refused, with the reason of the cancel.
+  const isReason = entries.some((other) => other.kind === "cancelled" && other.error === error);
+  if (kind === "cancelled" || status === "refused" && isReason) return "cancelled";
   return status !== "pending" ? status : kind === "step" ? "running" : "waiting";
 }
 
@@ -64,7 +72,10 @@ function drawLabel(entry, workflow, { at, kinds }) {
   const { kind, name, target, startedAt, tries = 0, error, result, status } = entry;
   const view = kinds.find(({ name }) => name === target?.kind)?.type ?? "workflow";
   const label = target === undefined ? [html("bdi", {}, name)] : [`${kind} `, linkTo(view, target)];
-  const note = error !== undefined && status !== "done" ? box("span", "preview step-error", error) : valueLine(result);
+  const shown = statusOfEntry(entry, workflow);
+  const note = error === undefined || shown === "done"
+    ? valueLine(result)
+    : box("span", shown === "cancelled" ? "preview" : "preview step-error", error);
   const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
   const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
@@ -79,7 +90,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       undo && box("span", "tag", undo),
       note,
     ),
-    badge(statusOfEntry(entry)),
+    badge(shown),
   ];
 }
 

@@ -66,7 +66,7 @@ export class Tree {
     });
   }
 
-  /** How many actors are troubled. */
+  /** How many actors are troubled, apart from those that "Needs attention" counts. */
   troubled = 0;
 
   /** Whether a filter is set. */

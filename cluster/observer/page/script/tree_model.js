@@ -6,7 +6,7 @@
 
 /** @import { ActorState, ObserverState } from "../../state.ts" */
 
-import { fullness, troublesOf } from "./trouble.js";
+import { fullness, isListed, troublesOf } from "./trouble.js";
 
 /**
  * @typedef {"spawned" | "busiest" | "fullest" | "restarts"} Order
@@ -52,7 +52,8 @@ const OPEN_CHILDREN_MAX = 24;
  */
 
 /**
- * The rows, from top to bottom, how many actors were looked at, and how many of them are troubled, or fit.
+ * The rows, from top to bottom, how many actors were looked at, and how many of them are troubled, or fit. `troubled`
+ * leaves out those that "Needs attention" counts.
  * @param {ObserverState} state
  * @param {Choice} choice
  * @returns {{ rows: Row[], seen: number, troubled: number, fitting: number }}
@@ -70,7 +71,7 @@ export function treeRows(state, choice) {
       const children = find(actor.children);
       const troubles = troublesOf(actor, state);
       seen++;
-      if (troubles.length > 0) troubled++;
+      if (troubles.length > 0 && !isListed(actor.id)) troubled++;
       const fits = (!choice.troubledOnly || troubles.length > 0) && hasWords(actor, words);
       if (fits) fitting++;
       return {

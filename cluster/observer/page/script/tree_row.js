@@ -105,16 +105,16 @@ export class RowView {
     this.#rate.classList.toggle("zero", actor.handledPerSecond === 0);
     setText(this.#restarts, count(actor.restarts));
     this.#restarts.classList.toggle("zero", actor.restarts === 0);
-    this.#showFailure(actor.lastFailure, row.now);
+    this.#showFailure(actor, row.now);
   }
 
   /**
-   * @param {NonNullable<Row["actor"]>["lastFailure"]} failure
+   * @param {NonNullable<Row["actor"]>} actor
    * @param {number} now
    */
-  #showFailure(failure, now) {
+  #showFailure({ id, lastFailure: failure }, now) {
     setText(this.#failureAge, failure === null ? "" : ago(now - failure.at));
-    this.#failureAge.classList.toggle("recent", isRecent(failure, now));
+    this.#failureAge.classList.toggle("recent", isRecent(id, failure, now));
     setText(this.#failureText, failure?.error ?? "");
     setAttribute(this.#failure, "title", failure?.error ?? null);
   }

@@ -5,6 +5,7 @@
  */
 
 /** @import { ActorState, ObserverState } from "../../state.ts" */
+/** @import { TroubleGroup } from "../../stored/documents.ts" */
 
 import { ago, count, duration, plural } from "./format.js";
 
@@ -16,12 +17,38 @@ const FULL_SHARE = 0.8;
 const SLOW_MS = 1_000;
 
 /**
- * Whether a failure is still news.
+ * By kind: until when "Needs attention" has listed it, which is `Infinity` while it does. @type {Map<string, number>}
+ */
+const listedUntil = new Map();
+
+/**
+ * Notes what "Needs attention" lists.
+ * @param {readonly TroubleGroup[]} groups
+ * @param {number} now Unix ms
+ */
+export function noteListed(groups, now) {
+  for (const [kind, until] of listedUntil) listedUntil.set(kind, Math.min(until, now));
+  for (const { kind } of groups) listedUntil.set(kind, Infinity);
+}
+
+/** Whether "Needs attention" counts the troubles of this actor's kind. @param {string} id */
+export function isListed(id) {
+  return listedUntilOf(id) === Infinity;
+}
+
+/** @param {string} id */
+function listedUntilOf(id) {
+  return listedUntil.get(id.split("/")[1] ?? "") ?? 0;
+}
+
+/**
+ * Whether a failure of an actor is still news. It is not once its trouble has been repaired.
+ * @param {string} id
  * @param {ActorState["lastFailure"]} failure
  * @param {number} now Unix ms
  */
-export function isRecent(failure, now) {
-  return failure !== null && now - failure.at < RECENT_MS;
+export function isRecent(id, failure, now) {
+  return failure !== null && now - failure.at < RECENT_MS && (isListed(id) || failure.at > listedUntilOf(id));
 }
 
 /**
@@ -61,7 +88,7 @@ export function troublesOf(actor, { at: now, durable }) {
   else if (workflow?.tries) troubles.push(`Its step "${workflow.step}" fails: ${workflow.error}`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
-  if (lastFailure !== null && isRecent(lastFailure, now)) troubles.push(`It failed ${ago(now - lastFailure.at)}.`);
+  if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(`It failed ${ago(now - lastFailure.at)}.`);
   if (waiting > 0) troubles.push(`${plural(waiting, "sender waits", "senders wait")} for room in its mailbox.`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(`Its mailbox is ${Math.round(full * 100)} % full.`);
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(`Its handler has been running for ${duration(busyMs)}.`);

@@ -17,6 +17,7 @@ import { present } from "./parts.js";
 import { patchChildren } from "./patch.js";
 import { REPAIRS } from "./repair_dialog.js";
 import { problemOf, readRoute } from "./requests.js";
+import { noteListed } from "./trouble.js";
 import { valueView } from "./value_view.js";
 import { workflowView } from "./workflow_view.js";
 import { workflowsView } from "./workflows_view.js";
@@ -177,6 +178,7 @@ export class Views {
     show(byId("find"), known.data || known.control);
     show(byId("navigation"), true);
     this.troubled = troubles.total;
+    noteListed(troubles.groups, known.at);
     setText(byId("troubles-count"), count(troubles.total));
     show(byId("troubles-count"), troubles.total > 0);
     // Once there was trouble, the panel stays, to say that it is over.

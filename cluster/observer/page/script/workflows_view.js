@@ -39,13 +39,15 @@ import { tallyOf } from "./tallies.js";
 const STATUS_CHOICES = {
   all: { filter: "", actions: ["retry", "pause", "resume", "cancel"] },
   held: { filter: "status=held", actions: ["retry", "skip", "pause", "cancel", "terminate"] },
-  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
-  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
   running: { filter: "status=running", actions: ["retry", "skip", "pause", "resume", "cancel"] },
   undoing: { filter: "status=undoing", actions: ["retry", "skip", "terminate"] },
   done: { filter: "status=done", actions: ["fork", "delete"] },
   undone: { filter: "status=undone", actions: ["fork", "delete"] },
+  failing: { filter: FAILING_FILTER, actions: ["retry", "skip", "pause", "cancel", "terminate"] },
+  paused: { filter: "isPaused=true", actions: ["resume", "cancel", "terminate"] },
 };
+/** The last choices are not statuses: their workflows are counted under one of the others too. */
+const MARKS = 2;
 
 /** @type {StoredView} */
 export async function workflowsView(given, known) {
@@ -73,6 +75,7 @@ export async function workflowsView(given, known) {
     const parts = [name, n !== undefined && box("span", `tally ${tone}`, count(n))];
     return { href: addressOf("workflows", {}, own), isChosen, parts };
   });
+  const marks = box("div", "actions soft", "among these:", choiceLinks("Among these", links.slice(-MARKS)));
   const adjective = chosen === undefined || chosen.name === "all" ? "" : `${chosen.name} `;
   const subject = `all ${adjective}workflows of ${kind}${rest.size > 1 || !chosen ? " that match the filter" : ""}`;
   const actions = known.control && list.workflows.length > 0 && filter.size > 1
@@ -82,7 +85,12 @@ export async function workflowsView(given, known) {
   const note = matches !== undefined && box("p", "note", `${plural(matches, "match", "matches")}, the newest first`);
   const parts = [
     viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
-    box("div", "narrowing", choiceLinks("Status", links), drawFilters(query, known)),
+    box(
+      "div",
+      "narrowing",
+      box("div", "statuses", choiceLinks("Status", links.slice(0, -MARKS)), marks),
+      drawFilters(query, known),
+    ),
     list.isPartial && box("p", "banner calm", "The store is still indexing workflows, so some are missing here."),
     card(
       kind,
