@@ -126,6 +126,12 @@ export const MATCHES_MAX = 100_000;
 /** Workflows that a repair changes at a time: they share commits, and leave room for the service's own. */
 export const REPAIRS_AT_ONCE = 16;
 
+/** How long a repair of many waits for a child to end with its parent. */
+export const WITHDRAWAL_MS = 2_000;
+
+/** Workflows that a repair looks at between two lines of progress, before it has changed any. */
+export const LOOKS_PER_LINE = 1_024;
+
 /** Errors of a repair that are listed; the others are counted. */
 export const REPAIR_ERRORS_MAX = 10;
 

@@ -12,6 +12,10 @@ import { type Query, quoted, RouteError } from "./query.ts";
 /** What stands in the place of a hidden value. */
 export const HIDDEN = "[hidden]";
 
+/** The fields of an object that is a pair, such as `{ name: "password", value }`. */
+const PAIR_NAME = /^(name|key|field|label|id|type)$/i;
+const PAIR_VALUE = /^values?$/i;
+
 /** A piece of a value, before anything is hidden. */
 type Piece = Omit<Excerpt, "id">;
 
@@ -96,6 +100,14 @@ export class Disclosure {
       // This may be the value of a pair, whose name stands before it.
       this.demand((await read({ path: [...path.slice(0, at), "0"], from: 0, maxLength: EXCERPT_CHARS })).value);
     }
+    for (const [at, name] of path.entries()) {
+      if (!this.hidesAny || !PAIR_VALUE.test(name)) continue;
+      const pair = await read({ path: path.slice(0, at), from: 0, maxLength: EXCERPT_CHARS });
+      const isCut = pair.omitted.some((cut) => cut.path.length === at);
+      if (isCut || this.#isNamedHidden(pair.value)) {
+        throw new RouteError(403, `The observer's option hide may apply to this ${quoted(name)}`);
+      }
+    }
     const excerpt = this.screen(id, await read({ path, from, maxLength: EXCERPT_CHARS }), { path, from });
     if (excerpt === undefined) throw new RouteError(404, `There is no ${quoted([id, ...path].join(" "))}`);
     return excerpt;
@@ -111,13 +123,25 @@ export class Disclosure {
       const cut = cuts.get(JSON.stringify(path));
       if (cut !== undefined) kept.push(cut);
       if (typeof value !== "object" || value === null) return value;
-      const part = ([name, part]: [string, unknown]) => [name, this.hides(name) ? HIDDEN : copy(part, [...path, name])];
-      if (!Array.isArray(value)) return Object.fromEntries(Object.entries(value).map(part));
+      if (!Array.isArray(value)) {
+        // The name of a pair may be among what was left out.
+        const hidesValue = this.#isNamedHidden(value) || first > 0 || cut !== undefined ||
+          Object.keys(value).some((name) => PAIR_NAME.test(name) && cuts.has(JSON.stringify([...path, name])));
+        const isHidden = (name: string) => this.hides(name) || (hidesValue && PAIR_VALUE.test(name));
+        return Object.fromEntries(
+          Object.entries(value).map(([name, part]) => [name, isHidden(name) ? HIDDEN : copy(part, [...path, name])]),
+        );
+      }
       // Maps and HTTP headers are lists of pairs. A name that was cut short may be a hidden one.
       const isHiddenPair = value.length === 2 && typeof value[0] === "string" &&
         (this.hides(value[0]) || cuts.has(JSON.stringify([...path, "0"])));
       return value.map((item, i) => isHiddenPair && i === 1 ? HIDDEN : copy(item, [...path, `${first + i}`]));
     };
     return { id, value: copy(value, path, from), omitted: kept };
+  }
+
+  /** Whether this is an object like `{ name, value }` with a hidden name. */
+  #isNamedHidden(pair: unknown): boolean {
+    return Object.entries(pair ?? {}).some(([field, name]) => PAIR_NAME.test(field) && this.hides(name));
   }
 }

@@ -4,13 +4,14 @@
  */
 
 import { entity, workflow, type WorkflowRef } from "../../../src/spi.ts";
-import { MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
+import { LOOKS_PER_LINE, MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { RepairProgress } from "./documents.ts";
 import { Filter, FILTER_NAMES } from "./filter.ts";
 import { Query, quoted, RouteError } from "./query.ts";
+import { StopOrder } from "./stop_order.ts";
 import { rowOf } from "./workflows.ts";
 
 type Ref = WorkflowRef<unknown, unknown, never>;
@@ -20,6 +21,8 @@ interface Arguments {
   readonly kind: ReachedKind;
   readonly query: Query;
   readonly result: unknown;
+  /** With a filter, the keys that match. Nobody has looked at each of them, so more is refused than with a key. */
+  readonly matched: ReadonlySet<string> | undefined;
 }
 
 /** A repair of a workflow. */
@@ -30,6 +33,8 @@ interface Action {
   readonly unless: string;
   /** Whether it is a mistake if it applies to none of many, as with a misspelled step. */
   readonly mustApply?: boolean;
+  /** Whether it ends workflows, so that their order matters. */
+  readonly stops?: boolean;
   /** Checks the arguments, and returns what makes the change and says whether that has applied. */
   prepare(given: Arguments): (ref: Ref) => Promise<boolean>;
 }
@@ -40,26 +45,43 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   retry: {
     names: ["version"],
     unless: NOT_RUNNING,
-    prepare: ({ query }) => async (ref) => {
-      if (!["running", "undoing", "held"].includes((await ref.status({ timeout: READ_TIMEOUT_MS })).kind)) return false;
-      await ref.retry({ version: query.text("version") });
+    prepare: ({ query, matched }) => async (ref) => {
+      const version = query.text("version");
+      const { status, isFailing } = rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }));
+      if (!["running", "undoing", "held"].includes(status)) return false;
+      // A retry aborts the running steps, and runs them again.
+      if (matched !== undefined && version === undefined && status !== "held" && !isFailing) return false;
+      await ref.retry({ version });
       return true;
     },
   },
   skip: {
-    names: ["step", "result", "isUndo"],
-    unless: 'it is not at that step. To skip an undo, and only then, add "isUndo": true',
+    names: ["step", "result", "isVoid", "isUndo"],
+    unless: 'it is not stuck at that step. To skip an undo, and only then, add "isUndo": true',
     mustApply: true,
-    prepare({ query, result }) {
+    prepare({ query, result, matched }) {
       const step = query.required("step");
       const isUndo = query.flag("isUndo") ?? false;
       if (isUndo && result !== undefined) throw new RouteError(400, 'An undo has no "result"');
-      return (ref) => ref.skip(step, result, { isUndo });
+      if (!isUndo && (result === undefined) !== (query.flag("isVoid") ?? false)) {
+        throw new RouteError(400, 'A skip needs either the "result" that the code gets, or "isVoid": true for none');
+      }
+      return async (ref) => {
+        const stuck = matched === undefined ? undefined : await stuckSteps(ref);
+        const isMeant = stuck?.some((name) => name === step || `${name}#1` === step) ?? true;
+        if (isMeant && await ref.skip(step, result, { isUndo })) return true;
+        const others = (stuck ?? await stuckSteps(ref)).filter((name) => name !== step);
+        // Among many, it is no mistake that some are stuck at a step of another name.
+        const other = others.find((name) => name.startsWith(`${step}#`)) ?? (matched ? undefined : others[0]);
+        if (other === undefined) return false;
+        throw new RouteError(409, `Cannot skip ${quoted(step)}: the workflow is at ${quoted(other)}`);
+      };
     },
   },
   cancel: {
     names: ["reason"],
     unless: "it has ended, is being undone already, or has not begun",
+    stops: true,
     prepare: ({ kind, query }) => async (ref) => {
       const reason = query.text("reason");
       const status = await ref.status({ timeout: READ_TIMEOUT_MS });
@@ -73,6 +95,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   terminate: {
     names: ["reason"],
     unless: NOT_RUNNING,
+    stops: true,
     prepare: ({ query }) => (ref) => ref.terminate(query.text("reason")),
   },
   pause: {
@@ -84,13 +107,16 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   fork: {
     names: ["to", "suffix", "from"],
     unless: "the new key is taken",
-    prepare({ query }) {
+    prepare({ query, matched }) {
       const suffix = query.text("suffix");
       if (query.text("key") === undefined ? query.text("to") !== undefined || !suffix : suffix !== undefined) {
         throw new RouteError(400, 'A fork takes the new key as "to" with a key, or a "suffix" for it with a filter');
       }
       const to = suffix === undefined ? query.required("to") : undefined;
-      return (ref) => ref.fork(to ?? ref.key + suffix, { from: query.text("from") });
+      return async (ref) => {
+        if (matched !== undefined) await refuseRepeatedFork(ref, ref.key + suffix, matched);
+        return await ref.fork(to ?? ref.key + suffix, { from: query.text("from") });
+      };
     },
   },
   delete: { names: [], unless: "it has not begun", prepare: () => (ref) => ref.delete() },
@@ -118,7 +144,8 @@ export async function repair(
   const action = chosen(ACTIONS, name, "a workflow");
   const names = ["action", "kind", filter === undefined ? "key" : "count", ...action.names];
   const query = Query.of(result === undefined ? fields : { ...fields, result: "" }, names);
-  const change = action.prepare({ kind, query, result });
+  const matched = new Set<string>();
+  const change = action.prepare({ kind, query, result, matched: filter === undefined ? undefined : matched });
   const refOf = (key: string): Ref => kind.view.entities.at(workflow<unknown, unknown>(kind.name), key);
   if (filter === undefined) {
     const key = query.required("key");
@@ -126,11 +153,31 @@ export async function repair(
     throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${action.unless}`);
   }
   const matching = new Filter(kind, Query.of(filter, FILTER_NAMES), disclosure);
-  return changeAll(await confirmedKeys(matching, query.integer("count")), action, async (key) => {
+  for (const key of await confirmedKeys(matching, query.integer("count"))) matched.add(key);
+  return changeAll([...matched], action, action.stops ? new StopOrder(kind) : undefined, async (key) => {
     const ref = refOf(key);
     // A long repair must not cancel a workflow that has recovered meanwhile.
     return matching.stillMatches(rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }))) && await change(ref);
   });
+}
+
+/** The names of the steps and undos that are held or failing, and of the calls that are pending. */
+async function stuckSteps(ref: Ref): Promise<string[]> {
+  const { entries = [] } = await ref.history({ timeout: READ_TIMEOUT_MS }) ?? {};
+  return entries.flatMap(({ kind, name, status }) => {
+    return ["held", "failing", "undoing"].includes(status) || (kind === "call" && status === "pending") ? name : [];
+  });
+}
+
+/** A request that is made a second time, perhaps with another suffix, must not run the steps a third time. */
+async function refuseRepeatedFork(ref: Ref, to: string, matched: ReadonlySet<string>): Promise<void> {
+  const { forks = [], forkOf } = await ref.history({ limit: 0, timeout: READ_TIMEOUT_MS }) ?? {};
+  if (forks.length > 0 && !forks.includes(to)) {
+    throw new RouteError(409, `It was forked to ${quoted(forks[0]!)} before. To run it once more, fork it by its key`);
+  }
+  if (forkOf !== undefined && matched.has(forkOf)) {
+    throw new RouteError(409, `It is a fork of ${quoted(forkOf)}, which matches too. To fork the forks, add "since"`);
+  }
 }
 
 /** The entry of a table for an action. */
@@ -172,22 +219,35 @@ async function confirmedKeys(filter: Filter, confirmed: number | undefined): Pro
   );
 }
 
+function batchesOf(keys: readonly string[]): string[][] {
+  const length = Math.ceil(keys.length / REPAIRS_AT_ONCE);
+  return Array.from({ length }, (_, i) => keys.slice(i * REPAIRS_AT_ONCE, (i + 1) * REPAIRS_AT_ONCE));
+}
+
 async function* changeAll(
   keys: readonly string[],
   { mustApply, unless }: Action,
+  order: StopOrder | undefined,
   change: (key: string) => Promise<boolean>,
 ): AsyncIterator<RepairProgress> {
   const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0 };
   const errors: { key: string; error: string }[] = [];
-  for (let i = 0; i < keys.length; i += REPAIRS_AT_ONCE) {
+  for (const [i, batch] of order === undefined ? [] : batchesOf(keys).entries()) {
+    if ((i + 1) * REPAIRS_AT_ONCE % LOOKS_PER_LINE === 0) yield { ...counts, errors, isOver: false };
+    // If a workflow cannot be read, its change fails too, and says why.
+    await Promise.allSettled(batch.map((key) => order!.look(key)));
+  }
+  for (const batch of (order?.groupsOf(keys) ?? [keys]).flatMap(batchesOf)) {
     yield { ...counts, errors, isOver: false };
     await Promise.all(
-      keys.slice(i, i + REPAIRS_AT_ONCE).map(async (key) => {
+      batch.map(async (key) => {
         try {
           const outcome = await change(key) ? "changed" : "unchanged";
           counts[outcome]++;
+          if (outcome === "changed") await order?.childrenGone(key);
         } catch (error) {
-          if (counts.failed++ < REPAIR_ERRORS_MAX) errors.push({ key, error: errorText(error) });
+          const text = error instanceof RouteError ? error.message : errorText(error);
+          if (counts.failed++ < REPAIR_ERRORS_MAX) errors.push({ key, error: text });
         }
       }),
     );

@@ -6,7 +6,7 @@ import { ClusterNode } from "../../../cluster/mod.ts";
 import { type Observer, observer } from "../../../cluster/observer/mod.ts";
 import type { TroubleGroup } from "../../../cluster/observer/stored/documents.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
-import { ActorSystem, type Message } from "../../../mod.ts";
+import { ActorSystem, type Message, Rejection } from "../../../mod.ts";
 import {
   Collection,
   DurableActor,
@@ -198,6 +198,7 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
       deep: [{ PASSWORD: { a: SECRET } }],
       pin: SECRET,
       headers: [["password", SECRET]],
+      form: { value: SECRET, name: "password" },
     };
     const input = { ...item, tags: { password: SECRET } };
     await entities.at(Orders, "1").start(input);
@@ -211,10 +212,11 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
       ...[order, cart, `${cart}&collection=vault`, "workflows.json?kind=order", "schedules.json"],
       ...["input", "result", "shown", "entry 0", "entry 1"].map((value) => `${order}&value=${value}`),
       ...["state", "event 1", 'row "first"', 'row "password"'].map((value) => `${cart}&value=${value}`),
-      ...['["pin"]', '["deep",0,"PASSWORD","a"]', '["headers",0,1]', '["headers",0]&offset=1'].flatMap((path) => [
-        `${order}&value=input&path=${path}`,
-        `${cart}&value=state&path=["items",0,${path.slice(1)}`,
-      ]),
+      ...['["pin"]', '["deep",0,"PASSWORD","a"]', '["headers",0,1]', '["headers",0]&offset=1', '["form","value"]']
+        .flatMap((path) => [
+          `${order}&value=input&path=${path}`,
+          `${cart}&value=state&path=["items",0,${path.slice(1)}`,
+        ]),
     ];
     for (const route of routes) assertEquals((await one.ask(route)).text.includes(SECRET), isShown, route);
     for (const route of ["state", "troubles.json", ...isShown ? [] : ["queues.json"]]) {
@@ -284,7 +286,8 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     [{ ...cancel, kind: "cart", key: "1", id: "x" }, /400 .*no action .*cancel.* for an actor/],
     [{ ...cancel, action: "resume", key: "1" }, /409 .*not paused/],
     [{ ...cancel, action: "retry", key: "2" }, /409 .*has not begun/],
-    [{ ...cancel, action: "skip", key: "1", step: "charge" }, /409 .*not at that step/],
+    [{ ...cancel, action: "skip", key: "1", step: "charge" }, /400 .*result.*isVoid/],
+    [{ ...cancel, action: "skip", key: "1", step: "charge", isVoid: true }, /409 .*not stuck at that step/],
     [{ ...cancel, action: "delete", key: "1" }, /409 /],
     [{ ...cancel, key: "1", reason: "x".repeat(3e6) }, /413 /],
   ] as const;
@@ -341,6 +344,9 @@ Deno.test("all workflows of one cause are repaired once their number is confirme
   assertEquals((await one.read("troubles.json")).total, 1);
   const forks = await one.post({ action: "fork", kind: "order", filter: {}, count: 21, suffix: "b" });
   assertEquals([forks.body.changed, forks.body.failed, forks.body.errors[0].key], [20, 1, "other"]);
+  await one.clock.advance(1_500);
+  const again = await one.post({ action: "fork", kind: "order", filter: { status: "done" }, count: 40, suffix: "c" });
+  assertEquals([again.body.changed, again.body.failed], [0, 40]);
 });
 
 Deno.test("a skip that applies to none of many has failed, and an undo is not its step", async () => {
@@ -348,12 +354,68 @@ Deno.test("a skip that applies to none of many has failed, and an undo is not it
   await one.start("fails", "1", "2");
   const skip = { action: "skip", kind: "order", filter: { isFailing: true }, count: 2 };
   for (
-    const [fields, failed] of [[{ step: "chrage" }, 2], [{ step: "charge", isUndo: true }, 2], [
-      { step: "charge" },
+    const [fields, failed] of [[{ step: "chrage", result: 1 }, 2], [{ step: "charge", isUndo: true }, 2], [
+      { step: "charge", isVoid: true },
       0,
     ]] as const
   ) {
     assertEquals((await one.post({ ...skip, ...fields })).body.failed, failed);
+  }
+});
+
+Deno.test("a skip or a retry of many spares healthy steps, and a skip names the step that is stuck", async () => {
+  await using one = await shop();
+  const Payments = workflow<number, unknown>("payment");
+  let tries = 0;
+  one.entities.host(Payments, (failing, { step }) => {
+    const pay = (n: number) => n === failing ? Promise.reject(new Error("Down")) : new Promise(() => tries++);
+    return Promise.all([1, 2].map((n) => step("pay", () => pay(n))));
+  });
+  await one.entities.at(Payments, "0").start(0);
+  await one.clock.advance(10);
+  const all = { kind: "payment", filter: { status: "running" }, count: 3 };
+  assertEquals([(await one.post({ ...all, action: "retry" })).body.unchanged, tries], [1, 2]);
+  for (const n of [1, 2]) await one.entities.at(Payments, `${n}`).start(n);
+  await one.clock.advance(10);
+  const skip = { action: "skip", step: "pay", result: "manual" };
+  const { changed, unchanged, errors } = (await one.post({ ...all, ...skip })).body;
+  assertEquals([changed, unchanged, one.repairs], [1, 1, ["skip payment/1"]]);
+  assertEquals(errors, [{ key: "2", error: 'Cannot skip "pay": the workflow is at "pay#2"' }]);
+  assertMatch((await one.post({ ...skip, kind: "payment", key: "2", step: "py" })).body.error, /is at "pay#2"/);
+});
+
+Deno.test("a cancel or a terminate of many sets none of them going", async () => {
+  for (const action of ["cancel", "terminate"]) {
+    await using one = await shop();
+    const [Mails, Lists] = [workflow<number, void>("mail"), workflow<string, void>("list")];
+    const done: string[] = [];
+    one.entities.host(Mails, async (_, { key, step, sleep }) => {
+      await step("send", () => void done.push(key));
+      await sleep(1e9);
+    }, { queue: { limit: 1, priority: (n) => n } });
+    one.entities.host(Lists, async (way, { key, step, sleep, call }) => {
+      if (way === "mail") return await call(Mails, `of ${key}`, 0);
+      if (way === "child") return await sleep(1e9);
+      await call(Lists, `child of ${key}`, "child").catch(async (error) => {
+        if (error instanceof Rejection) await step("fall back", () => void done.push(key));
+      });
+    });
+    const stop = async (kind: string) => {
+      const stopping = one.post({ action, kind, filter: { status: "running" }, count: 20 });
+      await one.clock.advance(1_500);
+      assertEquals((await stopping).body.failed, 0);
+      await one.clock.advance(1_500);
+      assertEquals(await one.entities.count({ name: kind } as never, { status: "running" }), 0);
+    };
+    for (const [n, key] of keysOf(20).entries()) await one.entities.at(Mails, key).start(n % 3);
+    await one.clock.advance(1_500);
+    await stop("mail");
+    assertEquals(done.splice(0).length, 1);
+    for (const key of keysOf(6)) await one.entities.at(Lists, key).start("mail");
+    await one.entities.at(Lists, "parent").start("parent");
+    await one.clock.advance(1_500);
+    await stop("list");
+    assertEquals(done, ["of k0"]);
   }
 });
 
