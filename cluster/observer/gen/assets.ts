@@ -6451,7 +6451,8 @@ class RepairDialog {
     const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
     const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
-    return { ...body, ...Object.fromEntries(fields), ...many };
+    const isVoid = new FormData(this.#form).get("result") === "" || undefined;
+    return { ...body, ...Object.fromEntries(fields), isVoid, ...many };
   }
 
   async #run() {
