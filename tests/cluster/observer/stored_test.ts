@@ -419,6 +419,33 @@ Deno.test("a cancel or a terminate of many sets none of them going", async () =>
   }
 });
 
+Deno.test("all that match a filter can be paused, resumed and cancelled", async () => {
+  await using one = await shop();
+  await one.start("sleeps", "1", "2");
+  await one.start("holds", "other");
+  for (const [action, isPaused] of [["pause", false], ["resume", true], ["cancel", false]]) {
+    const { body } = await one.post({ action, kind: "order", filter: { status: "running", isPaused }, count: 2 });
+    assertEquals(body.changed, 2, `${action}`);
+  }
+  assertEquals(await Promise.all(["1", "2", "other"].map(one.statusOf)), ["undone", "undone", "held"]);
+});
+
+Deno.test("an actor that is not loaded shows its events, rows, timers and tells, and a drop emits an event", async () => {
+  await using one = await shop();
+  await one.entities.at(Carts, "ada").send({ type: "add", item: "egg" });
+  await one.clock.advance(3_600_000);
+  const { isLoaded, state, events, rows, pending } = await one.read("actor.json?kind=cart&key=ada");
+  assertEquals([isLoaded, state.value, rows[0].value.value], [false, { items: ["egg"] }, "egg"]);
+  assertEquals([fieldsOf(events, "seq", "type"), fieldsOf(pending, "source", "type")], [["1 added"], ["timer add"]]);
+  await one.entities.at(Carts, "ada").send({ type: "pass", to: "bob" });
+  await one.clock.advance(10);
+  const [{ id }] = (await one.read("actor.json?kind=cart&key=bob")).pending;
+  assertEquals((await one.read(`actor.json?kind=cart&key=bob&value=pending ${id}`)).value, { type: "fail" });
+  await one.post({ action: "drop", kind: "cart", key: "bob", id });
+  await one.clock.advance(10);
+  assertEquals(one.repairs, ["drop cart/bob"]);
+});
+
 Deno.test("errors that all differ do not push other troubles off the page", async () => {
   await using one = await shop();
   await one.start("holds", ..."abcdefgh", "鍵".repeat(1_000));
