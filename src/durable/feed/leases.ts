@@ -177,7 +177,10 @@ export class Leases implements FeedOwner {
     try {
       granted = await this.#ask(stream, { name: "feed.lease", node: this.#host.self(), wanted, dropped });
     } catch (error) {
-      for (const feed of feeds) this.renew(feed);
+      for (const feed of feeds) {
+        feed.presence?.resend();
+        this.renew(feed);
+      }
       if (this.#due.size > 0) await this.#backOff(this.#leasing, stream, error);
       return;
     }

@@ -169,14 +169,14 @@ Deno.test("a reader waits for a node of an older release to be replaced, which i
   const refusal = { kind: "error", name: "ActorFailedError", text, outcome: "handled" } as const;
   network.intercept = ({ type }) => type === "operate" ? refusal : undefined;
   await nodes.run(say(owner, "a", "1"));
-  const tab = new Tab(front, "a");
+  const [tab, ada] = [new Tab(front, "a"), join(front, "a", "ada")];
   await clock.advance(60_000);
   const reports = nodes.events.get("front")!.filter((event) => event.kind === "follow-failed");
   assertEquals([tab.seen, reports.length], [[], 1]);
   assertStringIncludes(`${reports[0]!.error}`, "older release");
   network.intercept = undefined;
   await clock.advance(1_100);
-  assertEquals(tab.seen, ["1"]);
+  assertEquals([tab.seen, ada.changes.map(({ count }) => count)], [["1"], [1]]);
 });
 
 Deno.test("the owner refuses a kind without events, a query that writes, and an event that no frame can carry", async () => {
