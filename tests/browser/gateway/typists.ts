@@ -27,7 +27,9 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
   const tabs: Page[] = [];
   let sockets = 0;
   for (let index = 0; index < TABS; index++) {
-    const tab = await context.newPage();
+    // Each has a window. Chromium lowers the priority of hidden tabs, and on a busy machine their calls time out.
+    const tab = await context.browser()!.newPage();
+    tab.setDefaultTimeout(60_000);
     tab.on("websocket", () => sockets++);
     await tab.goto(`${fleet.origin}/?name=tab${index}`);
     await tab.locator("#count", { hasText: "0 lines" }).waitFor();
