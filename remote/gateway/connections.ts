@@ -36,6 +36,7 @@ export class Connections {
   /** @throws {ClientFailure} If there is no place for it. */
   add(connection: Connection): void {
     if (this.isClosing) throw unavailable("The gateway is closing");
+    if (this.door.isCutOff) throw unavailable("The server is cut off from its cluster");
     if (this.#all.size >= this.limits.sockets) throw unavailable("The gateway has too many connections");
     this.#all.add(connection);
     this.#beat ??= this.#nextBeat();
@@ -66,6 +67,8 @@ export class Connections {
   #nextBeat(): ClockTimer {
     return this.door.clock.schedule(BEAT_MS, () => {
       this.#beat = this.#nextBeat();
+      // Its clients would not leave by themselves, since their pings are answered.
+      if (this.door.isCutOff) { for (const connection of this.#all) connection.dismiss("closing"); }
       for (const connection of this.#all) connection.beat();
     });
   }

@@ -53,6 +53,11 @@ export class Door {
     return this.#internals.isClosed();
   }
 
+  /** Whether the node reaches no actor for now, so that clients should go to another. */
+  get isCutOff(): boolean {
+    return this.#internals.isCutOff();
+  }
+
   /**
    * The user of a token.
    *

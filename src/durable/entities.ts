@@ -243,6 +243,7 @@ export class Entities implements AsyncDisposable {
       clock: system.clock,
       now: () => entities.#home.now(),
       isClosed: () => entities.#closing !== undefined || entities.#hasLostStore,
+      isCutOff: () => entities.#home.isCutOff ?? false,
       emit: entities.#emit,
     });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);

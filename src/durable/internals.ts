@@ -13,6 +13,8 @@ export interface EntitiesInternals {
   now(): number;
   /** Whether they were closed, or have lost their store for good. */
   isClosed(): boolean;
+  /** Whether their node has lost the store and the other nodes, for now. */
+  isCutOff(): boolean;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
 }

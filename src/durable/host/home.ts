@@ -47,6 +47,8 @@ export interface EntitiesHome extends Routes {
   readonly store: (ProjectionStore & ReleaseStore & RunStore) | undefined;
   /** The shards that this process has now. */
   readonly shards: readonly Shard[];
+  /** Whether this node reaches neither the store nor a host of any kind, although other nodes had a lease. */
+  readonly isCutOff?: boolean;
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** Runs a kind of durable actors or workflows from now on. */

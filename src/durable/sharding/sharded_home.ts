@@ -105,6 +105,12 @@ export class ShardedHome implements EntitiesHome {
     return this.#open().filter((shard) => shard instanceof Shard);
   }
 
+  get isCutOff(): boolean {
+    const [heartbeat, peers] = [this.#stored?.heartbeat, this.#peers];
+    if (!heartbeat?.isLeaseExpired || peers.isAlone || heartbeat.living.size < 2) return false;
+    return this.#kinds.keys().every((kind) => peers.hosts(kind).keys().every((node) => node === peers.self));
+  }
+
   now(): number {
     return this.#stored?.heartbeat.now() ?? this.#context.clock.now();
   }

@@ -3,7 +3,8 @@
  *
  * - `fill STORE COUNT` leaves workflows in every status, and exits;
  * - `host STORE` prints a line before it opens the store, and hosts those workflows until it is killed;
- * - `node STORE` is a node that hosts rooms without collections. Each line of its input is the key of a room to delete.
+ * - `node STORE` is a node that hosts rooms without collections. Each line of its input is the key of a room to delete;
+ * - `chat STORE` is a node that hosts chats and those workflows.
  *
  * @module
  */
@@ -43,6 +44,22 @@ class OldRoom extends DurableActor<Post | Close, { last: number }> {
   }
 }
 
+export const Chats: Entity<Post> = entity<Post>("chat");
+
+export class ChatLog {
+  count = 0;
+  posted(_: { number: number }): void {
+    this.count++;
+  }
+}
+
+export class Chat extends DurableActor<Post, ChatLog> {
+  post(): number {
+    this.persist({ type: "posted", number: this.state.count + 1 });
+    return this.state.count;
+  }
+}
+
 export const Orders: Workflow<number, number, Post> = workflow<number, number, Post>("order");
 
 /** The status in which an order stays. */
@@ -78,7 +95,7 @@ async function main([mode, place, count]: readonly string[]): Promise<void> {
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   if (mode === "host") console.log("opening");
   await using store = await openStore(place!);
-  if (mode !== "node") {
+  if (mode === "fill" || mode === "host") {
     await using entities = await Entities.open(system, { store });
     entities.host(Orders, order);
     console.log("ready");
@@ -87,7 +104,11 @@ async function main([mode, place, count]: readonly string[]): Promise<void> {
   await using node = new ClusterNode("old", "127.0.0.1:0", { preset: "local" });
   await node.join([]);
   await using entities = await Entities.open(system, { store, node });
-  entities.host(Rooms, () => new OldRoom({ last: 0 }));
+  if (mode === "node") entities.host(Rooms, () => new OldRoom({ last: 0 }));
+  else {
+    entities.host(Chats, () => new Chat(new ChatLog()));
+    entities.host(Orders, order);
+  }
   console.log(node.addr);
   for await (const key of toLines(Deno.stdin.readable)) {
     console.log(await entities.at(Rooms, key).send({ type: "close" }).catch(({ name }) => name));

@@ -336,6 +336,8 @@ Deno.test("last counts only the listed events, and says so if it has given up lo
   }
   await whisper(9_000);
   assertEquals([await latest(2), await latest(3)], [["c", "d"], ["truncated", "c", "d"]]);
+  await tell(site, Array(17).fill("x".repeat(1_000_000)));
+  assertEquals([(await latest(16)).length, (await latest(17))[0] === "truncated"], [16, true]);
 });
 
 Deno.test("a live question outlasts the hold of its actor, and events are migrated", async () => {

@@ -3,7 +3,7 @@
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import { gateway } from "../../../remote/gateway/mod.ts";
 import { Answers, listKinds, Log, Rooms, SECRET, Tallies } from "./kinds.ts";
-import { collect, ORIGIN, Site } from "./site.ts";
+import { collect, ORIGIN, Site, textsOf } from "./site.ts";
 import { Wire } from "./wire.ts";
 
 const say = (text: string) => ({ type: "say", text });
@@ -50,6 +50,23 @@ Deno.test("another user's idempotency key gives neither their reply nor a confli
     replies.push((await response.json()).reply ?? response.status);
   }
   assertEquals(replies, [1, 2, 3, 1, 409]);
+});
+
+Deno.test("another user's cursor opens neither their key nor their events", async () => {
+  await using site = await Site.open();
+  const [own, others] = [site.page("ada").at("room", "@ada"), site.page("bob").at("room", "@bob")];
+  await site.run(others.send(say(SECRET)));
+  await site.clock.advance(5);
+  await site.run(own.send(say("mine")));
+  const bobs = collect(others.follow());
+  await site.clock.advance(100);
+  const after = bobs[0].cursor;
+  const [here, there] = [
+    collect(own.follow({ after })),
+    collect(site.page("ada").at("room", "@bob").follow({ after })),
+  ];
+  await site.clock.advance(100);
+  assertEquals([textsOf(here), there.map(({ outcome }) => outcome)], [["reset", "mine"], ["refused"]]);
 });
 
 Deno.test("a socket that breaks the protocol or a limit is closed, and no other notices", async () => {

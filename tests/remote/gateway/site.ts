@@ -1,6 +1,7 @@
 // Gateways and their clients, in virtual time.
 
 import { assertRejects } from "@std/assert";
+import type { Clock } from "../../../mod.ts";
 import { connectOn } from "../../../remote/gateway/browser/connect.ts";
 import { CallError, type ClientRef, type ClientStatus, type Listing } from "../../../remote/gateway/browser/mod.ts";
 import {
@@ -32,7 +33,39 @@ export interface Page {
   readonly retries: string[];
 }
 
-/** Nodes with a gateway each. A token is the name of its user, unless it is `"wrong"`. */
+/** A real client, each of whose sockets leads to the gateway that `api` gives. */
+export function openPage(
+  clock: Clock,
+  random: SeededRandom,
+  api: () => Gateway<unknown>,
+  token: string | (() => string),
+): Page {
+  const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
+  const client = connectOn({
+    now: () => clock.now(),
+    schedule: (delayMs, callback) => {
+      const timer = clock.schedule(delayMs, callback);
+      return () => timer.cancel();
+    },
+    random: () => random.next(),
+    unique: () => `${random.next()}`,
+    open: () => wires[wires.push(new Wire(api(), { origin: ORIGIN })) - 1]!,
+  }, {
+    url: "/api",
+    token,
+    onStatus: (status) => statuses.push(status),
+    onRetry: ({ message }) => retries.push(message),
+  });
+  return { ...client, wires, statuses, retries } as unknown as Page;
+}
+
+/** The gateway of a node. A token is the name of its user, unless it is `"wrong"`. */
+export function openGateway(entities: Entities, options: Options = {}): Gateway<unknown> {
+  const authenticate = (token: string | undefined) => token && token !== "wrong" ? { id: token } : undefined;
+  return gateway(entities, { origins: [ORIGIN], authenticate, kinds: listKinds, ...options });
+}
+
+/** Nodes with a gateway each. */
 export class Site implements AsyncDisposable {
   readonly nodes: Nodes;
   readonly clock: ManualClock;
@@ -60,8 +93,7 @@ export class Site implements AsyncDisposable {
     hosts: (entities: Entities) => void = host,
   ): Promise<Gateway<unknown>> {
     this.entities = await this.nodes.start(id, hosts);
-    const authenticate = (token: string | undefined) => token && token !== "wrong" ? { id: token } : undefined;
-    const api = this.api = gateway(this.entities, { origins: [ORIGIN], authenticate, kinds: listKinds, ...options });
+    const api = this.api = openGateway(this.entities, options);
     this.#ends.push(() => api.close({ timeout: 0 }));
     return api;
   }
@@ -73,24 +105,9 @@ export class Site implements AsyncDisposable {
 
   /** A real client. */
   page(token: string | (() => string)): Page {
-    const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
-    const client = connectOn({
-      now: () => this.clock.now(),
-      schedule: (delayMs, callback) => {
-        const timer = this.clock.schedule(delayMs, callback);
-        return () => timer.cancel();
-      },
-      random: () => this.#random.next(),
-      unique: () => `${this.#random.next()}`,
-      open: () => wires[wires.push(new Wire(this.api, { origin: ORIGIN })) - 1]!,
-    }, {
-      url: "/api",
-      token,
-      onStatus: (status) => statuses.push(status),
-      onRetry: ({ message }) => retries.push(message),
-    });
-    this.#ends.unshift(() => client.close());
-    return { ...client, wires, statuses, retries } as unknown as Page;
+    const page = openPage(this.clock, this.#random, () => this.api, token);
+    this.#ends.unshift(() => page.close());
+    return page;
   }
 
   /** A socket on which a user has signed in, and which sends whatever it is told to. */
