@@ -7607,13 +7607,15 @@ function hasEnded({ status }) {
  * @returns {Part[]}
  */
 function actionsOf(workflow, known) {
-  const { kind, key, status, isPaused } = workflow;
+  const { kind, key, status, isPaused, parent } = workflow;
   if (!known.control) return [readOnlyNote(known)];
   if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
-    workflowButton("terminate", { kind, key }),
+    workflowButton("terminate", { kind, key }, {
+      notes: [parent && box("p", "", "If ", linkTo("workflow", parent), " waits for it, that fails and is undone.")],
+    }),
   ];
 }
 

@@ -139,3 +139,13 @@ Deno.test("After an import, list() waits until a host has indexed the workflows,
     await clock.advance(100);
     assertEquals(await listed, before);
   }));
+
+Deno.test("in real time, an age or seconds are not taken for a time", async () => {
+  await using system = new ActorSystem();
+  await using entities = await Entities.open(system, { store: new MemoryStore() });
+  entities.host(Jobs, () => Promise.resolve());
+  for (const since of [3_600_000, -3_600_000, 1_798_241_604]) {
+    await assertRejects(() => entities.count(Jobs, { since }), TypeError, "not seconds or an age");
+  }
+  assertEquals(await entities.count(Jobs, { since: 0 }), 0);
+});
