@@ -88,21 +88,23 @@ export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, ProgressOptions, Store, StoredProjection } from "./store/store.ts";
 export {
   type Ask,
-  type CallOptions,
   type EarlyOptions,
-  type Receive,
-  type ReplyArgs,
-  type StepContext,
-  type StepOptions,
-  type Tell,
   type Workflow,
   workflow,
-  type WorkflowCode,
-  type WorkflowContext,
   type WorkflowOptions,
   type WorkflowRef,
   type WorkflowStatus,
 } from "./workflow/kind.ts";
+export type {
+  CallOptions,
+  Receive,
+  ReplyArgs,
+  StepContext,
+  StepOptions,
+  Tell,
+  WorkflowCode,
+  WorkflowContext,
+} from "./workflow/code.ts";
 export type { WorkflowFilter } from "./workflow/filter.ts";
 export type { CountOptions, ListedWorkflow, ListOptions } from "./workflow/list.ts";
 export type {

@@ -22,7 +22,8 @@ import {
   type Store,
 } from "../durable/store/store.ts";
 import { streamOf } from "../durable/store/turn.ts";
-import type { Workflow, WorkflowCode, WorkflowOptions } from "../durable/workflow/kind.ts";
+import type { WorkflowCode } from "../durable/workflow/code.ts";
+import type { Workflow, WorkflowOptions } from "../durable/workflow/kind.ts";
 import { type AnyCode, Versions } from "../durable/workflow/versions.ts";
 import { refuseUnknown } from "../internal/check_options.ts";
 import type { AnyMessage } from "../message.ts";

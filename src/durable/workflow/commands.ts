@@ -113,6 +113,15 @@ export type Stimulus = { readonly settled: Settlement } | Cancellation;
 /** An entry of the history. `at` is when it was stored, in ms since 1970, unless an earlier release has done that. */
 export type Entry = ({ readonly asked: Command } | Stimulus) & { readonly at?: number | undefined };
 
+/** Whether a node of format 1 would misread the entry. */
+export function isExtension(entry: Entry): boolean {
+  if ("settled" in entry) return entry.settled.refusal?.subclass !== undefined;
+  if (!("asked" in entry) || entry.asked.kind === "step") return false;
+  const { asked } = entry;
+  return "to" in asked || asked.until !== undefined ||
+    (asked.kind === "receive" && (asked.match !== undefined || Array.isArray(asked.type)));
+}
+
 /** The approximate length of an entry without its value. */
 export const ENTRY_LENGTH = 100;
 

@@ -8,6 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import { INBOX_MAX } from "../limits.ts";
 import type { Selector } from "./commands.ts";
 import { isOpen, type Open, withWaits } from "./open.ts";
+import { isEqual } from "./values.ts";
 
 /** A message with more than its content. It has no `type`, which tells it from a bare one. */
 export interface Envelope {
@@ -59,14 +60,6 @@ export function beforeNextMessage(names: string[], inbox: Inbox): string[] {
 export function selects({ type, match = {} }: Selector, message: AnyMessage): boolean {
   if (typeof type === "string" ? type !== message.type : !type!.includes(message.type)) return false;
   return Object.entries(match).every(([key, value]) => isEqual(value, message[key as keyof AnyMessage]));
-}
-
-/** Compares two values of JSON, whatever the order of their fields. */
-export function isEqual(a: unknown, b: unknown): boolean {
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
-  const fields = Object.entries(a);
-  return Array.isArray(a) === Array.isArray(b) && fields.length === Object.keys(b).length &&
-    fields.every(([key, value]) => Object.hasOwn(b, key) && isEqual(value, b[key as keyof typeof b]));
 }
 
 /** Why a workflow takes no message. The texts identify the rejections, also between nodes. */

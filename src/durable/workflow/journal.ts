@@ -9,7 +9,7 @@ import { DurableActor, persistImmutable } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import type { DurableEvent } from "../events.ts";
 import { deliveryFailed } from "../host/retries.ts";
-import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX, PAGE_LENGTH } from "../limits.ts";
+import { ANSWER_KEPT_MS, CLOCK_SKEW_MS, EARLY_KEPT_MS, HISTORY_KEPT_MS, INBOX_MAX } from "../limits.ts";
 import type { Admission } from "../queue/admission.ts";
 import type { WriteToken } from "../output/actor.ts";
 import type { OutputStatus } from "../output/reader.ts";
@@ -21,27 +21,29 @@ import {
   isOutgoing,
   type JournalTurn,
   lastEnded,
-  nextArrivals,
   pendingCall,
   pendingCallOf,
   sendCommands,
   withdrawCalls,
 } from "./calls.ts";
-import { type Entry, lengthOfEntry, type Settlement, type TicketReply } from "./commands.ts";
+import { type Entry, isExtension, type Settlement, type TicketReply } from "./commands.ts";
 import { checkBegin, type ForkPage, forkPage, isNextPage } from "./fork.ts";
 import { type StoredCalls, storedCalls } from "./fork_calls.ts";
-import { type EarlyCancel, History, isClosed, isQueued, type StepFailure, type Summary, summaryOf } from "./history.ts";
-import { beforeNextMessage, type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
+import { type EarlyCancel, History, isClosed, type StepFailure } from "./history.ts";
+import { type Envelope, envelopeOf, nextMatch, NOT_TAKEN, overdue } from "./inbox.ts";
 import type { Labels } from "./labels.ts";
-import { hasWork, isOpen, withWaits } from "./open.ts";
+import { isOpen, withWaits } from "./open.ts";
+import { isUpToDate, progressOf } from "./progress.ts";
 import type * as Request from "./requests.ts";
-import { type Beginning, type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
+import { type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
 import { reuseOf } from "./reuse.ts";
 import { hasSameSources, rowSourcesOf, runRowOf } from "./run_row.ts";
 import { kindOf } from "./status.ts";
+import { type Summary, summaryOf } from "./summary.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
+import { isListening, needsResume, wakeAt } from "./waking.ts";
 import { type Address, tellEnd, type WorkflowEnded } from "./watchers.ts";
 
 /** The journal's interface to the process that runs the workflow. */
@@ -412,12 +414,12 @@ export class Journal extends DurableActor<JournalMessage, History> {
   // --------------------------------------------------------------------------------------------------- from its run
 
   read({ round, after }: Request.Read, ctx: TurnContext): Progress {
-    return this.#progress(ctx, round === this.#history.round ? after : 0, true);
+    return progressOf(this.#history, ctx.now, round === this.#history.round ? after : 0, true);
   }
 
   advance(request: Request.Advance, ctx: TurnContext): Progress {
     const { after, entries, paused, replies, withdrawn, verdict, spent } = request;
-    if (!this.#isUpToDate(request)) return this.#progress(ctx, after, false);
+    if (!isUpToDate(this.#history, request)) return progressOf(this.#history, ctx.now, after, false);
     this.#change(ctx, () => {
       if (request.labels !== undefined) this.#label(request.labels);
       if (replies.length > 0) this.#reply(replies, ctx);
@@ -437,7 +439,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
       this.#giveMessage(ctx);
     }, spent);
     this.#cancelIfTimedOut(ctx);
-    return this.#progress(ctx, verdict?.kind === "again" ? 0 : after + entries.length, true);
+    return progressOf(this.#history, ctx.now, verdict?.kind === "again" ? 0 : after + entries.length, true);
   }
 
   settle({ round, outcomes, spent }: Request.Settle, ctx: TurnContext): void {
@@ -514,7 +516,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   }
 
   #happened(ctx: TurnContext): void {
-    this.#host.happened(ctx.key, this.#history, () => this.#progress(ctx, 0, true));
+    this.#host.happened(ctx.key, this.#history, () => progressOf(this.#history, ctx.now, 0, true));
   }
 
   #reused(reason: string, sender: Address | undefined, { key }: TurnContext): void {
@@ -591,42 +593,6 @@ export class Journal extends DurableActor<JournalMessage, History> {
     }
   }
 
-  /** The page of the history that starts at index `after`. */
-  #progress(ctx: TurnContext, after: number, isTaken: boolean): Progress {
-    const history = this.#history;
-    const { round, entries, heard, open, inbox, end } = history;
-    let to = after;
-    for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(entries[to]!);
-    const isReady = heard === entries.length && history.held === undefined;
-    const dueAt = isReady ? wakeAt(history) : Infinity;
-    // Deadlines and the outcomes of calls reach the code in the order in which they happened.
-    const until = history.arrivals?.[0]?.at ?? ctx.now;
-    return {
-      summary: this.look(),
-      hasCodeEnded: end !== undefined,
-      round,
-      isTaken,
-      expired: dueAt <= until ? beforeNextMessage(overdue(open, until), inbox) : [],
-      arrived: isReady && history.arrivals !== undefined ? nextArrivals(history, dueAt) : [],
-      isLast: to === entries.length,
-      entries: entries.slice(after, to),
-      beginning: after === 0 ? beginningOf(history) : undefined,
-    };
-  }
-
-  /** Whether the code has seen the whole history, and so may append to it. */
-  #isUpToDate({ round, after, unconfirmed }: Request.Advance): boolean {
-    const { isStarted, round: current, input, entries, heard, end } = this.#history;
-    if (!isStarted || current !== round || entries.length !== after || end !== undefined) return false;
-    if (this.#history.pausedAt !== undefined || isQueued(this.#history)) return false;
-    if (unconfirmed === undefined) return true;
-    // The store may have refused a start or a message, and then accepted another in the same position.
-    return unconfirmed.beginning!.input === input && entries.slice(heard).every((entry, at) => {
-      const seen = unconfirmed.entries[heard + at];
-      return entry === seen || JSON.stringify(entry) === JSON.stringify(seen);
-    });
-  }
-
   /** Changes the history, and sets the timers that it then needs. Every change of status passes here. */
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
@@ -665,42 +631,4 @@ export class Journal extends DurableActor<JournalMessage, History> {
 function appliesTo({ until = Infinity, source }: EarlyCancel, start: Request.Start): boolean {
   const isLater = source !== undefined && source.stream === start.source?.stream && source.order < start.source.order;
   return !isLater && (start.sentAt ?? Infinity) <= until;
-}
-
-function beginningOf(history: History): Beginning {
-  const { version, input, trace, scheduledAt, heard, givenUp, undone, tries, admitted } = history;
-  const copies = { givenUp: [...givenUp], undone: [...undone], tries: tries && { ...tries } };
-  return { version, input, trace, scheduledAt, heard, admitted, ...copies };
-}
-
-/** Whether a node of format 1 would misread the entry. */
-function isExtension(entry: Entry): boolean {
-  if ("settled" in entry) return entry.settled.refusal?.subclass !== undefined;
-  if (!("asked" in entry) || entry.asked.kind === "step") return false;
-  const { asked } = entry;
-  return "to" in asked || asked.until !== undefined ||
-    (asked.kind === "receive" && (asked.match !== undefined || Array.isArray(asked.type)));
-}
-
-/** Whether messages and deadlines reach the code now. */
-function isListening(history: History): boolean {
-  return history.held === undefined && history.pausedAt === undefined && !isClosed(history);
-}
-
-/** The earliest deadline of the pending commands, in ms since 1970. */
-function wakeAt(history: History): number {
-  let at = Infinity;
-  if (!isListening(history)) return at;
-  for (const { dueAt = Infinity } of withWaits(history.open)) at = Math.min(at, dueAt);
-  if (history.backoffs === undefined) return at;
-  return Object.values(history.backoffs).reduce((first, retryAt) => Math.min(first, retryAt), at);
-}
-
-/** Whether the workflow has work other than waiting, so that the next process must resume it. */
-function needsResume(history: History): boolean {
-  const { isStarted, isOver, heard, entries, open, calls = 0, arrivals, backoffs } = history;
-  if (!isStarted || isOver || history.pausedAt !== undefined || history.queue === "waiting") return false;
-  // The next deployment may fix code that is held.
-  if (!isListening(history) || isQueued(history) || heard < entries.length || arrivals?.length) return true;
-  return open.length === 0 || hasWork(open, calls, backoffs === undefined ? 0 : Object.keys(backoffs).length);
 }

@@ -10,9 +10,9 @@ import { encode } from "../actor/storable.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../kind.ts";
 import { STEP_TIMEOUT_MS } from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
+import type { CallOptions } from "./code.ts";
 import type { Outgoing } from "./commands.ts";
 import type { CommandSink, StepBody } from "./context.ts";
-import type { CallOptions } from "./kind.ts";
 import { checkSize, encodeValue } from "./values.ts";
 
 /** See `WorkflowContext.call`. */

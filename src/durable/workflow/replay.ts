@@ -24,13 +24,12 @@ import {
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { CancelledError, causesOf, HeldError, MismatchError } from "./errors.ts";
 import { CopiedTargets, labelInFork } from "./fork.ts";
-import { isEqual } from "./inbox.ts";
 import { combined, type LabelChanges } from "./labels.ts";
 import { LostMessages } from "./lost_messages.ts";
 import { CommandPromise } from "./races.ts";
 import { asRejection, refusalOf, rejectionFrom } from "./refusal.ts";
 import type { Verdict } from "./requests.ts";
-import { decodeValue, encodeValue } from "./values.ts";
+import { decodeValue, encodeValue, isEqual } from "./values.ts";
 import type { AnyCode } from "./versions.ts";
 
 /** A step that the code has requested. Of an outgoing command, this process runs only the undo. */

@@ -6,9 +6,8 @@
 
 import { streamOf } from "../store/turn.ts";
 import type { History } from "./history.ts";
-import { isEqual } from "./inbox.ts";
 import type { Start } from "./requests.ts";
-import { decodeValue } from "./values.ts";
+import { decodeValue, isEqual } from "./values.ts";
 import type { Watcher } from "./watchers.ts";
 
 /** What is wrong with a use of a key. A call that `isRefused` gets a `Rejection`; all are reported. */

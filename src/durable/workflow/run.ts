@@ -10,14 +10,15 @@ import { KEPT_ENTRIES_MIN, RETRY, VALUE_LENGTH_MAX } from "../limits.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
 import { type Entry, lengthOfEntry, NOT_BEGUN, type Settlement, type Stimulus } from "./commands.ts";
 import { HeldError, stackOf } from "./errors.ts";
-import { type History, type Hold, isQueued, type Summary } from "./history.ts";
+import { type History, type Hold, isQueued } from "./history.ts";
 import { changed, tooManyTags } from "./labels.ts";
+import { LOST_TO_RACE } from "./lost_messages.ts";
 import { never, type Replay } from "./replay.ts";
 import { replayHistory } from "./replay_history.ts";
-import { LOST_TO_RACE } from "./lost_messages.ts";
 import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "./requests.ts";
 import { hasResult } from "./status.ts";
 import { type Ended, type Retries, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "./step_runner.ts";
+import type { Summary } from "./summary.ts";
 import { Try } from "./try.ts";
 
 /** What the runs of a kind of workflow share. */

@@ -3,9 +3,10 @@
  * @module
  */
 
-import type { Hold, Summary } from "./history.ts";
+import type { Hold } from "./history.ts";
 import type { WorkflowStatus } from "./kind.ts";
 import { textOfRefusal } from "./refusal.ts";
+import type { Summary } from "./summary.ts";
 
 /** Whether `result()` can settle. */
 export function hasResult({ end, isOver }: Summary): boolean {

@@ -20,11 +20,11 @@ import {
   STEP_TIMEOUT_MS,
 } from "../limits.ts";
 import type { AnsweredId } from "../store/turn.ts";
+import type { StepContext, StepOptions } from "./code.ts";
 import type { StepResult } from "./commands.ts";
 import { describe, HeldError, stackOf } from "./errors.ts";
 import type { Tries } from "./history.ts";
 import { isInboxFull } from "./inbox.ts";
-import type { StepContext, StepOptions } from "./kind.ts";
 import { asRejection, refusalOf } from "./refusal.ts";
 import { conflictError } from "./sends.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";

@@ -57,6 +57,14 @@ export function decodeValue(text: string | undefined): unknown {
   return root["value"];
 }
 
+/** Compares two values of JSON, whatever the order of their fields. */
+export function isEqual(a: unknown, b: unknown): boolean {
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return a === b;
+  const fields = Object.entries(a);
+  return Array.isArray(a) === Array.isArray(b) && fields.length === Object.keys(b).length &&
+    fields.every(([key, value]) => Object.hasOwn(b, key) && isEqual(value, b[key as keyof typeof b]));
+}
+
 /** Replaces what JSON lacks, and lists it in `patches`, inner parts first. The rest is left for `encode` to judge. */
 function flatten(value: unknown, path: readonly string[], parents: Set<object>, patches: Patch[]): unknown {
   if (value === undefined || (typeof value === "number" && !Number.isFinite(value))) {

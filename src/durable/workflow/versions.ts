@@ -5,8 +5,9 @@
 
 import type { AnyMessage } from "../../message.ts";
 import { checkKey } from "../kind.ts";
+import type { WorkflowCode } from "./code.ts";
 import { HeldError } from "./errors.ts";
-import type { WorkflowCode, WorkflowOptions } from "./kind.ts";
+import type { WorkflowOptions } from "./kind.ts";
 
 /** The code of a workflow as the engine sees it. */
 export type AnyCode = WorkflowCode<unknown, unknown, AnyMessage>;

@@ -20,7 +20,7 @@ import { keyOf, streamOf } from "../store/turn.ts";
 import type { Operation } from "./client.ts";
 import type { StepResult } from "./commands.ts";
 import { forkCalls, type StoredCalls } from "./fork_calls.ts";
-import type { History, Hold, Summary } from "./history.ts";
+import type { History, Hold } from "./history.ts";
 import { isTemporary } from "./inbox.ts";
 import { Journal, type JournalHost } from "./journal.ts";
 import type { WorkflowStatus } from "./kind.ts";
@@ -29,6 +29,7 @@ import { type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { DELETED_ID, deletedError } from "./retention.ts";
 import { Run, type RunHost } from "./run.ts";
 import { hasResult, optional, statusOf } from "./status.ts";
+import type { Summary } from "./summary.ts";
 import { versionNamed } from "./versions.ts";
 import { Waiters } from "./waiters.ts";
 
