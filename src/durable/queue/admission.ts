@@ -87,7 +87,7 @@ export class Admission {
     if (history.timeoutMs === undefined) this.#startTimeout(journal, ctx);
   }
 
-  /** A workflow is held. If it has done nothing yet, it needs the rate's leave again once it is repaired. */
+  /** A workflow is held. If it has done nothing yet, it waits for the rate again once it is repaired. */
   held(journal: AnyDurable): void {
     const history = stateOf(journal) as History;
     const hasBegun = history.entries.length > 0 || history.round > 0 || isClosed(history);
@@ -101,9 +101,9 @@ export class Admission {
     const { queue, startedAt, timeoutMs, isOver } = history;
     if (wasOver) return;
     if (isOver && timeoutMs !== undefined) ctx.cancelLater("timeOut");
-    if (isQueued(history) && isClosed(history)) persistImmutable(journal, "queued", {});
-    else if (!isOver || queue === undefined) return;
-    if (queue !== "outside") this.#leave(startedAt!, ctx);
+    const givesUpWaiting = isQueued(history) && isClosed(history);
+    if (givesUpWaiting) persistImmutable(journal, "queued", {});
+    if ((givesUpWaiting || isOver) && queue !== undefined && queue !== "outside") this.#leave(startedAt!, ctx);
   }
 
   #lenderAmong(callers: readonly Address[] | undefined): string | undefined {

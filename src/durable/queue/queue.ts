@@ -3,11 +3,11 @@
  * @module
  */
 
-import { Collection } from "../collection/collection.ts";
 import { type AnyDurable, DurableActor } from "../actor/durable_actor.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import type { BuiltIn } from "../built_ins.ts";
+import { Collection } from "../collection/collection.ts";
 import { ADMISSIONS_PER_TURN_MAX } from "../limits.ts";
 import type { Dismiss, TakeSlot } from "../workflow/requests.ts";
 import type * as Request from "./messages.ts";
@@ -53,7 +53,7 @@ class Queue extends DurableActor<QueueMessage, State> {
   }
 
   join({ ticket, lender, terms }: Request.Join, ctx: TurnContext): void {
-    if (this.#agree(terms)) this.#admitWaiting(ctx);
+    if (this.#adopt(terms)) this.#admitWaiting(ctx);
     const member = this.#roster.memberOf(ticket, lender);
     if (isActive(member) && !this.#makeRoomFor(member, ctx)) return;
     // Unless the queue is behind, nobody who could have this slot is waiting.
@@ -78,12 +78,12 @@ class Queue extends DurableActor<QueueMessage, State> {
   leave(request: Request.Leave, ctx: TurnContext): void {
     const member = this.#roster.find(request);
     if (member !== undefined) this.#roster.remove(member);
-    if (request.terms !== undefined) this.#agree(request.terms);
+    if (request.terms !== undefined) this.#adopt(request.terms);
     this.#admitWaiting(ctx);
   }
 
   configure({ limits }: Request.Configure, ctx: TurnContext): void {
-    this.#agree({ limits, at: Math.max(ctx.now, this.state.limitsAt ?? 0) }, true);
+    this.#adopt({ limits, at: Math.max(ctx.now, this.state.limitsAt ?? 0) }, true);
     this.#admitWaiting(ctx);
   }
 
@@ -103,7 +103,7 @@ class Queue extends DurableActor<QueueMessage, State> {
   }
 
   /** Takes the limits of a node, unless newer ones are in force. Returns whether they differ. */
-  #agree({ limits, at }: Terms, winsTie = false): boolean {
+  #adopt({ limits, at }: Terms, winsTie = false): boolean {
     const { limitsAt = -Infinity } = this.state;
     if (at < limitsAt || (at === limitsAt && !winsTie)) return false;
     this.state.limitsAt = at;
@@ -117,13 +117,10 @@ class Queue extends DurableActor<QueueMessage, State> {
     const { busy = "wait", limit = Infinity, groupLimit = Infinity } = this.state.limits;
     const group = busy === "wait" ? undefined : this.#roster.group(member.group);
     if (group === undefined || group.active < Math.min(limit, groupLimit)) return true;
-    // A newer workflow may have overtaken this one on its way here.
-    if (busy === "skip" || (member.startedAt < group.newestAt && group.active === 1)) {
-      dismiss(
-        member,
-        busy === "skip" ? SKIPPED_BY_QUEUE : "The workflow was replaced by a newer one of its group",
-        ctx,
-      );
+    const wasOvertaken = member.startedAt < group.newestAt && group.active === 1;
+    if (busy === "skip" || wasOvertaken) {
+      const reason = busy === "skip" ? SKIPPED_BY_QUEUE : "The workflow was replaced by a newer one of its group";
+      dismiss(member, reason, ctx);
       return false;
     }
     const victim = this.#roster.victimIn(member.group);

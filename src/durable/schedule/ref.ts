@@ -4,11 +4,11 @@
  */
 
 import { refuseUnknown } from "../../internal/check_options.ts";
-import { OPTIONS } from "../known_options.ts";
 import { randomUuid } from "../../random.ts";
 import { KeyedRef } from "../entity_ref.ts";
 import type { Routes } from "../host/routes.ts";
 import { checkKey } from "../kind.ts";
+import { OPTIONS } from "../known_options.ts";
 import {
   CRON_LENGTH_MAX,
   OPERATION_TIMEOUT_MS,

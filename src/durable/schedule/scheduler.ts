@@ -163,8 +163,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     this.state.running = running.filter((run) => runKey(run, ctx) !== key);
     if (refusal?.text === SKIPPED_BY_QUEUE) this.#skip([ended ?? { at: Math.floor(at) }], "busy", ctx);
     else if (refusal !== undefined && !ended?.isCancelled) {
-      const [workflow, name] = [kindOf(ctx.key), keyOf(ctx.key)];
-      this.#emit({ kind: "schedule-failed", workflow, name, key, reason: textOfRefusal(refusal) });
+      this.#emit({ kind: "schedule-failed", ...namesOf(ctx), key, reason: textOfRefusal(refusal) });
     }
     if (last?.key === key && last.outcome === undefined) {
       const error = refusal && { error: textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX) };
@@ -216,7 +215,7 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
       return this.#skip(runs, "missed", ctx);
     }
     this.#skip(runs.splice(0, runs.length - kept), "missed", ctx);
-    // With `busy`, all but one of them would be dropped.
+    // Missed runs wait for each other: `busy` would drop all but one of them.
     if (runs.length > 1) this.#enqueue(runs, ctx);
     else this.#offer(runs[0]!, ctx);
   }
@@ -269,9 +268,14 @@ class Scheduler extends DurableActor<SchedulerMessage, State> {
     if (runs.length === 0) return;
     this.state.skipped += runs.length;
     const instants = runs.map(({ at }) => at);
-    const [workflow, name, from, to] = [kindOf(ctx.key), keyOf(ctx.key), Math.min(...instants), Math.max(...instants)];
-    this.#emit({ kind: "schedule-skipped", workflow, name, reason, from, to, count: runs.length });
+    const [from, to] = [Math.min(...instants), Math.max(...instants)];
+    this.#emit({ kind: "schedule-skipped", ...namesOf(ctx), reason, from, to, count: runs.length });
   }
+}
+
+/** The kind of workflow and the name of the schedule whose turn it is. */
+function namesOf({ key }: TurnContext): { readonly workflow: string; readonly name: string } {
+  return { workflow: kindOf(key), name: keyOf(key) };
 }
 
 /** The key of a run's workflow. */

@@ -43,7 +43,7 @@ export function withdraw(
   if (!history.isStarted) {
     persist({ type: "cancelledEarly", reason });
     journal.watch({ type: "watch", watcher: caller, start: { ...start, parent: caller } }, ctx);
-  } else if (!mayCancel(history, caller)) dismiss(turn, caller, { refusal: { text: reason } });
+  } else if (!mayCancel(history, caller)) detach(turn, caller, { refusal: { text: reason } });
   else if (terminates) {
     journal.terminate({ type: "terminate", reason }, ctx);
     // Its run learns of that, and aborts the steps.
@@ -89,11 +89,11 @@ function askCallers(
 }
 
 function refuse(turn: JournalTurn, caller: Watcher, why: string): void {
-  dismiss(turn, caller, { refusal: { text: `Cannot call /${streamOf(turn.self.kind, turn.self.key)}: ${why}` } });
+  detach(turn, caller, { refusal: { text: `Cannot call /${streamOf(turn.self.kind, turn.self.key)}: ${why}` } });
 }
 
 /** Gives a caller an outcome that is not that of the workflow. */
-function dismiss({ ctx, self, history, persist }: JournalTurn, caller: Watcher, outcome: StepResult): void {
+function detach({ ctx, self, history, persist }: JournalTurn, caller: Watcher, outcome: StepResult): void {
   const id = watcherId(caller);
   const watcher = history.watchers?.[id];
   if (watcher !== undefined || history.undoneBy === id) persist({ type: "unwatched", id });

@@ -6,9 +6,8 @@
 
 import type { EventOf } from "../actor/durable_actor.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
-import { PAGE_LENGTH } from "../limits.ts";
 import { streamOf } from "../store/turn.ts";
-import { type Entry, ENTRY_LENGTH, lengthOf, type Outgoing, type Settlement } from "./commands.ts";
+import { type Entry, lengthOfOutcome, type Outgoing, pageEnd, type Settlement } from "./commands.ts";
 import type { History } from "./history.ts";
 import { beforeNextMessage, overdue } from "./inbox.ts";
 import type { Journal } from "./journal.ts";
@@ -137,13 +136,9 @@ export function pendingCallOf(history: History, note: string): Open | undefined 
 
 /** The outcomes that the code gets next: those that came before the next message, and before the time `until`. */
 export function nextArrivals({ arrivals = [], inbox }: History, until: number): Settlement[] {
-  const outcomes: Settlement[] = [];
-  let length = 0;
-  for (const { outcome, at } of arrivals) {
-    if (at >= until || length >= PAGE_LENGTH) break;
-    outcomes.push(outcome);
-    length += ENTRY_LENGTH + lengthOf(outcome);
-  }
+  const page = arrivals.slice(0, pageEnd(arrivals, 0, lengthOfOutcome));
+  const late = page.findIndex(({ at }) => at >= until);
+  const outcomes = (late < 0 ? page : page.slice(0, late)).map(({ outcome }) => outcome);
   return outcomes.slice(0, beforeNextMessage(outcomes.map(({ name }) => name), inbox).length);
 }
 

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { PAGE_LENGTH } from "../limits.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Address } from "./watchers.ts";
 
@@ -130,4 +131,16 @@ export function lengthOfEntry(entry: Entry): number {
   if (!("asked" in entry)) return ENTRY_LENGTH + ("settled" in entry ? lengthOf(entry.settled) : 0);
   const { asked } = entry;
   return ENTRY_LENGTH + asked.name.length + ("to" in asked ? asked.to.key.length + (asked.text?.length ?? 0) : 0);
+}
+
+/** The approximate length of the entry for an outcome. */
+export function lengthOfOutcome({ outcome }: { readonly outcome: Settlement }): number {
+  return ENTRY_LENGTH + lengthOf(outcome);
+}
+
+/** The index after the last item of the page that begins at `from`. A page has at least one, however long that is. */
+export function pageEnd<T>(items: readonly T[], from: number, lengthOfItem: (item: T) => number): number {
+  let to = from;
+  for (let length = 0; to < items.length && length < PAGE_LENGTH; to++) length += lengthOfItem(items[to]!);
+  return to;
 }

@@ -183,7 +183,7 @@ export class History {
   /** The last fencing token for its output. It outlasts `again`. */
   declare output: WriteToken | undefined;
 
-  started({ input, version, trace, now, parent, ancestors, scheduledAt }: Beginning & Origin): void {
+  started({ input, version, trace, now, parent, ancestors, scheduledAt }: RoundStart & Origin): void {
     this.isStarted = true;
     this.input = input;
     this.version = version;
@@ -245,7 +245,7 @@ export class History {
     unset(this, "watchers");
   }
   /** Restarts with a new input and an empty history. */
-  repeated({ input, version }: Beginning): void {
+  repeated({ input, version }: RoundStart): void {
     const { round, trace } = this;
     if (round === 0) this.firstInput = this.input ?? "";
     // The names of waits start over.
@@ -404,7 +404,7 @@ export class History {
 }
 
 /** What a round begins with. */
-interface Beginning {
+interface RoundStart {
   readonly input?: string | undefined;
   readonly version: Version;
 }

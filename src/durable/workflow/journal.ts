@@ -39,7 +39,7 @@ import { type JournalMessage, type Progress, replyIdOf } from "./requests.ts";
 import { deletionMark } from "./retention.ts";
 import { reuseOf } from "./reuse.ts";
 import { hasSameSources, rowSourcesOf, runRowOf } from "./run_row.ts";
-import { kindOf } from "./status.ts";
+import { statusKindOf } from "./status.ts";
 import { type Summary, summaryOf } from "./summary.ts";
 import { type TimelinePage, timelinePage } from "./timeline_pages.ts";
 import type { Version } from "./versions.ts";
@@ -408,7 +408,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   index(_: Request.Index, ctx: TurnContext): void {
     const history = this.#history;
-    if (history.isStarted) ctx.open("write its row").run = runRowOf(history, kindOf(history, history.held));
+    if (history.isStarted) ctx.open("write its row").run = runRowOf(history, statusKindOf(history, history.held));
   }
 
   // --------------------------------------------------------------------------------------------------- from its run
@@ -597,7 +597,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
   #change(ctx: TurnContext, change: () => void, spent: readonly AnsweredId[] = []): void {
     const history = this.#history;
     const { isOver, end, round, result, held } = history;
-    const status = kindOf(history, held);
+    const status = statusKindOf(history, held);
     const sources = rowSourcesOf(history);
     const wokenAt = wakeAt(history);
     const neededResume = needsResume(history);
@@ -622,7 +622,7 @@ export class Journal extends DurableActor<JournalMessage, History> {
     }
     if (isOver !== history.isOver || round !== history.round || result !== history.result) this.#host.answered(ctx.key);
     if (spent.length > 0) ctx.forgetAnswers(spent);
-    if (status !== kindOf(history, history.held) || !hasSameSources(sources, history)) {
+    if (status !== statusKindOf(history, history.held) || !hasSameSources(sources, history)) {
       ctx.open("write its row").run = runRowOf(history, status);
     }
   }

@@ -13,7 +13,7 @@ import { streamOf } from "../store/turn.ts";
 import type { CallOptions } from "./code.ts";
 import type { Outgoing } from "./commands.ts";
 import type { CommandSink, StepBody } from "./context.ts";
-import { checkSize, encodeValue } from "./values.ts";
+import { checkSize, encodeValue, reasonOf } from "./values.ts";
 
 /** See `WorkflowContext.call`. */
 export function call(
@@ -46,9 +46,7 @@ export function tell(sink: CommandSink, kind: Kind, key: string, message: AnyMes
 
 /** See `WorkflowContext.cancel`. */
 export function cancel(sink: CommandSink, kind: Kind, key: string, reason?: string): Promise<never> {
-  return issue(sink, "cancel", kind, key, {
-    text: checkSize(`${reason ?? "The workflow was cancelled"}`, "the reason"),
-  });
+  return issue(sink, "cancel", kind, key, { text: reasonOf(reason, "cancelled") });
 }
 
 function issue(

@@ -3,9 +3,8 @@
  * @module
  */
 
-import { PAGE_LENGTH } from "../limits.ts";
 import { nextArrivals } from "./calls.ts";
-import { lengthOfEntry } from "./commands.ts";
+import { lengthOfEntry, pageEnd } from "./commands.ts";
 import { type History, isQueued } from "./history.ts";
 import { beforeNextMessage, overdue } from "./inbox.ts";
 import type { Advance, Beginning, Progress } from "./requests.ts";
@@ -15,8 +14,7 @@ import { wakeAt } from "./waking.ts";
 /** The page of the history that starts at index `after`. */
 export function progressOf(history: History, now: number, after: number, isTaken: boolean): Progress {
   const { round, entries, heard, open, inbox, end } = history;
-  let to = after;
-  for (let length = 0; to < entries.length && length < PAGE_LENGTH; to++) length += lengthOfEntry(entries[to]!);
+  const to = pageEnd(entries, after, lengthOfEntry);
   const isReady = heard === entries.length && history.held === undefined;
   const dueAt = isReady ? wakeAt(history) : Infinity;
   // Deadlines and the outcomes of calls reach the code in the order in which they happened.

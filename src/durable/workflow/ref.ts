@@ -26,7 +26,7 @@ import type { Summary } from "./summary.ts";
 import { readTimeline } from "./timeline_pages.ts";
 import { Try } from "./try.ts";
 import { failCall } from "./try_scope.ts";
-import { checkSize, decodeValue, encodeValue } from "./values.ts";
+import { checkSize, decodeValue, encodeValue, reasonOf } from "./values.ts";
 
 /** The workflow of a kind with a key. */
 export function workflowRef(
@@ -139,10 +139,6 @@ const POLL_RESULT = {
 
 /** The abort reason for a wait that is no longer needed. */
 const IS_OVER = "The wait is over";
-
-function reasonOf(reason: string | undefined, action: string): string {
-  return checkSize(`${reason ?? `The workflow was ${action}`}`, "the reason");
-}
 
 /** Waits for a result or a reply, by default for ever. A step that does so lets other steps run meanwhile. */
 async function waitFor({ clock }: WorkflowClient, stream: string, options: WaitOptions, wait: Wait): Promise<unknown> {

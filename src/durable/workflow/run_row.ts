@@ -9,7 +9,7 @@ import type { History } from "./history.ts";
 import type { WorkflowStatus } from "./kind.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { textOfRefusal } from "./refusal.ts";
-import { kindOf } from "./status.ts";
+import { statusKindOf } from "./status.ts";
 
 /** Something that is true of a workflow beside its status, and that it can be found by. */
 interface Flag {
@@ -47,7 +47,7 @@ export function hasSameSources(a: RowSources, b: RowSources): boolean {
 /** The row of a workflow that has started. `before` is its status before the turn. */
 export function runRowOf(history: History, before: WorkflowStatus["kind"]): RunChange | undefined {
   const { version, startedAt, endedAt, held, end } = history;
-  const status = kindOf(history, held);
+  const status = statusKindOf(history, held);
   if (status === "none") return undefined;
   const refusal = status === "undone" ? end?.refusal : undefined;
   const failure = FLAGS.isFailing.statuses.includes(status) ? history.failure : undefined;

@@ -85,10 +85,9 @@ export class Sends implements Mailboxes {
     for (const name of this.#changes.filter((name) => !before.has(name))) {
       const { type, stream, likeness } = partsOf(name);
       if (!missed.has(likeness)) continue;
+      const other = partsOf(missed.get(likeness)!).stream;
       return new HeldError(
-        `the step "${step}" sent "${type}" to /${stream}, but an earlier try to /${
-          partsOf(missed.get(likeness)!).stream
-        }, ` +
+        `the step "${step}" sent "${type}" to /${stream}, but an earlier try to /${other}, ` +
           `and both may have taken effect: ${REMEDY}`,
       );
     }

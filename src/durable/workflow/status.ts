@@ -22,7 +22,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
   const refusal = end === undefined ? cancel ?? summary.refusal : end.refusal && textOfRefusal(end.refusal);
   const step = hold?.step ?? (hold === undefined ? failure?.step : undefined) ?? summary.step;
   return {
-    kind: kindOf(summary, held),
+    kind: statusKindOf(summary, held),
     done,
     ...optional("step", step),
     ...optional("error", hold?.error ?? failure?.error ?? refusal),
@@ -39,7 +39,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
 }
 
 /** The `kind` of the status of a workflow. */
-export function kindOf(
+export function statusKindOf(
   { isStarted, isOver, end, cancel }: Pick<Summary, "isStarted" | "isOver" | "end" | "cancel">,
   held: Hold | undefined,
 ): WorkflowStatus["kind"] {

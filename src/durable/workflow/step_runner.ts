@@ -14,10 +14,10 @@ import { StoreLostError } from "../errors.ts";
 import type { DurableEvent } from "../events.ts";
 import type { Routes } from "../host/routes.ts";
 import type { Shard } from "../host/shard.ts";
-import { PAGE_LENGTH, REPORTED_TRIES_MIN } from "../limits.ts";
+import { REPORTED_TRIES_MIN } from "../limits.ts";
 import type { OutputHome } from "../output/writer.ts";
 import { type AnsweredId, streamOf } from "../store/turn.ts";
-import { type Entry, ENTRY_LENGTH, lengthOf, NOT_BEGUN, type Settlement, type StepResult } from "./commands.ts";
+import { type Entry, lengthOfOutcome, NOT_BEGUN, pageEnd, type Settlement, type StepResult } from "./commands.ts";
 import { CancelledError, HeldError } from "./errors.ts";
 import { taskKey, type Tries } from "./history.ts";
 import type { WorkflowPlan } from "./plan.ts";
@@ -264,11 +264,7 @@ export class StepRunner implements TaskHost {
 
   /** Steps that have ended, as many as one event can hold. */
   takeEnded(): Ended[] {
-    let count = 0;
-    for (let length = 0; count < this.#ended.length && length < PAGE_LENGTH; count++) {
-      length += ENTRY_LENGTH + lengthOf(this.#ended[count]!.outcome);
-    }
-    return this.#ended.splice(0, count);
+    return this.#ended.splice(0, pageEnd(this.#ended, 0, lengthOfOutcome));
   }
 
   /** Starts the steps that have no outcome, as far as there is room. The first `cancelledSteps` are not needed. */

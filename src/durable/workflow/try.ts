@@ -133,9 +133,7 @@ export class Try {
       });
       if (this.#abortedBy !== undefined) reject(this.#abortedBy.reason);
       if (timeoutMs === Infinity) return;
-      const expire = () => {
-        this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
-      };
+      const expire = () => this.abort(new Error(`There was no answer within ${timeoutMs} ms`));
       const startTimeout = () => {
         this.#timer?.cancel();
         this.#timer = this.#host.clock.schedule(timeoutMs, expire);

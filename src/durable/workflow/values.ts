@@ -42,6 +42,11 @@ export function checkSize<T extends string | undefined>(text: T, what: string): 
   throw new RangeError(`Cannot store ${what} of ${text.length} characters: the limit is ${RESULT_LENGTH_MAX}`);
 }
 
+/** The reason to store for a cancel or a termination. */
+export function reasonOf(given: string | undefined, action: "cancelled" | "terminated"): string {
+  return checkSize(`${given ?? `The workflow was ${action}`}`, "the reason");
+}
+
 /** The inverse of {@linkcode encodeValue}. */
 export function decodeValue(text: string | undefined): unknown {
   if (text === undefined) return undefined;

@@ -36,7 +36,7 @@ export interface WorkflowEnded extends Message, Address {
 }
 
 /** The part of a turn's context that is needed here. */
-export type Teller = Pick<DurableContext<never>, "tell" | "now" | "key">;
+type Teller = Pick<DurableContext<never>, "tell" | "now" | "key">;
 
 /**
  * Has `watcher` told when a workflow is over; at once if it is already. With `start`, starts it unless it has begun. If
