@@ -10,12 +10,13 @@ import { HostedKind } from "../actor/hosted_kind.ts";
 import type { TurnContext } from "../actor/turn_context.ts";
 import type { BuiltIn } from "../built_ins.ts";
 import { KEY_LENGTH_MAX, OUTPUT_KEPT_MS } from "../limits.ts";
+import { OUTPUT_KIND } from "../store/turn.ts";
 import type { StepResult } from "../workflow/commands.ts";
 import type { WorkflowEnded } from "../workflow/watchers.ts";
 
 /** The kind of all outputs. The key of one is the stream of its workflow. */
 export const OUTPUTS: BuiltIn = {
-  name: "cinema.output",
+  name: OUTPUT_KIND,
   host: () => new HostedKind(OUTPUTS.name, () => new Output() as never, { isBuiltIn: true }),
 };
 

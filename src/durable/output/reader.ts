@@ -131,6 +131,8 @@ class OutputReader {
   /** Ends its subscriptions. */
   readonly #signal: AbortSignal;
   #cursor = START;
+  /** The id of an output whose beginning an earlier release has compacted away. It counts as expired. */
+  #truncated: string | undefined;
 
   constructor(host: OutputsHost, kind: string, key: string, signal: AbortSignal) {
     this.#host = host;
@@ -163,6 +165,7 @@ class OutputReader {
       // An output that has expired since the journal was asked would stay silent for ever.
       if (this.#cursor === START && !await settlesWithin(clock, FOLLOW_RENEW_MS, next)) return;
       for (let item: Followed<EventOf<OutputState>> | undefined; (item = (await next).value); next = reader.read()) {
+        if (item.kind === "reset" && item.isTruncated) this.#truncated = id;
         if (item.kind === "reset" || item.event.type === "~deleted") return yield* this.#reset();
         const { event, cursor } = item;
         if (event.id !== id) continue;
@@ -203,7 +206,8 @@ class OutputReader {
         await changed.promise;
         if (feeds.isClosed || this.#signal.aborted) break;
         changed = Promise.withResolvers();
-        const status = await this.#status();
+        let status = await this.#status();
+        if (status !== undefined && status.id === this.#truncated) status = { outcome: status.outcome };
         if (status?.id !== undefined || status?.outcome !== undefined) return status;
         failures = status === undefined ? failures + 1 : 0;
         if (status !== undefined || feeds.isClosed || this.#signal.aborted) continue;

@@ -108,6 +108,9 @@ export function placeTell(
 /** The event that projections are told of when an actor was deleted. No method of a state can have this name. */
 export const DELETED = "~deleted";
 
+/** The kind that stores the output of workflows. Its events are what readers get, so a compaction leaves them. */
+export const OUTPUT_KIND = "cinema.output";
+
 /** The writes of one turn. Its parts are made when first needed: most turns write a state and nothing else. */
 export class Turn {
   /** The name of the actor in the store. */

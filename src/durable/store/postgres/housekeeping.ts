@@ -5,7 +5,7 @@
 
 import { PAGE_ROWS } from "../../limits.ts";
 import { shardOf } from "../shard_of.ts";
-import { keyOf, kindOf } from "../turn.ts";
+import { keyOf, kindOf, OUTPUT_KIND } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Row } from "./client.ts";
 import { EPOCHS_KEPT } from "./confirmations.ts";
@@ -36,7 +36,9 @@ export async function compact(
     const streams = (await engine.ask("compact", sql.SNAPSHOTS, after, ACTORS_AT_A_TIME)).map(([name]) => `${name}`);
     if (streams.length === 0) break;
     await Promise.all(
-      streams.map((stream) => engine.change("compact", "compact", shardIdOf(stream, engine.shards), { stream })),
+      streams.filter((stream) => kindOf(stream) !== OUTPUT_KIND).map((stream) =>
+        engine.change("compact", "compact", shardIdOf(stream, engine.shards), { stream })
+      ),
     );
     after = streams.at(-1)!;
     count += streams.length;

@@ -37,6 +37,7 @@ import {
   afterPrefix,
   type AnsweredRow,
   keyOf,
+  OUTPUT_KIND,
   type StateRow,
   streamOf,
   type TellId,
@@ -318,18 +319,20 @@ export class SqliteEngine implements ExclusiveStore {
 
   /** Replaces events with their snapshots. `done` receives the number of actors processed so far. */
   async compact(signal: AbortSignal | undefined, done: ((actors: number) => void) | undefined): Promise<void> {
+    const outputs = streamOf(OUTPUT_KIND, "");
     let count = 0;
     for (let after = "";;) {
       signal?.throwIfAborted();
       const page = await this.#read(["snapshots", 0, after, ACTORS_AT_A_TIME], 1);
       const last = page.at(-1)?.[0];
       if (last === undefined) return;
-      const range = [after, last] as const;
+      const reachesOutputs = after < outputs && last >= outputs;
+      const range = [after, reachesOutputs ? outputs : last] as const;
       await this.#write(
         new Transaction().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range),
       );
-      after = last;
-      count += page.length;
+      after = reachesOutputs ? afterPrefix(outputs) : last;
+      count += page.filter(([stream]) => !reachesOutputs || stream! < outputs).length;
       done?.(count);
     }
   }

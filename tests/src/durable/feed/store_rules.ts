@@ -11,16 +11,28 @@ export interface Database extends Store {
   compact(): Promise<unknown>;
 }
 
+const STEPS = numbers(1, 60);
+
 /** Runs a process on a store. */
 export async function serve<T>(store: Store, act: (entities: Entities) => Promise<T>): Promise<T> {
   await using system = new ActorSystem({ onUnobservedFailure: () => {} });
   await using entities = await Entities.open(system, { store });
   hostRooms(entities);
-  entities.host(
-    Answers,
-    (text, { step }) => step("ask", async ({ output }) => (await ReadableStream.from([...text]).pipeTo(output), text)),
-  );
+  entities.host(Answers, async (text, { step, key }) => {
+    const write = (name: string, chunks: string[]) =>
+      step(name, ({ output }) => ReadableStream.from(chunks).pipeTo(output));
+    if (key !== "long") return (await write("ask", [...text]), text);
+    await Promise.all(STEPS.map((name) => write(name, [name.repeat(20)])));
+    return "done";
+  });
   return await act(entities);
+}
+
+/** Runs the answer "long", whose output has enough events for a snapshot, and returns its texts. */
+export async function writeLongOutput(entities: Entities): Promise<Record<string, string>> {
+  await entities.at(Answers, "long").start("");
+  await entities.at(Answers, "long").result();
+  return Object.fromEntries(STEPS.map((name) => [name, name.repeat(20)]));
 }
 
 /** By the name of their test. */
@@ -71,6 +83,17 @@ export const RULES: Readonly<Record<string, (store: Database) => Promise<void>>>
       ]);
     });
   },
+
+  "a compaction leaves the output of a workflow whole, and goes on with the actors behind it": (store) =>
+    serve(store, async (entities) => {
+      const text = await writeLongOutput(entities);
+      await say(entities, "a", ...numbers(1, 100));
+      await say(entities, "a", "101");
+      await store.compact();
+      const page = new Page(entities, "long");
+      assertEquals([await page.ended, page.texts, page.end], [undefined, text, "done"]);
+      assertEquals(await new Tab(entities, "a").until("101"), ["truncated", "101"]);
+    }),
 
   "the output of a workflow is read after a restart": async (store) => {
     await serve(store, async (entities) => {
