@@ -8,10 +8,11 @@ import { ActorHeldError, type Entities, type Entity, type Workflow } from "../..
 import { checkKey, type EntitiesInternals, isKeyConflict, KeyedRef } from "../../src/durable/spi.ts";
 import { type Clock, ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
-import { ClientFailure, failed, failureOf, jsonForPage, refusal, shown, unavailable } from "./failure.ts";
+import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import type { GatewayUser } from "./types.ts";
+import { jsonForPage, withoutErrors } from "./values.ts";
 
 /** The user's function that says who a token belongs to. */
 export type Authenticate = (token: string | undefined, request: Request) => unknown;
@@ -139,7 +140,7 @@ export class Door {
       isSent = true;
       const reply = await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) });
       // That of a workflow may hold errors, like its result.
-      return jsonForPage(call.op === "ask" ? shown(reply) : reply, "the reply");
+      return jsonForPage(call.op === "ask" ? withoutErrors(reply) : reply, "the reply");
     } catch (error) {
       if (call.isRepeat && isKeyConflict(error)) {
         const text = "A retry has made another message: the function in accept() must give the same fields each time";

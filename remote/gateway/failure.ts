@@ -6,9 +6,8 @@
 
 import { MessageError, Rejection } from "../../mod.ts";
 import { isDeletedOutput, isKeyConflict, isRefusedRepeat } from "../../src/durable/spi.ts";
-import { jsonLoss } from "../../src/spi.ts";
-import { refuseLoss } from "./browser/json.ts";
 import type { Failure } from "./browser/wire.ts";
+import { withoutErrors } from "./values.ts";
 
 /** A failure as the client sees it, with its status in HTTP. */
 export class ClientFailure extends Error {
@@ -47,7 +46,8 @@ export function failureOf(error: unknown, report: (error: unknown) => void): Cli
   if (isDeletedOutput(error)) return refusal(410, "The workflow was deleted");
   if (error instanceof Rejection) {
     try {
-      return new ClientFailure(422, { outcome: "rejected", message: error.message, detail: shown(error.detail) });
+      const detail = withoutErrors(error.detail);
+      return new ClientFailure(422, { outcome: "rejected", message: error.message, detail });
     } catch (cause) {
       return failureOf(cause, report);
     }
@@ -60,27 +60,4 @@ export function failureOf(error: unknown, report: (error: unknown) => void): Cli
   }
   if (error.outcome === "unknown") return new ClientFailure(504, { ...unknown, isTransient: true });
   return new ClientFailure(503, { ...unavailable().failure, isTransient: !LASTING.includes(error.name) });
-}
-
-/**
- * A copy of a rejection's detail or a workflow's result without errors, which people put there as a `cause`.
- *
- * @throws {TypeError} If JSON would change it otherwise.
- */
-export function shown(detail: unknown): unknown {
-  const text = JSON.stringify({ detail }, function (this: Record<string, unknown>, name: string, value: unknown) {
-    return this[name] instanceof Error ? undefined : refuseLoss.call(this, name, value);
-  });
-  return JSON.parse(text).detail;
-}
-
-/**
- * A value as JSON; undefined stays undefined. `what` names it in the error.
- *
- * @throws {TypeError} If the page would get something else than its type says.
- */
-export function jsonForPage(value: unknown, what: string): string | undefined {
-  const loss = jsonLoss(value, { hasNegativeZero: false, length: 0 }, false);
-  if (loss === undefined) return JSON.stringify(value);
-  throw new TypeError(`Cannot send ${what} to a page: ${loss}, which JSON cannot carry; convert it to plain data`);
 }

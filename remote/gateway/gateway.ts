@@ -32,7 +32,8 @@ export interface GatewayOptions<U, A> {
   readonly origins: readonly string[];
   /**
    * The user of a token, or `undefined` to refuse it. It may also read the request's cookies. Any error but a
-   * `Rejection` counts as a failure of the server, and the client tries again.
+   * `Rejection` counts as a failure of the server, and the client tries again; so catch what your library throws for a
+   * bad token.
    */
   readonly authenticate: (
     token: string | undefined,
@@ -126,7 +127,7 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
   const limits = checkLimits(options.limits);
   const feeds = feedsOf(entities);
   const kinds = new Map<string, Listed>();
-  for (const [name, listed] of Object.entries<unknown>(options.kinds(TOOLS as unknown as GatewayTools<U>))) {
+  for (const [name, listed] of Object.entries<unknown>(options.kinds(TOOLS as GatewayTools<U>))) {
     if (!(listed instanceof Listed)) throw new TypeError(`Cannot list "${name}": it must be what expose() returns`);
     if (listed.options.follow !== undefined) feeds.checkFollowable(listed.kind, listed.options.follow.state);
     kinds.set(name, listed);

@@ -9,7 +9,7 @@ import { keepStart } from "../../src/spi.ts";
 import { refusal } from "./failure.ts";
 import { hazardIn, isObject } from "./frames.ts";
 import { ISSUE_LENGTH_MAX } from "./limits.ts";
-import type { Accepted, GatewayTools, GatewayUser, StandardSchema } from "./types.ts";
+import type { Accepted, GatewayUser, StandardSchema } from "./types.ts";
 
 type AnyAccepted = Accepted<GatewayUser, unknown, unknown>;
 
@@ -100,8 +100,8 @@ function accept(schema?: StandardSchema, make?: (checked: unknown, user: Gateway
   };
 }
 
-/** What `kinds` is given. */
-export const TOOLS = {
+/** What `kinds` is given. Its type is `GatewayTools`, which describes what the client gets from each list. */
+export const TOOLS: unknown = {
   accept,
-  expose: (kind: Kind, options: ExposeOptions) => new Listed(kind, options),
-} as unknown as GatewayTools<never>;
+  expose: (kind: Kind, options: ExposeOptions): Listed => new Listed(kind, options),
+};

@@ -16,12 +16,13 @@ import {
 import { ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import type { Door } from "./door.ts";
-import { type ClientFailure, jsonForPage, refusal, shown } from "./failure.ts";
+import { type ClientFailure, refusal } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import { Question, type Watcher } from "./live.ts";
 import { EventPages, Page, resetPage } from "./pages.ts";
 import type { GatewayUser } from "./types.ts";
+import { jsonForPage, withoutErrors } from "./values.ts";
 
 /** Where a subscription's data goes. When it has room again, it wakes the source. */
 export interface Outlet {
@@ -203,5 +204,5 @@ function changeText({ isWhole, set, gone, count }: PresenceChange): string {
 }
 
 function outputText(item: OutputItem<unknown>): string {
-  return JSON.stringify(item.type === "ended" ? shown(item) : item);
+  return JSON.stringify(item.type === "ended" ? withoutErrors(item) : item);
 }

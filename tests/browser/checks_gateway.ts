@@ -58,7 +58,7 @@ export const GATEWAY_CHECKS: readonly Check[] = [
     name: "gateway: eight tabs type through a kill and a shutdown on PostgreSQL, and show what was stored",
     async run({ page }) {
       const why = whyNoServer();
-      console.log(why === undefined ? await typeThroughFaults(page.context(), true) : `skipped: ${why}`);
+      console.log(why === undefined ? await typeThroughFaults(page.context().browser()!, true) : `skipped: ${why}`);
     },
   },
 ];

@@ -315,10 +315,8 @@ function confirm(source: Source, stream: string): Promise<void> {
   if (source instanceof InMemoryActors) return Promise.resolve();
   return new Promise((resolve, reject) => {
     source.gate.push(stream, undefined, (outcome) => {
-      if (outcome.kind === "stored") resolve();
-      else {reject(
-          "cause" in outcome && !source.gate.closed ? outcome.cause : closedError(stream, "its shard has moved"),
-        );}
+      if (outcome.kind === "stored") return resolve();
+      reject("cause" in outcome && !source.gate.closed ? outcome.cause : closedError(stream, "its shard has moved"));
     });
   });
 }

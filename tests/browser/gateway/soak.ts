@@ -14,9 +14,7 @@ if (why !== undefined) throw new Error(`Cannot run the tabs: ${why}`);
 
 const browser = await chromium.launch({ executablePath: executablePath!, args: chromiumArgs(), headless: true });
 try {
-  const context = await browser.newContext();
-  context.setDefaultTimeout(60_000);
-  console.log(await typeThroughFaults(context, false));
+  console.log(await typeThroughFaults(browser, false));
 } finally {
   await browser.close();
 }

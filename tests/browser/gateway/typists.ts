@@ -4,7 +4,7 @@
  */
 
 import { assert, assertEquals } from "@std/assert";
-import type { BrowserContext, Page } from "playwright-core";
+import type { Browser, Page } from "playwright-core";
 import { PostgresServer } from "../../postgres/server.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { Fleet } from "./fleet.ts";
@@ -20,17 +20,19 @@ interface Typing {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The short form has one kill and one shutdown. Returns a line about what was seen. */
-export async function typeThroughFaults(context: BrowserContext, isShort: boolean): Promise<string> {
+export async function typeThroughFaults(browser: Browser, isShort: boolean): Promise<string> {
   await using database = await PostgresServer.start();
   await using fleet = new Fleet(database.url);
   for (const id of ["a", "b", "c"]) await fleet.start(id);
   const tabs: Page[] = [];
+  const errors: Error[] = [];
   let sockets = 0;
   for (let index = 0; index < TABS; index++) {
     // Each has a window. Chromium lowers the priority of hidden tabs, and on a busy machine their calls time out.
-    const tab = await context.browser()!.newPage();
+    const tab = await browser.newPage();
     tab.setDefaultTimeout(60_000);
     tab.on("websocket", () => sockets++);
+    tab.on("pageerror", (error) => errors.push(error));
     await tab.goto(`${fleet.origin}/?name=tab${index}`);
     await tab.locator("#count", { hasText: "0 lines" }).waitFor();
     tabs.push(tab);
@@ -71,6 +73,7 @@ export async function typeThroughFaults(context: BrowserContext, isShort: boolea
     const isComplete = (tabs: number) => document.getElementById("present")!.textContent.split(",").length === tabs;
     await tab.waitForFunction(isComplete, TABS, { timeout: 30_000 });
   }
+  assertEquals(errors, []);
   assert(sockets > TABS, "No tab has lost its socket");
   for (const tab of tabs) await tab.close();
   const gaps = "select at - lag(at) over (order by seq) as ms from cinema.event where stream = 'room/lobby'";
