@@ -67,42 +67,25 @@ export async function readWorkflow(
   if (wanted !== undefined) return await shown.part(wanted, piecesOf(values.get(wanted)), query);
   const excerpt = (id: string, chars = EXCERPT_CHARS) => shown.excerpt(id, values.get(id), chars);
   // Fields are named one by one, so that a new one with stored data cannot slip through.
-  const { step, done, tries, retryAt, waits, since, until, isTerminated, parent } = status;
-  const { version, startedAt, endedAt, round, forkOf, forks, held, inbox, total, isForgotten } = history;
   return {
-    ...{
-      kind: kind.name,
-      key,
-      ...rowOf(status),
-      step,
-      done,
-      tries,
-      retryAt,
-      waits,
-      since,
-      until,
-      isTerminated,
-      parent,
-    },
-    ...{
-      version,
-      startedAt,
-      endedAt,
-      round,
-      forkOf,
-      forks,
-      held,
-      inbox,
-      total,
-      isForgotten,
-      tags: shown.tags(status.tags),
-    },
-    ...{ input: excerpt("input"), result: excerpt("result"), shown: excerpt("shown") },
-    entries: history.entries.map((entry) => {
-      const { index, kind, name, status, startedAt, endedAt, undoneAt, until, error, tries, failures, target } = entry;
-      const result = excerpt(`entry ${index}`, EXCERPT_ROW_CHARS);
-      const undo = { undoneAt, hasUndo: entry.hasUndo, isUndoSkipped: entry.isUndoSkipped };
-      return { index, kind, name, status, startedAt, endedAt, ...undo, until, error, tries, failures, target, result };
-    }),
+    kind: kind.name,
+    key,
+    ...rowOf(status),
+    ...pick(status, "step", "done", "tries", "retryAt", "waits", "since", "until", "isTerminated", "parent"),
+    ...pick(history, "version", "startedAt", "endedAt", "round", "forkOf", "forks", "held", "inbox"),
+    ...pick(history, "total", "isForgotten"),
+    tags: shown.tags(status.tags),
+    input: excerpt("input"),
+    result: excerpt("result"),
+    shown: excerpt("shown"),
+    entries: history.entries.map((entry) => ({
+      ...pick(entry, "index", "kind", "name", "status", "startedAt", "endedAt", "undoneAt", "hasUndo", "isUndoSkipped"),
+      ...pick(entry, "until", "error", "tries", "failures", "target"),
+      result: excerpt(`entry ${entry.index}`, EXCERPT_ROW_CHARS),
+    })),
   };
+}
+
+function pick<T, K extends keyof T>(from: T, ...names: readonly K[]): Pick<T, K> {
+  return Object.fromEntries(names.map((name) => [name, from[name]])) as Pick<T, K>;
 }
