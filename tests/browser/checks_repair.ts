@@ -5,7 +5,7 @@
 
 import { assert, assertEquals, assertFalse, assertMatch } from "@std/assert";
 import type { Message } from "@cinema/cinema";
-import { DurableActor, Entities, entity, MemoryStore, workflow } from "@cinema/cinema/durable";
+import { Collection, DurableActor, Entities, entity, MemoryStore, workflow } from "@cinema/cinema/durable";
 import type { Locator, Page } from "playwright-core";
 import type { Check } from "./check.ts";
 import { contrastProblems } from "./contrast.ts";
@@ -23,7 +23,9 @@ interface Put extends Message {
   readonly value: unknown;
 }
 class Box extends DurableActor<Put, { value: unknown }> {
+  readonly shelves = new Collection<string, string>(this, "shelves");
   put({ value }: Put): void {
+    this.shelves.set("top", "a lamp");
     this.state.value = value;
   }
 }
@@ -148,6 +150,28 @@ export const REPAIR_CHECKS: readonly Check[] = [
         assertEquals(await page.evaluate(() => document.documentElement.scrollWidth), 360, view);
         await page.setViewportSize({ width: 1280, height: 800 });
       }
+    },
+  },
+  {
+    name: "repair: a kind that is not hosted leads the page; a phone shows the states of actors, and collections",
+    observer: OPEN,
+    async run(world) {
+      const store = new MemoryStore();
+      {
+        await using before = await Entities.open(world.system, { store });
+        before.host(Jobs, async (input, { sleep }) => await sleep(1e9).then(() => input));
+        await before.at(Jobs, "1").start("input");
+      }
+      await using entities = await Entities.open(world.system, { store });
+      entities.host(Boxes, () => new Box({ value: null }));
+      await entities.at(Boxes, "1").send({ type: "put", value: 1 });
+      await world.page.setViewportSize({ width: 360, height: 700 });
+      const page = await enter(world);
+      await page.locator("#attention li", { hasText: 'No node hosts the kind "job"' }).waitFor();
+      await page.locator("#rows").scrollIntoViewIfNeeded();
+      await world.row("/box/1").getByText("idle").waitFor();
+      await enter(world, "actor?kind=box&key=1");
+      await page.getByRole("region", { name: "Collections" }).getByText("a lamp").first().waitFor();
     },
   },
   {

@@ -2301,6 +2301,11 @@ body:not(.in-view) .view {
   overflow-wrap: break-word;
 }
 
+/* A long name must not push the other columns out of sight. */
+.listing :is(bdi, .preview, [data-title="What"], [data-title="Type"], [data-title="Version"]) {
+  overflow-wrap: anywhere;
+}
+
 .listing :is(time, [data-title="Took"], [data-title="Status"]) {
   white-space: nowrap;
 }
@@ -2414,7 +2419,7 @@ body:not(.in-view) .view {
   overflow-wrap: anywhere;
 }
 
-@media (width < 52rem) {
+@media (width < 64rem) {
   .attention li {
     grid-template-columns: auto minmax(0, 1fr);
     align-items: start;
@@ -2627,7 +2632,7 @@ summary {
 /* A message that is not delivered is what somebody has come to see. */
 [data-title="Message"] .folded > summary {
   white-space: normal;
-  overflow-wrap: anywhere;
+  word-break: break-all;
 }
 
 .value details[open] > summary > .preview {
@@ -4201,6 +4206,11 @@ function noteListed(groups, now) {
 /** Whether "Needs attention" counts the troubles of this actor's kind. @param {string} id */
 function isListed(id) {
   return listedUntilOf(id) === Infinity;
+}
+
+/** Whether "Needs attention" lists anything. */
+function isAnyListed() {
+  return [...listedUntil.values()].includes(Infinity);
 }
 
 /** @param {string} id */
@@ -5938,7 +5948,11 @@ class Tree {
   /** @param {number} actors */
   #emptyText(actors) {
     if (actors === 0) return "No actors. Each actor that is spawned appears here, below the one that spawned it.";
-    if (this.#filter.trim() === "") return "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+    if (this.#filter.trim() === "") {
+      return isAnyListed()
+        ? "None of these actors is troubled. The troubles are listed under “Needs attention”."
+        : "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+    }
     const among = this.#troubledOnly ? "troubled actor" : "actor";
     return \`No \${among} has “\${this.#filter.trim()}” in its name, its class or its state. Esc clears the filter.\`;
   }
@@ -6120,6 +6134,11 @@ function toneOf(status) {
   return LOOKS[status]?.[0] ?? "calm";
 }
 
+/** @param {string} status That of a workflow. */
+function hasEnded(status) {
+  return status === "done" || status === "undone";
+}
+
 /** A status in its colour, with its symbol. @param {string} status */
 function badge(status) {
   return box("span", \`badge \${toneOf(status)}\`, new Icon(LOOKS[status]?.[1] ?? "left").node, status);
@@ -6217,6 +6236,15 @@ function pager(query, next, field = "after") {
     query.has(field) && html("a", { href: addressWith({ [field]: undefined }) }, "First page"),
     next !== undefined && html("a", { href: addressWith({ [field]: next }) }, "Next page"),
   );
+}
+
+/**
+ * A link to the page of a history that begins at \`from\`; without that, to its last page.
+ * @param {string} label
+ * @param {number | undefined} from
+ */
+function pageLink(label, from) {
+  return keyed(label, html("a", { href: addressWith({ from }) }, label));
 }
 
 /**
@@ -6772,7 +6800,7 @@ function valueTree(excerpt, { data }, path = [], from = 0) {
       return keyed(name, draw(part, [...at, name], html("bdi", { class: "name" }, \`\${name}: \`)));
     });
     if (level === 0) return box("div", "", ...children, more);
-    const preview = box("span", "preview", \` \${JSON.stringify(value).slice(0, PREVIEW_CHARS)}\`);
+    const preview = box("span", "preview", \` \${previewOf(value)}\`);
     const summary = box("summary", "", label, box("span", "soft", size), preview);
     const open = level < OPEN_LEVELS && total <= OPEN_ITEMS_MAX;
     return Object.assign(box("details", "", summary, box("div", "branch", ...children, more)), { open });
@@ -6782,7 +6810,13 @@ function valueTree(excerpt, { data }, path = [], from = 0) {
 
 /** A value in one line. @param {Excerpt | undefined} excerpt */
 function valueLine(excerpt) {
-  return excerpt !== undefined && box("span", "preview", JSON.stringify(excerpt.value).slice(0, PREVIEW_CHARS));
+  return excerpt !== undefined && box("span", "preview", previewOf(excerpt.value));
+}
+
+/** @param {unknown} value */
+function previewOf(value) {
+  const text = JSON.stringify(value);
+  return text.length > PREVIEW_CHARS ? \`\${text.slice(0, PREVIEW_CHARS)}…\` : text;
 }
 
 /** A part of a large value. @type {StoredView} */
@@ -6946,13 +6980,11 @@ function drawCollections({ collections, rows, next }, query, known) {
  */
 function drawEvents({ events, seq }, known) {
   const [first, last] = [events[0]?.seq ?? 1, events.at(-1)?.seq ?? seq];
-  /** @type {(label: string, from: number | undefined) => HTMLElement} */
-  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
   const pages = box(
     "nav",
     "actions pages",
-    first > 1 && link("Earlier", Math.max(1, first - ACTOR_PAGE)),
-    ...last < seq ? [link("Later", last + 1), link("Latest", undefined)] : [],
+    first > 1 && pageLink("Earlier", Math.max(1, first - ACTOR_PAGE)),
+    ...last < seq ? [pageLink("Later", last + 1), pageLink("Latest", undefined)] : [],
   );
   return seq > 0 && card(
     "Events",
@@ -7007,7 +7039,11 @@ function drawAttention({ total, groups, gaps }, known) {
     \`\${count(alike.reduce((sum, group) => sum + group.count, 0))} \${status}\`
   );
   // Where some are not listed, the shares would not add up.
-  const note = box("p", "note", \`\${count(total)} in trouble\${gaps.length === 0 ? \`: \${shares.join(", ")}\` : ""}\`);
+  const note = box(
+    "p",
+    "note",
+    \`\${count(total)} in trouble\${gaps.length === 0 && shares.length > 1 ? \`: \${shares.join(", ")}\` : ""}\`,
+  );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
     keyed(
@@ -7339,15 +7375,14 @@ function drawLabel(entry, workflow, { at, kinds }) {
  */
 function drawEntry(entry, { kind, key, status, entries }, known) {
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
-  const hasEnded = status === "done" || status === "undone";
-  const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
+  const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === \`\${name}#2\`);
   const buttons = [
     isSkippable && workflowButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, { step: name }),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
     workflowButton("skipUndo", { kind, key }, { step: name }),
-    hasEnded && entry.kind === "step" &&
+    hasEnded(status) && entry.kind === "step" &&
     workflowButton("fork", { kind, key }, { step: isFirstOfMany ? \`\${name}#1\` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
@@ -7383,13 +7418,11 @@ function drawEntry(entry, { kind, key, status, entries }, known) {
  */
 function drawPages(first, end, total) {
   const size = Number(currentAddress().query.get("limit") ?? TIMELINE_PAGE);
-  /** @type {(label: string, from: number | undefined) => HTMLElement} */
-  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
   return box(
     "nav",
     "actions pages",
-    ...first > 0 ? [link("First", 0), link("Earlier", Math.max(0, first - size))] : [],
-    ...end < total ? [link("Later", end), link("Latest", undefined)] : [],
+    ...first > 0 ? [pageLink("First", 0), pageLink("Earlier", Math.max(0, first - size))] : [],
+    ...end < total ? [pageLink("Later", end), pageLink("Latest", undefined)] : [],
   );
 }
 
@@ -7596,11 +7629,6 @@ async function workflowView(query, known) {
   return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
 }
 
-/** @param {WorkflowDocument} workflow */
-function hasEnded({ status }) {
-  return status === "done" || status === "undone";
-}
-
 /**
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
@@ -7609,7 +7637,7 @@ function hasEnded({ status }) {
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent } = workflow;
   if (!known.control) return [readOnlyNote(known)];
-  if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  if (hasEnded(status)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),

@@ -22,6 +22,7 @@ import {
   kindLinks,
   linkTo,
   listing,
+  pageLink,
   pager,
   readOnlyNote,
   viewHead,
@@ -168,13 +169,11 @@ function drawCollections({ collections, rows, next }, query, known) {
  */
 function drawEvents({ events, seq }, known) {
   const [first, last] = [events[0]?.seq ?? 1, events.at(-1)?.seq ?? seq];
-  /** @type {(label: string, from: number | undefined) => HTMLElement} */
-  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
   const pages = box(
     "nav",
     "actions pages",
-    first > 1 && link("Earlier", Math.max(1, first - ACTOR_PAGE)),
-    ...last < seq ? [link("Later", last + 1), link("Latest", undefined)] : [],
+    first > 1 && pageLink("Earlier", Math.max(1, first - ACTOR_PAGE)),
+    ...last < seq ? [pageLink("Later", last + 1), pageLink("Latest", undefined)] : [],
   );
   return seq > 0 && card(
     "Events",

@@ -46,7 +46,11 @@ export function drawAttention({ total, groups, gaps }, known) {
     `${count(alike.reduce((sum, group) => sum + group.count, 0))} ${status}`
   );
   // Where some are not listed, the shares would not add up.
-  const note = box("p", "note", `${count(total)} in trouble${gaps.length === 0 ? `: ${shares.join(", ")}` : ""}`);
+  const note = box(
+    "p",
+    "note",
+    `${count(total)} in trouble${gaps.length === 0 && shares.length > 1 ? `: ${shares.join(", ")}` : ""}`,
+  );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
     keyed(

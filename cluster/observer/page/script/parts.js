@@ -67,6 +67,11 @@ export function toneOf(status) {
   return LOOKS[status]?.[0] ?? "calm";
 }
 
+/** @param {string} status That of a workflow. */
+export function hasEnded(status) {
+  return status === "done" || status === "undone";
+}
+
 /** A status in its colour, with its symbol. @param {string} status */
 export function badge(status) {
   return box("span", `badge ${toneOf(status)}`, new Icon(LOOKS[status]?.[1] ?? "left").node, status);
@@ -164,6 +169,15 @@ export function pager(query, next, field = "after") {
     query.has(field) && html("a", { href: addressWith({ [field]: undefined }) }, "First page"),
     next !== undefined && html("a", { href: addressWith({ [field]: next }) }, "Next page"),
   );
+}
+
+/**
+ * A link to the page of a history that begins at `from`; without that, to its last page.
+ * @param {string} label
+ * @param {number | undefined} from
+ */
+export function pageLink(label, from) {
+  return keyed(label, html("a", { href: addressWith({ from }) }, label));
 }
 
 /**

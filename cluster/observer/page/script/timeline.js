@@ -6,10 +6,10 @@
 
 /** @import { StoredKinds, TimelineEntry, WorkflowDocument } from "../../stored/documents.ts" */
 
-import { addressWith, currentAddress } from "./address.js";
+import { currentAddress } from "./address.js";
 import { html, svg } from "./dom.js";
 import { count, dateAndTime, duration, plural, timeOrDay } from "./format.js";
-import { badge, box, card, errorBlock, facts, keyed, linkTo, toneOf, when } from "./parts.js";
+import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
 import { workflowButton } from "./repairs.js";
 import { valueLine, valueTree } from "./value_view.js";
 
@@ -101,15 +101,14 @@ function drawLabel(entry, workflow, { at, kinds }) {
  */
 function drawEntry(entry, { kind, key, status, entries }, known) {
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
-  const hasEnded = status === "done" || status === "undone";
-  const isSkippable = !hasEnded && /^(step|call)$/.test(entry.kind) &&
+  const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
   const isFirstOfMany = entries.some((other) => other.name === `${name}#2`);
   const buttons = [
     isSkippable && workflowButton(entry.status === "undoing" ? "skipUndo" : "skip", { kind, key }, { step: name }),
     isSkippable && entry.status === "held" && entry.hasUndo !== false &&
     workflowButton("skipUndo", { kind, key }, { step: name }),
-    hasEnded && entry.kind === "step" &&
+    hasEnded(status) && entry.kind === "step" &&
     workflowButton("fork", { kind, key }, { step: isFirstOfMany ? `${name}#1` : name, label: "Fork from here" }),
   ];
   const tries = failures.map((failure) => {
@@ -145,12 +144,10 @@ function drawEntry(entry, { kind, key, status, entries }, known) {
  */
 function drawPages(first, end, total) {
   const size = Number(currentAddress().query.get("limit") ?? TIMELINE_PAGE);
-  /** @type {(label: string, from: number | undefined) => HTMLElement} */
-  const link = (label, from) => keyed(label, html("a", { href: addressWith({ from }) }, label));
   return box(
     "nav",
     "actions pages",
-    ...first > 0 ? [link("First", 0), link("Earlier", Math.max(0, first - size))] : [],
-    ...end < total ? [link("Later", end), link("Latest", undefined)] : [],
+    ...first > 0 ? [pageLink("First", 0), pageLink("Earlier", Math.max(0, first - size))] : [],
+    ...end < total ? [pageLink("Later", end), pageLink("Latest", undefined)] : [],
   );
 }

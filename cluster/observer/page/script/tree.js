@@ -12,6 +12,7 @@ import { count, plural } from "./format.js";
 import { RowList } from "./row_list.js";
 import { treeRows } from "./tree_model.js";
 import { RowView } from "./tree_row.js";
+import { isAnyListed } from "./trouble.js";
 
 /** How far Page Up and Page Down go, in rows. */
 const PAGE_ROWS = 12;
@@ -183,7 +184,11 @@ export class Tree {
   /** @param {number} actors */
   #emptyText(actors) {
     if (actors === 0) return "No actors. Each actor that is spawned appears here, below the one that spawned it.";
-    if (this.#filter.trim() === "") return "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+    if (this.#filter.trim() === "") {
+      return isAnyListed()
+        ? "None of these actors is troubled. The troubles are listed under “Needs attention”."
+        : "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+    }
     const among = this.#troubledOnly ? "troubled actor" : "actor";
     return `No ${among} has “${this.#filter.trim()}” in its name, its class or its state. Esc clears the filter.`;
   }

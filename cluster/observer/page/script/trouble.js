@@ -36,6 +36,11 @@ export function isListed(id) {
   return listedUntilOf(id) === Infinity;
 }
 
+/** Whether "Needs attention" lists anything. */
+export function isAnyListed() {
+  return [...listedUntil.values()].includes(Infinity);
+}
+
 /** @param {string} id */
 function listedUntilOf(id) {
   return listedUntil.get(id.split("/")[1] ?? "") ?? 0;

@@ -61,7 +61,7 @@ export function valueTree(excerpt, { data }, path = [], from = 0) {
       return keyed(name, draw(part, [...at, name], html("bdi", { class: "name" }, `${name}: `)));
     });
     if (level === 0) return box("div", "", ...children, more);
-    const preview = box("span", "preview", ` ${JSON.stringify(value).slice(0, PREVIEW_CHARS)}`);
+    const preview = box("span", "preview", ` ${previewOf(value)}`);
     const summary = box("summary", "", label, box("span", "soft", size), preview);
     const open = level < OPEN_LEVELS && total <= OPEN_ITEMS_MAX;
     return Object.assign(box("details", "", summary, box("div", "branch", ...children, more)), { open });
@@ -71,7 +71,13 @@ export function valueTree(excerpt, { data }, path = [], from = 0) {
 
 /** A value in one line. @param {Excerpt | undefined} excerpt */
 export function valueLine(excerpt) {
-  return excerpt !== undefined && box("span", "preview", JSON.stringify(excerpt.value).slice(0, PREVIEW_CHARS));
+  return excerpt !== undefined && box("span", "preview", previewOf(excerpt.value));
+}
+
+/** @param {unknown} value */
+function previewOf(value) {
+  const text = JSON.stringify(value);
+  return text.length > PREVIEW_CHARS ? `${text.slice(0, PREVIEW_CHARS)}…` : text;
 }
 
 /** A part of a large value. @type {StoredView} */

@@ -10,7 +10,7 @@
 import { addressOf, queryOf } from "./address.js";
 import { html } from "./dom.js";
 import { count, duration, plural } from "./format.js";
-import { box, card, errorBlock, facts, keyed, linkTo, readOnlyNote, viewHead, when } from "./parts.js";
+import { box, card, errorBlock, facts, hasEnded, keyed, linkTo, readOnlyNote, viewHead, when } from "./parts.js";
 import { workflowButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
 import { drawTimeline } from "./timeline.js";
@@ -42,11 +42,6 @@ export async function workflowView(query, known) {
   return { title, parts: [keyed(title, box("div", "stack-up", ...parts))] };
 }
 
-/** @param {WorkflowDocument} workflow */
-function hasEnded({ status }) {
-  return status === "done" || status === "undone";
-}
-
 /**
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
@@ -55,7 +50,7 @@ function hasEnded({ status }) {
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent } = workflow;
   if (!known.control) return [readOnlyNote(known)];
-  if (hasEnded(workflow)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
+  if (hasEnded(status)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
