@@ -316,28 +316,15 @@ Deno.test("a page starts a workflow once, follows its output through a retry and
   assert(!JSON.stringify(page.wires.map(({ frames }) => frames)).includes(SECRET));
 });
 
-Deno.test("last counts only the listed events, and says so if it has given up looking for them", async () => {
+Deno.test("last counts only the listed events", async () => {
   await using site = await Site.open();
-  const room = site.entities.at(Rooms, "r");
-  const whisper = async (times: number) => {
-    for (; times > 0; times -= 1_000) await site.run(room.send({ type: "whisper", times: Math.min(times, 1_000) }));
-  };
-  const latest = async (last: number) => {
-    const items = collect(site.page("ada").at("room", "r").follow({ last }));
-    await site.clock.advance(100);
-    return items[0]?.isTruncated ? ["truncated", ...textsOf(items.slice(1))] : textsOf(items);
-  };
-  for (const [text, times] of [["a", 1], ["b", 1_200], ["c", 0], ["d", 50]] as const) {
+  for (const [text, times] of [["a", 1], ["b", 30], ["c", 0], ["d", 5]] as const) {
     await tell(site, [text]);
-    await whisper(times);
+    await site.run(site.entities.at(Rooms, "r").send({ type: "whisper", times }));
   }
-  for (const last of [0, 1, 2, 3, 4, 5, 9_999]) {
-    assertEquals(await latest(last), ["a", "b", "c", "d"].slice(Math.max(0, 4 - last)));
-  }
-  await whisper(9_000);
-  assertEquals([await latest(2), await latest(3)], [["c", "d"], ["truncated", "c", "d"]]);
-  await tell(site, Array(17).fill("x".repeat(1_000_000)));
-  assertEquals([(await latest(16)).length, (await latest(17))[0] === "truncated"], [16, true]);
+  const pages = [0, 1, 2, 3, 4, 5, 99].map((last) => collect(site.page("ada").at("room", "r").follow({ last })));
+  await site.clock.advance(100);
+  assertEquals(pages.map((items) => textsOf(items).join("")), ["", "d", "cd", "bcd", "abcd", "abcd", "abcd"]);
 });
 
 Deno.test("a live question outlasts the hold of its actor, and events are migrated", async () => {

@@ -1,4 +1,4 @@
-// A page whose history changes beneath it, on SQLite and in real time.
+// Readers of histories that are long, or change beneath them.
 //
 //     deno task test:gateway
 
@@ -8,8 +8,10 @@ import type { Gateway } from "../../../remote/gateway/mod.ts";
 import { Entities, SqliteStore } from "../../../src/durable/mod.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { inFolder } from "../../src/durable/engines.ts";
+import { Page } from "../../src/durable/feed/answers.ts";
+import { serve, writeLongOutput } from "../../src/durable/feed/store_rules.ts";
 import { hostRooms, Rooms } from "./kinds.ts";
-import { openGateway, openPage, textsOf } from "./site.ts";
+import { collect, openGateway, openPage, Site, textsOf } from "./site.ts";
 
 interface Server {
   store: SqliteStore;
@@ -21,7 +23,7 @@ interface Server {
 Deno.test("a page is told to start over after a restore, and that history is gone after a compaction", () =>
   inFolder(async (folder) => {
     let api: Gateway<unknown>;
-    const serve = async (file: string, act: (server: Server) => Promise<void>) => {
+    const run = async (file: string, act: (server: Server) => Promise<void>) => {
       await using system = new ActorSystem();
       await using store = await SqliteStore.open(`${folder}/${file}`);
       await using entities = await Entities.open(system, { store });
@@ -40,19 +42,19 @@ Deno.test("a page is told to start over after a restore, and that history is gon
       };
     };
     let next: ReturnType<typeof follow>;
-    await serve("chat.db", async ({ store, tell, listen }) => {
+    await run("chat.db", async ({ store, tell, listen }) => {
       await tell("kept");
       await store.backup(`${folder}/backup.db`);
       await tell("lost");
       listen();
       assertEquals(await (next = follow(50))(2), ["kept", "lost"]);
     });
-    await serve("backup.db", async ({ tell, listen }) => {
+    await run("backup.db", async ({ tell, listen }) => {
       await tell("same number");
       listen();
       assertEquals(await next(3), ["reset", "kept", "same number"]);
     });
-    await serve("backup.db", async ({ store, tell, listen }) => {
+    await run("backup.db", async ({ store, tell, listen }) => {
       await Promise.all(Array.from({ length: 100 }, (_, n) => tell(`${n + 3}`)));
       await store.compact();
       listen();
@@ -60,4 +62,47 @@ Deno.test("a page is told to start over after a restore, and that history is gon
       assertEquals(await follow(2)(2), ["101", "102"]);
     });
     page.close();
+  }));
+
+Deno.test("last looks for listed events over many pages, and says so if it has given up", async () => {
+  await using site = await Site.open();
+  const room = site.entities.at(Rooms, "r");
+  const say = (text: string) => site.run(room.send({ type: "say", text, user: "" }));
+  const whisper = async (times: number) => {
+    for (; times > 0; times -= 1_000) await site.run(room.send({ type: "whisper", times: Math.min(times, 1_000) }));
+  };
+  const latest = async (last: number) => {
+    const items = collect(site.page("ada").at("room", "r").follow({ last }));
+    await site.clock.advance(100);
+    return items[0]?.isTruncated ? ["truncated", ...textsOf(items.slice(1))] : textsOf(items);
+  };
+  for (const [text, times] of [["a", 1], ["b", 1_200], ["c", 0], ["d", 50]] as const) {
+    await say(text);
+    await whisper(times);
+  }
+  for (const last of [0, 1, 2, 3, 4, 5, 9_999]) {
+    assertEquals(await latest(last), ["a", "b", "c", "d"].slice(Math.max(0, 4 - last)));
+  }
+  await whisper(9_000);
+  assertEquals([await latest(2), await latest(3)], [["c", "d"], ["truncated", "c", "d"]]);
+  for (let n = 0; n < 17; n++) await say("x".repeat(1_000_000));
+  assertEquals([(await latest(16)).length, (await latest(17))[0] === "truncated"], [16, true]);
+});
+
+Deno.test("an output that an earlier release has compacted counts as expired", () =>
+  inFolder(async (folder) => {
+    await using source = await SqliteStore.open(`${folder}/source.db`);
+    await using target = await SqliteStore.open(`${folder}/target.db`);
+    await serve(source, writeLongOutput);
+    const lines = (await new Response(source.export()).text()).trim().split("\n").map((line) => JSON.parse(line));
+    const { snapshot, ...base } = lines.find((line) => line.kind === "cinema.output" && "snapshot" in line);
+    const compacted = lines.flatMap(({ lines: _, ...line }) => {
+      if (line.kind !== base.kind || !(line.seq <= base.seq)) return [line];
+      return "state" in line ? [{ ...base, state: snapshot }] : [];
+    });
+    await target.import(new Response(compacted.map((line) => `${JSON.stringify(line)}\n`).join("")).body!);
+    await serve(target, async (entities) => {
+      const page = new Page(entities, "long");
+      assertEquals([await page.ended, page.types, page.end], [undefined, ["ended"], "done"]);
+    });
   }));

@@ -2,9 +2,8 @@ import { assertEquals } from "@std/assert";
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
-import { Page } from "./answers.ts";
 import { say, Tab } from "./rooms.ts";
-import { RULES, serve, writeLongOutput } from "./store_rules.ts";
+import { RULES, serve } from "./store_rules.ts";
 
 needs("read", "write");
 
@@ -51,23 +50,5 @@ Deno.test("a reader gets the events that an import brings, and cursors from the 
       await target.import(source.export());
       assertEquals([await waiting.until("2"), await early.until("2")], [["1", "2"], ["reset", "1", "2"]]);
       assertEquals(await new Tab(entities, "a", { after }).until("2"), ["2"]);
-    });
-  }));
-
-Deno.test("an output that an earlier release has compacted counts as expired", () =>
-  inFolder(async (folder) => {
-    await using source = await SqliteStore.open(`${folder}/source.db`);
-    await using target = await SqliteStore.open(`${folder}/target.db`);
-    await serve(source, writeLongOutput);
-    const lines = (await new Response(source.export()).text()).trim().split("\n").map((line) => JSON.parse(line));
-    const { snapshot, ...base } = lines.find((line) => line.kind === "cinema.output" && "snapshot" in line);
-    const compacted = lines.flatMap(({ lines: _, ...line }) => {
-      if (line.kind !== base.kind || !(line.seq <= base.seq)) return [line];
-      return "state" in line ? [{ ...base, state: snapshot }] : [];
-    });
-    await target.import(new Response(compacted.map((line) => `${JSON.stringify(line)}\n`).join("")).body!);
-    await serve(target, async (entities) => {
-      const page = new Page(entities, "long");
-      assertEquals([await page.ended, page.types, page.end], [undefined, ["ended"], "done"]);
     });
   }));
