@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ActorFailedError, ActorSystem, Rejection } from "../../../../mod.ts";
+import { ActorFailedError, ActorSystem, AskTimeoutError, Rejection } from "../../../../mod.ts";
 import {
   ActorHeldError,
   Collection,
@@ -11,6 +11,7 @@ import {
 import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { given, ManualClock } from "../../../../src/testing/mod.ts";
 import { engineOf } from "../engines.ts";
+import { type Fault, FaultyStore } from "../faulty_store.ts";
 import { Box, Boxes, doing, fill, type Inside, open } from "./boxes.ts";
 import { compareKeys } from "./model.ts";
 
@@ -25,7 +26,7 @@ async function failureOf(reply: Promise<unknown>): Promise<string> {
 /** A store whose reads of rows and whose commits wait, or fail, as a test says. */
 function controlled() {
   const control = { reads: 0, beforeRead: (): unknown => undefined, beforeCommit: (): unknown => undefined };
-  const inner = lasting();
+  const inner = new FaultyStore(lasting());
   const store = interceptedStore(inner, {
     commit: async (commit) => (await control.beforeCommit(), commit()),
     call: async (call, method) => {
@@ -206,19 +207,39 @@ Deno.test("A turn that needs more than 1,000 loads fails", async () => {
   assertStringIncludes(failure, 'has run 1001 times, and still needs rows of "rows"');
 });
 
-Deno.test("A turn that was loading rows when an earlier one failed does not build on that", async () => {
-  const { store, inner, control } = controlled();
+for (const fault of ["full", "lost before", "lost after"] as const) {
+  Deno.test(`A turn that is loading rows builds on an earlier one only if that is stored (${fault})`, async () => {
+    const { store, inner, control } = controlled();
+    await using first = await open(store);
+    await first.run(fill(10));
+    await using box = await open(store);
+    const isLoading = Promise.withResolvers<void>();
+    control.beforeCommit = () => isLoading.promise;
+    control.beforeRead = () => (isLoading.resolve(), box.clock.settle());
+    const faults: Fault[] = [fault];
+    inner.fault = () => faults.pop();
+    const earlier = box.run(({ rows, state }) => void rows.set("x", ++state.n)).catch((error) => error.constructor);
+    const later = box.run(({ rows, state }) => [rows.get(5), rows.get("x") ?? null, ++state.n]);
+    await box.clock.advance(1_000);
+    const expected = fault === "full" ? [NotStoredError, [{ n: 5 }, null, 1]] : [undefined, [{ n: 5 }, 1, 2]];
+    assertEquals([await earlier, await later], expected);
+  });
+}
+
+Deno.test("While the store does not answer a read of rows, its sender times out and other actors go on", async () => {
+  const { store, control } = controlled();
   await using first = await open(store);
-  await first.run(fill(10));
+  await first.run(fill(2));
   await using box = await open(store);
-  const isLoading = Promise.withResolvers<void>();
-  control.beforeCommit = () => isLoading.promise;
-  control.beforeRead = () => (isLoading.resolve(), box.clock.settle());
-  inner.failCommits(1);
-  const failed = box.run(({ rows, state }) => rows.set("x", ++state.n));
-  const later = box.run(({ rows, state }) => [rows.get(5), rows.get("x") ?? null, ++state.n]);
-  await assertRejects(() => failed, NotStoredError);
-  assertEquals(await later, [{ n: 5 }, null, 1]);
+  const answer = Promise.withResolvers<void>();
+  control.beforeRead = () => control.reads === 1 && answer.promise;
+  const move = doing(({ rows }) => (rows.delete(0), rows.set(2, rows.get(1))));
+  const timedOut = assertRejects(() => box.entities.at(Boxes, "a").send(move, { timeout: 1_000 }), AskTimeoutError);
+  await box.clock.advance(1_000);
+  await timedOut;
+  assertEquals(await box.run(({ rows }) => (rows.set(0, 0), rows.size), "b"), 1);
+  answer.reject(new Error("The connection has ended"));
+  assertEquals(await box.run(all), [[0, { n: 0 }], [1, { n: 1 }]]);
 });
 
 Deno.test("Tells keep their order when the rows for the first cannot be read at first", async () => {
