@@ -15,7 +15,7 @@ Deno.test("PostgresStore exports and imports the rows of collections", () =>
   inStore(({ store, engine }) => assertKeepsRows(store, engineIn(engine)), { shards: 1 }));
 
 Deno.test("Large rows are read in pages, and housekeeping removes all detached rows and no others", () =>
-  inStore(async ({ engine, run, schema }) => {
+  inStore(async ({ store, engine, run, schema }) => {
     const writer = await Writer.of(engineIn(engine));
     const large = JSON.stringify("é".repeat(PAGE_LENGTH / 2));
     await writer.write(
@@ -28,7 +28,7 @@ Deno.test("Large rows are read in pages, and housekeeping removes all detached r
     assertEquals(page.map(({ key, text }) => [key, text === large]), [[encodeKey(5), true], [encodeKey(4), true]]);
     assertEquals(await writer.engine.rowsAt("k/a", "large", [4, 5, 6].map(encodeKey), PAGE_LENGTH), page.toReversed());
     await writer.write(turn("k/a", { isDeleted: true }));
-    await Promise.all([writer.engine.tidy(0), writer.engine.tidy(0)]);
+    await Promise.all([writer.engine.tidy(0), writer.engine.tidy(0), store.compact()]);
     const count = async (table: string) => (await run(`select from "${schema}".${table}`) as unknown[]).length;
     assertEquals([await count("collection"), await count("item")], [1, 2]);
   }));
