@@ -217,6 +217,7 @@ export class Entities implements AsyncDisposable {
    *
    * @throws {StoreError} When the store cannot be used.
    * @throws {TypeError} When a store for one process is given with a node.
+   * @throws {RangeError} When `cacheSize` is not a number >= 0.
    */
   static async open(system: ActorSystem, options: EntitiesOptions = {}): Promise<Entities> {
     const { store, cacheSize = CACHE_LENGTH } = options;
@@ -261,8 +262,8 @@ export class Entities implements AsyncDisposable {
 
   /**
    * Runs actors of a kind in this process. `make` returns an actor with the initial state, which a stored state then
-   * replaces; it is called a few times at once, and must have no side effects. Pending messages
-   * and overdue timers of the kind are delivered now.
+   * replaces; it is called a few times at once, and must have no side effects. Pending messages and overdue timers of
+   * the kind are delivered now.
    *
    * @throws {TypeError} When the kind is hosted already, or its initial state cannot be stored.
    * @throws {RangeError} When an option is wrong.

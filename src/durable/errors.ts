@@ -100,7 +100,7 @@ export class OwnerLostError extends MessageError {
 /**
  * The current code cannot read an actor's stored data, so the actor is held and accepts no messages. No data is lost,
  * other actors are unaffected, and the actor resumes once compatible code is deployed. The message names the unreadable
- * part, and `cause` has the original error.
+ * part, and `cause` has the original error. If that part is a row of a collection, only the messages that read it fail.
  *
  * @example
  * ```ts

@@ -268,12 +268,11 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     try {
       while (ran !== undefined && "rows" in ran) {
         const failure: RangeError | undefined = rows.loading.refusal(ran.rows, message.type);
-        if (failure === undefined) await this.#loadFor(ran, rows);
-        ran = failure !== undefined
-          ? this.#failed(failure)
-          : this.#isOutdated
-          ? undefined
-          : this.#run(message, origin, now);
+        if (failure !== undefined) ran = this.#failed(failure);
+        else {
+          await this.#loadFor(ran, rows);
+          ran = this.#isOutdated ? undefined : this.#run(message, origin, now);
+        }
       }
     } catch (cause) {
       this.#isStale = true;

@@ -70,6 +70,9 @@ export function declaredBy(actor: object): Declared | undefined {
  * A handler that reads a row which is not in memory is stopped, and runs again from its start once the row is loaded.
  * So it must have no effects outside its actor and its context, and must not read keys that it draws at random.
  *
+ * Its members throw a `TypeError` outside a handler and for an invalid key, and a `RangeError` for a key of more than
+ * about 500 characters and when a turn reads or writes more than its limits allow.
+ *
  * @typeParam K The keys: strings, finite numbers, or arrays of those.
  * @typeParam V The values: anything that JSON can carry.
  *
@@ -126,7 +129,7 @@ export class Collection<K extends CollectionKey, V> {
     declared.set(actor, this.#declared);
   }
 
-  /** The exact number of rows. It has to read the keys that the turn has written so far. */
+  /** The exact number of rows. To count them, it reads the keys that the turn has written so far. */
   get size(): number {
     return this.#run.size(this.#name);
   }
@@ -147,7 +150,12 @@ export class Collection<K extends CollectionKey, V> {
     return this.#run.getMany(this.#name, Array.from(keys, encodeKey)) as (V | undefined)[];
   }
 
-  /** Adds or replaces a row. The value is stored as it is when the handler returns. */
+  /**
+   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if JSON cannot
+   * carry it, or needs more than 1,048,576 characters for it.
+   *
+   * @throws {TypeError} If the value is `undefined`.
+   */
   set(key: K, value: V): void {
     if (value === undefined) throw new TypeError(`Cannot store undefined in "${this.#name}": use delete(), or null`);
     this.#run.write(this.#name, encodeKey(key), value);

@@ -203,20 +203,8 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
       const { collection } = fields.values;
       if (!isCollectionName(collection)) throw fields.error("collection", 'a short name of letters, digits and "_.-"');
       const [name, version] = [`${collection}/${fields.rowKey("row")}`, fields.integer("version", 0, INT_MAX)];
-      return [
-        line,
-        "row",
-        stream,
-        name,
-        0,
-        version,
-        null,
-        null,
-        fields.anyJson("value", ROW_LENGTH_MAX),
-        null,
-        null,
-        null,
-      ];
+      const value = fields.anyJson("value", ROW_LENGTH_MAX);
+      return [line, "row", stream, name, 0, version, null, null, value, null, null, null];
     }
     if (fields.has("event")) {
       const name = fields.string("event", NAME_LENGTH_MAX);

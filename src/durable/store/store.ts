@@ -26,8 +26,8 @@ export interface ProgressOptions {
   /** Aborts the operation. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called periodically with the total so far: actors for `compact`, lines for `import`, and 4 KB
-   * pages for {@linkcode SqliteStore.backup}.
+   * Called periodically with the total so far: actors for `compact`, lines for `import`, and 4 KB pages for
+   * {@linkcode SqliteStore.backup}.
    */
   readonly onProgress?: ((done: number) => void) | undefined;
 }

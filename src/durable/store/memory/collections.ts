@@ -5,6 +5,7 @@
 
 import { SortedSet } from "../../../internal/sorted_set.ts";
 import type { Writes } from "../batch.ts";
+import { compareText } from "../key_range.ts";
 import type { CollectionRow, Span, StoredCollection } from "../rows.ts";
 
 interface Rows {
@@ -39,7 +40,7 @@ export class MemoryCollections {
 
   list(stream: string): StoredCollection[] {
     return [...this.#actors.get(stream) ?? []].map(([name, { byKey }]) => ({ name, size: byKey.size }))
-      .sort((a, b) => a.name < b.name ? -1 : 1);
+      .sort((a, b) => compareText(a.name, b.name));
   }
 
   rowsAt(stream: string, name: string, keys: readonly string[], lengthMax: number): CollectionRow[] {

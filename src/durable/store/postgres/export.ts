@@ -119,9 +119,8 @@ async function projectionsOf(session: Session): Promise<readonly [name: string, 
     `select projection, shard, greatest(id, 0) from cinema.cursor
     order by sum(id) over (partition by projection), projection`,
   );
-  return [...Map.groupBy(rows, ([name]) => `${name}`)].map((
-    [name, cursors],
-  ) => [name, new Map(cursors.map(([, shard, id]) => [`${shard}`, Number(id)]))]);
+  const cursorsIn = (own: typeof rows): Cursors => new Map(own.map(([, shard, id]) => [`${shard}`, Number(id)]));
+  return [...Map.groupBy(rows, ([name]) => `${name}`)].map(([name, own]) => [name, cursorsIn(own)]);
 }
 
 /** For each shard, the id up to which a projection needs no event: all of them, in a kind that it does not follow. */

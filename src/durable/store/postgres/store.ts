@@ -150,9 +150,8 @@ export class PostgresStore implements Store {
   }
 
   /**
-   * Imports the export of either store, all or nothing. Actors that already have data in the store
-   * are never overwritten, and projections start again from the first event. Call it before any `Entities` use the
-   * store.
+   * Imports the export of either store, all or nothing. Actors that already have data in the store are never
+   * overwritten, and projections start again from the first event. Call it before any `Entities` use the store.
    *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line; or `"locked"`.
    *

@@ -1112,6 +1112,7 @@ const [name, version] = [
 \`\${collection}/\${fields.rowKey("row")}\`,
 fields.integer("version", 0, INT_MAX)
 ];
+const value = fields.anyJson("value", ROW_LENGTH_MAX);
 return [
 line,
 "row",
@@ -1121,7 +1122,7 @@ name,
 version,
 null,
 null,
-fields.anyJson("value", ROW_LENGTH_MAX),
+value,
 null,
 null,
 null
