@@ -9,6 +9,7 @@
  */
 
 import { exampleProblems } from "./doc_examples.ts";
+import { checkTogether } from "./joint_config.ts";
 import { type Result, runDeno } from "./run_deno.ts";
 import { benchModules, declaringModule, testModules } from "./shared_isolates.ts";
 import { snippetModule } from "./snippets.ts";
@@ -80,12 +81,11 @@ const steps: readonly Step[] = [
     name: "page, lint",
     args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],
   },
-  // What runs it needs a browser, and is a task of its own: `deno task test:browser`.
+  // What runs them needs a browser, and is a task of its own: `deno task test:browser`.
   {
-    name: "browser tests, types",
-    args: ["check", "--quiet", "--config", "tests/browser/deno.json", "tests/browser/"],
+    name: "browser tests and web demo, types",
+    args: await checkTogether(directory, ["tests/browser/", "examples/web/"]),
   },
-  { name: "web demo, types", args: ["check", "--quiet", "--config", "examples/web/deno.json", "examples/web/"] },
   { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
   { name: "doc comments", args: ["doc", "--lint", ...entries] },
   { name: "doc examples", args: ["doc", "--json", ...entries], inspect: exampleProblems },
@@ -95,8 +95,8 @@ const steps: readonly Step[] = [
   { name: "several hosts", args: ["run", "--allow-run", "--allow-sys=uid", "tests/hosts/main.ts"], countsTests: true },
   // They have a configuration and a lock of their own, so that nobody else downloads what they need.
   {
-    name: "properties, types",
-    args: ["check", "--quiet", "--config", "tests/properties/deno.json", "tests/properties/"],
+    name: "PostgreSQL and properties, types",
+    args: await checkTogether(directory, ["tests/postgres/", "tests/properties/"]),
   },
   {
     name: "properties",
@@ -104,10 +104,6 @@ const steps: readonly Step[] = [
     countsTests: true,
   },
   // They download clients of PostgreSQL, and need a server that is installed or named by `DATABASE_URL`.
-  {
-    name: "PostgreSQL, types",
-    args: ["check", "--quiet", "--config", "tests/postgres/deno.json", "tests/postgres/"],
-  },
   {
     name: "PostgreSQL",
     args: ["run", "--quiet", "--allow-all", "--config", "tests/postgres/deno.json", "tests/postgres/main.ts"],

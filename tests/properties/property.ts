@@ -18,7 +18,7 @@ export interface Found {
 export interface Property {
   /** The law, as a sentence. */
   readonly name: string;
-  /** Cases of the run in the gate: together they take some seconds. */
+  /** Cases of a run with a fixed seed. The gate tries a sample of them. */
   readonly shortRuns: number;
   /** Tries it; throws what was found, shrunk to the smallest case, with the seed and the path that lead there again. */
   check(extent: Extent): Promise<Found>;

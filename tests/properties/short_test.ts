@@ -1,6 +1,7 @@
-// A few thousand cases of each law, always the same: what fails here was broken by a change. `long.ts` looks for more.
+// Some hundred cases of each law, always the same: what fails here was broken by a change. `long.ts` looks for more.
 
 import { assert, assertGreater, assertLess } from "@std/assert";
+import { sampleOf } from "../support/long.ts";
 import { ALL_PROPERTIES } from "./all_properties.ts";
 import { FrameStorm } from "./frame_storm.ts";
 
@@ -12,21 +13,21 @@ for (const [area, properties] of Object.entries(ALL_PROPERTIES)) {
       name: `${area}: ${name}`,
       permissions: "none",
       async fn() {
-        await check({ seed: SEED, runs: shortRuns });
+        await check({ seed: SEED, runs: sampleOf(shortRuns) });
       },
     });
   }
 }
 
 Deno.test({
-  name: "frames: fifty thousand damaged frames are read or refused, and both happen in every place where bytes come in",
+  name: "frames: thousands of damaged frames are read or refused, and both happen in every place where bytes come in",
   permissions: "none",
   fn() {
     const storm = new FrameStorm(SEED);
-    storm.run(50_000);
+    storm.run(sampleOf(50_000));
     for (const { name, read, refused } of storm.tally) {
-      assertGreater(read, 500, name);
-      assertGreater(refused, 500, name);
+      assertGreater(read, sampleOf(500), name);
+      assertGreater(refused, sampleOf(500), name);
     }
   },
 });

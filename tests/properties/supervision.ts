@@ -129,7 +129,7 @@ const anyLife = fc.record({
 type LifeCase = typeof anyLife extends fc.Arbitrary<infer L> ? L : never;
 
 async function checkLife({ limit, backoffMs, stoppedMs, failsAt, steps }: LifeCase): Promise<void> {
-  await using system = new VirtualSystem();
+  await using system = new VirtualSystem({ onUnobservedFailure: () => {} });
   const record: Record = { madeAt: [], failures: [] };
   const weak: Weak = { system, record, stoppedMs, failsAt: new Map(failsAt) };
   const strategy = SupervisorStrategy.restart(limit.maxRestarts, limit.withinMs, {

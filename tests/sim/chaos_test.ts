@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { chaos, upTo } from "../../bench/soak/experiments.ts";
-import { simulation } from "./scenes.ts";
+import { chaos } from "../../bench/soak/experiments.ts";
+import { seeds, simulation } from "./scenes.ts";
 
 simulation("whatever has happened, a cluster that is left alone has one view and one directory within 30 s", () => {
-  for (const seed of upTo(30)) chaos(3 + seed % 6, seed, 2);
+  for (const seed of seeds(30)) chaos(3 + seed % 6, seed, 2);
 });
 
 simulation("scripts that once ended otherwise end well", () => {

@@ -1,12 +1,12 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
 import { upTo } from "../../bench/soak/experiments.ts";
-import { hosts, settled, simulation } from "./scenes.ts";
+import { hosts, seeds, settled, simulation } from "./scenes.ts";
 
 const MINUTE_MS = 60_000;
 
 simulation("a firewall that forgets all connections makes nobody suspect, whatever number of nodes there is", () => {
   for (const nodes of [2, 3, 10, 30]) {
-    for (const seed of upTo(nodes === 30 ? 1 : 5)) {
+    for (const seed of seeds(nodes === 30 ? 1 : 5)) {
       const sim = settled(nodes, seed);
       sim.forgetConnections(sim.hosts, sim.hosts);
       sim.run(2 * MINUTE_MS);
@@ -17,7 +17,7 @@ simulation("a firewall that forgets all connections makes nobody suspect, whatev
 });
 
 simulation("names that are registered while connections are forgotten are found within 5 s", () => {
-  for (const seed of upTo(20)) {
+  for (const seed of seeds(20)) {
     const sim = settled(3, seed);
     sim.forgetConnections(sim.hosts, sim.hosts);
     sim.register("node-2", "store");
@@ -45,7 +45,7 @@ simulation("a partition heals within 5 s, ten of ten times, beside 300 members t
 
 simulation("a node with a new id at the address of a dead one proves that one gone, within a second", () => {
   for (const isFast of [true, false]) {
-    for (const seed of upTo(10)) {
+    for (const seed of seeds(10)) {
       const sim = settled(5, seed);
       sim.crash("node-3", { isFast });
       sim.run(300);
@@ -58,7 +58,7 @@ simulation("a node with a new id at the address of a dead one proves that one go
 });
 
 simulation("a node that nobody can connect to is told once and rests, and is back within 10 s when they can", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     const sim = settled(4, seed);
     const others = hosts(1, 3);
     const fault = sim.blockConnections(others, ["node-4"]);
@@ -77,7 +77,7 @@ simulation("a node that nobody can connect to is told once and rests, and is bac
 simulation(
   "two nodes that do not reach each other hear of each other's names from a third, and agree on owners",
   () => {
-    for (const seed of upTo(10)) {
+    for (const seed of seeds(10)) {
       const sim = settled(3, seed);
       sim.partition(["node-1"], ["node-2"]);
       sim.run(3_000);
@@ -94,7 +94,7 @@ simulation(
 );
 
 simulation("a thousand names get through where packets of more than 1,200 bytes vanish", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of seeds(3)) {
     const sim = settled(3, seed);
     for (const way of [[["node-3"], hosts(1, 2)], [hosts(1, 2), ["node-3"]]] as const) {
       sim.setNetwork({ bytesMax: 1_200 }, ...way);

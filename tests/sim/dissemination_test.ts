@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
 import type { SimulatedEvent } from "../../cluster/testing/mod.ts";
 import { dissemination, idleLoad, quantile, upTo } from "../../bench/soak/experiments.ts";
-import { hosts, settled, simulation } from "./scenes.ts";
+import { hosts, seeds, settled, simulation } from "./scenes.ts";
 
 simulation("news reach all: p99 within 1.4 s among 100, in lan", () => {
   const times = upTo(6).map((seed) => dissemination(100, seed, 0, 30_000));
@@ -12,7 +12,7 @@ simulation("news reach all within one period of sync, whatever the size, the los
   for (const nodes of [2, 3, 5, 10, 50]) {
     for (const loss of [0, 0.1, 0.25, 0.5]) {
       for (const delayMs of [[2, 4], [50, 100]] as const) {
-        for (const seed of upTo(nodes === 50 ? 1 : 3)) {
+        for (const seed of seeds(nodes === 50 ? 1 : 3)) {
           const took = dissemination(nodes, seed, loss, 30_000, delayMs);
           assertLess(took, 30_000, `${nodes} nodes, loss ${loss}, delay ${delayMs}, seed ${seed}`);
         }
@@ -33,7 +33,7 @@ simulation("entries of the directory that do not change cost nothing but their v
 });
 
 simulation("a name that both halves of a parted cluster have given gets one owner, and the other hears so once", () => {
-  for (const seed of upTo(10)) {
+  for (const seed of seeds(10)) {
     const sim = settled(6, seed);
     const fault = sim.partition(hosts(1, 3), hosts(4, 6));
     sim.run(30_000);
@@ -57,7 +57,7 @@ simulation("a name that both halves of a parted cluster have given gets one owne
 });
 
 simulation("a directory that changes all the time is the same everywhere soon after it has rested", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     const sim = settled(6, seed, { network: { loss: 0.05, delayMs: [1, 20] } });
     for (let i = 0; i < 200; i++) {
       const host = `node-${1 + i % 6}`;

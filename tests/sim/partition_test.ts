@@ -1,17 +1,16 @@
 import { assert, assertEquals } from "@std/assert";
 import { SeededRandom } from "../../cluster/testing/mod.ts";
-import { upTo } from "../../bench/soak/experiments.ts";
-import { healed, hosts, settled, simulation } from "./scenes.ts";
+import { healed, hosts, seeds, settled, simulation } from "./scenes.ts";
 
 const MINUTE_MS = 60_000;
 
 simulation("two halves of a cluster agree within 30 s of healing, however long they were apart", () => {
   for (const cutMs of [500, 3_000, 10_000, 2 * MINUTE_MS, 3_600_000]) {
-    for (const seed of upTo(3)) healed(4, seed, cutMs, (sim) => [sim.partition(hosts(1, 2), hosts(3, 4))]);
+    for (const seed of seeds(3)) healed(4, seed, cutMs, (sim) => [sim.partition(hosts(1, 2), hosts(3, 4))]);
   }
   for (const cutMs of [10_000, 2 * MINUTE_MS]) {
     healed(30, 1, cutMs, (sim) => [sim.partition(hosts(1, 15), hosts(16, 30))]);
-    for (const seed of upTo(3)) healed(5, seed, cutMs, (sim) => [sim.partition(hosts(1, 3), hosts(4, 5))]);
+    for (const seed of seeds(3)) healed(5, seed, cutMs, (sim) => [sim.partition(hosts(1, 3), hosts(4, 5))]);
   }
 });
 
@@ -25,7 +24,7 @@ simulation("two halves each take the other for down, and their own members never
 });
 
 simulation("three islands find each other again", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of seeds(3)) {
     healed(9, seed, 2 * MINUTE_MS, (sim) => [
       sim.partition(hosts(1, 3), hosts(4, 9)),
       sim.partition(hosts(4, 6), hosts(7, 9)),
@@ -35,7 +34,7 @@ simulation("three islands find each other again", () => {
 
 simulation("a broken pair costs nobody its place: others reach both", () => {
   for (const nodes of [4, 10]) {
-    for (const seed of upTo(5)) {
+    for (const seed of seeds(5)) {
       const sim = settled(nodes, seed);
       const fault = sim.partition(["node-1"], ["node-2"]);
       // A false down would end it.
@@ -48,13 +47,13 @@ simulation("a broken pair costs nobody its place: others reach both", () => {
 });
 
 simulation("a node that is cut off alone comes back as who it was, and takes nobody with it", () => {
-  for (const seed of upTo(10)) {
+  for (const seed of seeds(10)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10))]);
   }
 });
 
 simulation("a node that hears nothing, or is not heard, harms nobody else and comes back", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(hosts(2, 10), ["node-1"], { isOneWay: true })]);
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(["node-1"], hosts(2, 10), { isOneWay: true })]);
     healed(10, seed, 2 * MINUTE_MS, (sim) => [sim.partition(hosts(1, 5), hosts(6, 10), { isOneWay: true })]);
@@ -62,7 +61,7 @@ simulation("a node that hears nothing, or is not heard, harms nobody else and co
 });
 
 simulation("one direction between two nodes that is dead costs nobody its place", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     sim.partition(["node-1"], ["node-2"], { isOneWay: true });
     sim.run(5 * MINUTE_MS);
@@ -73,7 +72,7 @@ simulation("one direction between two nodes that is dead costs nobody its place"
 simulation(
   "overlapping partitions, with a bridge or in a ring, leave everybody up who can be reached through others",
   () => {
-    for (const seed of upTo(5)) {
+    for (const seed of seeds(5)) {
       const bridge = settled(5, seed);
       bridge.partition(hosts(1, 2), hosts(4, 5));
       bridge.run(3 * MINUTE_MS);
@@ -91,7 +90,7 @@ simulation(
 );
 
 simulation("members that come, go and restart while the cluster is parted are settled after it", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     // Whoever starts later is in a half as well.
     const fault = sim.partition([...hosts(1, 5), "node-11"], [...hosts(6, 10), "node-12"]);
@@ -112,7 +111,7 @@ simulation("members that come, go and restart while the cluster is parted are se
 });
 
 simulation("joiners get in while half of the cluster is lost", () => {
-  for (const seed of upTo(3)) {
+  for (const seed of seeds(3)) {
     const sim = settled(6, seed);
     for (const host of hosts(4, 6)) sim.crash(host, { isFast: false });
     for (const host of hosts(7, 9)) sim.start(host, { seeds: ["node-1", "node-5"] });
@@ -122,7 +121,7 @@ simulation("joiners get in while half of the cluster is lost", () => {
 });
 
 simulation("links that are clogged one by one and released in another order leave one view (swizzle-clog)", () => {
-  for (const seed of upTo(5)) {
+  for (const seed of seeds(5)) {
     const sim = settled(10, seed);
     const random = new SeededRandom(seed);
     const faults = sim.hosts.map((host) => {
@@ -138,7 +137,7 @@ simulation("links that are clogged one by one and released in another order leav
 });
 
 simulation("a path that is clogged and bursts takes nobody down", () => {
-  for (const seed of upTo(10)) {
+  for (const seed of seeds(10)) {
     const sim = settled(6, seed);
     for (let i = 0; i < 5; i++) {
       const fault = sim.clog(["node-1"], ["node-2"], { isOneWay: i % 2 === 0 });

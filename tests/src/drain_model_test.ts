@@ -3,6 +3,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type Addr, type Context, LateReply } from "../../mod.ts";
 import { SeededRandom } from "../../src/testing/mod.ts";
+import { sampleOf } from "../support/long.ts";
 import { recordEvents } from "../support/record.ts";
 import { act, type Do, Scripted, Stage } from "../support/scripted.ts";
 
@@ -88,7 +89,7 @@ class Forest {
 }
 
 Deno.test("a drain of any tree handles all that was taken, once, and tells of all that was not", async () => {
-  for (let seed = 1; seed <= 150; seed++) {
+  for (let seed = 1; seed <= sampleOf(150); seed++) {
     const forest = new Forest(seed);
     const { clock, system } = forest.stage;
     const events = recordEvents(system);

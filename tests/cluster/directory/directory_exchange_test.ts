@@ -6,6 +6,7 @@ import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
 import { catchUp, knownLocations, ownLocations } from "../../support/cluster_records.ts";
+import { sampleOf } from "../../support/long.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";
 
 const permissions = "none";
@@ -97,7 +98,7 @@ Deno.test({
   name: "what take tells adds up: whoever only listens knows the same entries",
   permissions,
   async fn() {
-    await forSeeds(20, (random) => {
+    await forSeeds(sampleOf(20), (random) => {
       const exchange = new Exchange(random);
       const directory = exchange.readers[0]!;
       const heard: Map<string, string> = new Map();

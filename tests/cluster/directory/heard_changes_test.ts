@@ -3,6 +3,7 @@ import { Directory } from "../../../cluster/directory/directory.ts";
 import type { DirectoryPage } from "../../../cluster/directory/entry.ts";
 import { OwnEntries } from "../../../cluster/directory/own_entries.ts";
 import { SeededRandom } from "../../../src/testing/mod.ts";
+import { sampleOf } from "../../support/long.ts";
 
 const permissions = "none";
 
@@ -26,7 +27,7 @@ Deno.test({
   name: "a directory that is fetched now from the owner, now from another node is the owner's in the end",
   permissions,
   fn() {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (let seed = 1; seed <= sampleOf(60); seed++) {
       const random = new SeededRandom(seed);
       const own = new OwnEntries(random, 100_000);
       const [helper, asker] = [new Directory(100_000), new Directory(100_000)];

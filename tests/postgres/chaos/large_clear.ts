@@ -8,10 +8,10 @@
 
 import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
-import { DatabaseSync } from "node:sqlite";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { Collection, DurableActor, Entities, entity } from "@cinema/cinema/durable";
 import { inFolder } from "../../src/durable/engines.ts";
+import { itemsIn } from "../../src/durable/sqlite_items.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { postgresJs } from "../clients.ts";
 import { PostgresServer } from "../server.ts";
@@ -82,7 +82,8 @@ async function linesUntilKill(place: string, ms: number): Promise<string[]> {
 async function check(name: string, place: string, countRows: () => number | Promise<number>): Promise<void> {
   const counts: number[] = [];
   let isReplaced = false;
-  for (let ms = 0, isDone = false; !isDone; ms = 2 * ms + 1) {
+  let isDone = false;
+  for (let ms = 0; !isDone; ms = 2 * ms + 1) {
     assert(ms < 60_000, "The old rows are never removed");
     const lines = await linesUntilKill(place, ms);
     assert(lines[0] === AFTER || (lines[0] === BEFORE && !isReplaced), `Found ${lines[0]}`);
@@ -100,12 +101,7 @@ if (Deno.args[0] !== undefined) {
   // It stays until it is killed.
   await delay(120_000);
 } else {
-  await inFolder((folder) =>
-    check("SQLite", `${folder}/store.db`, () => {
-      using database = new DatabaseSync(`${folder}/store.db`);
-      return Number(database.prepare("select count(*) as n from item").get()!["n"]);
-    })
-  );
+  await inFolder((folder) => check("SQLite", `${folder}/store.db`, () => itemsIn(`${folder}/store.db`)));
   await using server = await PostgresServer.start();
   await using client = postgresJs(server.url);
   await check("PostgreSQL", server.url, async () => {

@@ -14,6 +14,7 @@ import {
 import { StringCache } from "../../../remote/wire/string_cache.ts";
 import { WireError } from "../../../remote/wire/wire_error.ts";
 import { cut, envelopeOf, framesOf, fromHex, randomEnvelope, readFrames, toHex } from "../../support/frames.ts";
+import { sampleOf } from "../../support/long.ts";
 import { forSeeds } from "../../support/seeded.ts";
 
 const permissions = "none";
@@ -22,7 +23,7 @@ Deno.test({
   name: "FrameDecoder finds the same frames one byte at a time, cut anywhere, and all at once",
   permissions,
   async fn() {
-    await forSeeds(50, (random) => {
+    await forSeeds(sampleOf(50), (random) => {
       const sent = Array.from({ length: 1 + random.below(10) }, () => randomEnvelope(random, 9_000));
       const bytes = framesOf(...sent);
       assertEquals(readFrames([bytes]), sent);

@@ -1,7 +1,6 @@
 // Collections in a SQLite file: how they leave it, and what stays behind.
 
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
 import { PAGE_ROWS } from "../../../src/durable/limits.ts";
 import { SqliteStore } from "../../../src/durable/mod.ts";
 import { encodeKey } from "../../../src/durable/store/row_keys.ts";
@@ -9,15 +8,11 @@ import { needs } from "../../support/permissions.ts";
 import { engineOf, inFolder, turn, Writer } from "./engines.ts";
 import { assertKeepsRows } from "./exports.ts";
 import { rowsTurn } from "./row_rules.ts";
+import { itemsIn } from "./sqlite_items.ts";
 
 needs("read", "write");
 
 const open = (path: string) => SqliteStore.open(path, { durability: "crash" });
-
-function itemsIn(path: string): unknown {
-  using database = new DatabaseSync(path);
-  return database.prepare("select count(*) as n from item").get()!["n"];
-}
 
 Deno.test("SqliteStore exports and imports the rows of collections", () =>
   inFolder(async (folder) => {

@@ -1,4 +1,5 @@
 import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { sampleOf } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
 import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs.ts";
@@ -6,7 +7,7 @@ import { checkInCluster, checkInOneProcess, checkOnDatabase } from "./model_runs
 needs("read", "write");
 
 Deno.test("Collections equal a Map through every fault of the store, in one process", async () => {
-  for (let seed = 1; seed <= 8; seed++) await checkInOneProcess(seed, 180);
+  for (let seed = 1; seed <= sampleOf(12); seed++) await checkInOneProcess(seed, 180);
 });
 
 Deno.test("Collections equal a Map while nodes come, leave, are killed and lose the store", async () => {

@@ -6,7 +6,8 @@ import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts"
 import { killEverywhere, ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "../sharding/nodes.ts";
 import { at, Jobs, live, test } from "../workflow/jobs.ts";
-import { alarmOf, HOUR, isLong, sample } from "../workflow/stories.ts";
+import { isLong } from "../../../support/long.ts";
+import { alarmOf, HOUR, sample } from "../workflow/stories.ts";
 import { byTask, type Options, outcomesOf, Record, startAll, type Task, Tasks } from "./tasks.ts";
 
 const [MINUTE, WEEK] = [60_000, 604_800_000];

@@ -8,6 +8,7 @@ import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock, SeededRandom } from "../../../../src/testing/mod.ts";
 import { Nodes } from "./nodes.ts";
 import { ReplicatedStore } from "./replicated_store.ts";
+import { sampleOf } from "../../../support/long.ts";
 
 type Msg = Message & { type: "append"; n: number } | Message<number[]> & { type: "read" };
 const Logs = entity<Msg>("log");
@@ -73,7 +74,7 @@ Deno.test("the messages of a lost shard that no node takes fail as not stored", 
 
 for (const event of ["failover", "failover and close", "failed commit and close"]) {
   Deno.test(`asks and tells of one sender keep their order through a ${event}, at any moment`, async () => {
-    for (let seed = 1; seed <= 12; seed++) {
+    for (let seed = 1; seed <= sampleOf(12); seed++) {
       const random = new SeededRandom(seed);
       const clock = new ManualClock(1_000);
       const [database, store] = [new ReplicatedStore(clock, 1), new MemoryStore({ shards: 1 })];

@@ -1,11 +1,11 @@
 // What the stories for `killEverywhere` share.
 
 import { type Entities, workflow } from "../../../../src/durable/mod.ts";
+import { isLong } from "../../../support/long.ts";
 
 export const HOUR = 3_600_000;
 
 /** The gate tries a sample of the kill points; `deno task test:kills` passes `--long`, and tries all. */
-export const isLong: boolean = Deno.args.includes("--long");
 export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : points });
 
 const Alarms = workflow<number>("alarm");
