@@ -11,7 +11,7 @@ import { delay } from "@std/async";
 import { ActorSystem, type Message } from "@cinema/cinema";
 import { Collection, DurableActor, Entities, entity } from "@cinema/cinema/durable";
 import { inFolder } from "../../src/durable/engines.ts";
-import { itemsIn } from "../../src/durable/sqlite_items.ts";
+import { itemsIn } from "../../src/durable/sqlite_file.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { postgresJs } from "../clients.ts";
 import { PostgresServer } from "../server.ts";

@@ -8,7 +8,7 @@ import { needs } from "../../support/permissions.ts";
 import { engineOf, inFolder, turn, Writer } from "./engines.ts";
 import { assertKeepsRows } from "./exports.ts";
 import { rowsTurn } from "./row_rules.ts";
-import { itemsIn } from "./sqlite_items.ts";
+import { itemsIn } from "./sqlite_file.ts";
 
 needs("read", "write");
 
