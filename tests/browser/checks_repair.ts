@@ -328,7 +328,7 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await page.getByText("1 to 50 of 10,000").waitFor();
       await stallsOf(page, "10 MB, not in memory", async () => {
         await go("actor?kind=box&key=large");
-        await page.getByText("not in memory").waitFor();
+        await page.getByText("not in memory", { exact: true }).waitFor();
         await page.getByText("100K items").click();
       });
       await page.getByRole("link", { name: /^99,\d+ more/ }).click();
