@@ -21,7 +21,7 @@ import { HERE } from "../../support/observer.ts";
 
 // The token is hashed on another thread. On a busy machine, virtual time would run out meanwhile.
 crypto.subtle.digest = (_name, bytes) =>
-  Promise.resolve(new Uint8Array(createHash("sha256").update(bytes).digest()).buffer);
+  Promise.resolve(new Uint8Array(createHash("sha256").update(bytes as Uint8Array).digest()).buffer);
 
 const TOKEN = "0123456789abcdef";
 const OPEN = { token: TOKEN, control: true, data: true };
