@@ -326,13 +326,16 @@ export class SqliteEngine implements ExclusiveStore {
       const page = await this.#read(["snapshots", 0, after, ACTORS_AT_A_TIME], 1);
       const last = page.at(-1)?.[0];
       if (last === undefined) return;
+      // The events of outputs must stay, so a range ends before them and the next begins after them.
       const reachesOutputs = after < outputs && last >= outputs;
+      const actors = reachesOutputs ? page.filter(([stream]) => stream! < outputs).length : page.length;
       const range = [after, reachesOutputs ? outputs : last] as const;
+      after = reachesOutputs ? afterPrefix(outputs) : last;
+      if (actors === 0) continue;
       await this.#write(
         new Transaction().add("compact", ...range).add("obsoleteEvents", ...range).add("spent", ...range),
       );
-      after = reachesOutputs ? afterPrefix(outputs) : last;
-      count += page.filter(([stream]) => !reachesOutputs || stream! < outputs).length;
+      count += actors;
       done?.(count);
     }
   }
