@@ -149,7 +149,7 @@ class OutputReader {
       if (status.id !== undefined) yield* this.#follow(status.id);
       else {
         yield* this.#reset();
-        yield endedItem(status.outcome!, START);
+        if (status.outcome !== undefined) yield endedItem(status.outcome, START);
       }
     }
   }
@@ -188,7 +188,10 @@ class OutputReader {
     yield { type: "reset" };
   }
 
-  /** Resolves with the id of an output to follow, or else with the outcome; with nothing if the entities close. */
+  /**
+   * Resolves with the id of an output to follow, or else with the outcome; with neither if the output that the reader
+   * has begun is gone, as after a restore; with nothing if the entities close.
+   */
   async #awaitStatus(): Promise<OutputStatus | undefined> {
     const { feeds, clock } = this.#host;
     let changed = Promise.withResolvers<void>();
@@ -209,6 +212,7 @@ class OutputReader {
         let status = await this.#status();
         if (status !== undefined && status.id === this.#truncated) status = { outcome: status.outcome };
         if (status?.id !== undefined || status?.outcome !== undefined) return status;
+        if (status !== undefined && this.#cursor !== START) return status;
         failures = status === undefined ? failures + 1 : 0;
         if (status !== undefined || feeds.isClosed || this.#signal.aborted) continue;
         changed.resolve();

@@ -59,6 +59,36 @@ Deno.test("output is shown while it is written, 50 ms share an event, and a relo
   assertEquals(finished.items.slice(early.items.length), early.items.slice(-1));
 });
 
+Deno.test("a reader is reset at once if the store is from before its workflow wrote, and then gets the next one", async () => {
+  const code: Code = (text, { step }) => step("ask", ({ output }) => output.getWriter().write(text).then(() => ""));
+  await using lost = await open(code);
+  await lost.answer.start("lost");
+  await lost.clock.advance(1_000);
+  const after = (await Array.fromAsync(lost.answer.output())).at(-1)!.cursor;
+  await using restored = await open(code);
+  const types: string[] = [];
+  restored.answer.output({ after }).pipeTo(new WritableStream({ write: ({ type }) => void types.push(type) }));
+  await restored.clock.advance(100);
+  assertEquals(types, ["reset"]);
+  await restored.answer.start("new");
+  await restored.clock.advance(1_000);
+  assertEquals(types, ["reset", "begun", "wrote", "ended"]);
+});
+
+Deno.test("a cancel stops the writing of a step that has abortOnCancel", async () => {
+  await using app = await open((question, { step }) =>
+    step("ask", async ({ output, signal }) => (await model(app.clock, question).pipeTo(output, { signal }), ""), {
+      abortOnCancel: true,
+    }).then(String)
+  );
+  const items = Array.fromAsync(app.answer.output());
+  await app.answer.start("x".repeat(1_000));
+  await app.clock.advance(100);
+  await app.answer.cancel();
+  await app.clock.advance(20_000);
+  assertLessOrEqual((await items).flatMap((item) => item.type === "wrote" ? item.chunks : []).length, 11);
+});
+
 Deno.test("a retry replaces the text of its step only, even if it writes nothing", async () => {
   await using app = await open(async (_, { step }) => {
     await step("__proto__", ({ output }) => model(app.clock, "kept").pipeTo(output));
