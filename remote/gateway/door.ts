@@ -5,10 +5,11 @@
 
 import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
 import { ActorHeldError, type Entities, type Entity, type Workflow } from "../../src/durable/mod.ts";
-import { checkKey, type EntitiesInternals, isKeyConflict, KeyedRef } from "../../src/durable/spi.ts";
+import { checkKey, CONTENT, contentHash, type EntitiesInternals, KeyedRef } from "../../src/durable/spi.ts";
 import { type Clock, ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
+import { hazardIn } from "./frames.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import type { GatewayUser } from "./types.ts";
@@ -142,10 +143,6 @@ export class Door {
       // That of a workflow may hold errors, like its result.
       return jsonForPage(call.op === "ask" ? withoutErrors(reply) : reply, "the reply");
     } catch (error) {
-      if (call.isRepeat && isKeyConflict(error)) {
-        const text = "A retry has made another message: the function in accept() must give the same fields each time";
-        this.report(actionOf(call), new TypeError(text), call);
-      }
       // A workflow may take its time to reply.
       const isPatient = call.op === "ask" && error instanceof AskTimeoutError;
       const { status, failure } = isPatient ? failureOf(error, ignore("Nothing is wrong")) : this.failure(error, call);
@@ -160,8 +157,10 @@ export class Door {
     if (id !== undefined && !CALL_ID.test(id)) {
       throw refusal(400, `An idempotency key must have 1 to ${ID_LENGTH_MAX} visible ASCII characters`);
     }
+    // A retry is told by what the client has sent, since a schema or `make` may add a new id or time to each try.
+    const content = id && hazardIn(value) === undefined ? contentHash([op, call.kind, value]) : undefined;
     // With the user's id in it, nobody can get another's reply, or use up another's key.
-    const at = { idempotencyKey: id && `~gateway ${id} ${user.id}` };
+    const at = { idempotencyKey: id && `~gateway ${id} ${user.id}`, [CONTENT]: content };
     if (!listed.isWorkflow) {
       const message = await listed.message("send", value, user);
       const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type EventBatch, resetItem } from "../../src/durable/spi.ts";
+import { type EventBatch, resetItem, textHash, withView } from "../../src/durable/spi.ts";
 import { PAGE_LENGTH } from "./limits.ts";
 
 /** An item as JSON, and its cursor if it has one. */
@@ -41,18 +41,24 @@ export class Page {
   }
 }
 
+/** Of no view, so a follower that loses its connection right after a reset starts over on any node. */
+const AFTER_RESET = withView("0.0", "0");
+
 /** Tells a follower to drop what it has. */
 export function resetPage(isTruncated: boolean): Page {
-  return new Page([{ text: JSON.stringify(resetItem(isTruncated)) }]);
+  return new Page([{ text: JSON.stringify(resetItem(isTruncated)) }], AFTER_RESET);
 }
 
-/** Makes the pages of the listed events of one kind. */
+/** Makes the pages of the listed events of one kind, as one version of it names them. */
 export class EventPages {
+  /** Stands in its cursors. Another list, or another migration, may let through what this one has left out. */
+  readonly view: string;
   readonly #types: ReadonlySet<string>;
   readonly #pages: WeakMap<EventBatch, readonly Page[]> = new WeakMap();
 
-  constructor(types: readonly string[]) {
+  constructor(types: readonly string[], version: number) {
     this.#types = new Set([...types, "~deleted"]);
+    this.view = textHash(JSON.stringify([version, ...[...this.#types].sort()])).slice(-8);
   }
 
   /** The pages of a batch: at least one. */
@@ -66,14 +72,15 @@ export class EventPages {
     const pages: Page[] = [];
     let items: Item[] = [];
     let length = 0;
-    for (const { type, text, cursor, at } of events) {
+    for (const { type, text, cursor: position, at } of events) {
       if (!this.#types.has(type)) continue;
+      const cursor = withView(position, this.view);
       items.push({ text: `{"kind":"event","event":${text},"cursor":${JSON.stringify(cursor)},"at":${at}}`, cursor });
       length += text.length;
       if (length < PAGE_LENGTH) continue;
       pages.push(new Page(items, cursor));
       [items, length] = [[], 0];
     }
-    return [...pages, new Page(items, end)];
+    return [...pages, new Page(items, withView(end, this.view))];
   }
 }

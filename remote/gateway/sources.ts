@@ -12,6 +12,7 @@ import {
   PRESENCE_LENGTH_MAX,
   type PresenceChange,
   streamOf,
+  viewOf,
 } from "../../src/durable/spi.ts";
 import { ignore } from "../../src/spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
@@ -54,7 +55,8 @@ export type Opener = (outlet: Outlet) => Source;
 export class Sources {
   readonly #door: Door;
   readonly #feeds: Feeds;
-  readonly #pages: Map<Listed, EventPages> = new Map();
+  /** By version. */
+  readonly #pages: Map<Listed, EventPages[]> = new Map();
   readonly #questions: Map<string, Question> = new Map();
   /** All readers of a key get the same change, which is encoded once. */
   readonly #changes: WeakMap<PresenceChange, string> = new WeakMap();
@@ -103,17 +105,37 @@ export class Sources {
 
   #follow(listed: Listed, request: Subscribe, outlet: Outlet): Source {
     const { key, after, last } = request;
-    const { events: types } = listed.options.follow!;
-    const pages = this.#pages.get(listed) ?? new EventPages(types);
-    this.#pages.set(listed, pages);
-    return this.#feeds.follow(listed.kind, key, { after, last, counted: types }, {
-      room: () => outlet.room(),
-      events(batch) {
-        for (const page of pages.of(batch)) outlet.page(page);
-      },
-      reset: (isTruncated) => outlet.page(resetPage(isTruncated)),
-      ended: (error) => outlet.ended(this.#door.endOf(error, request)),
-    });
+    const { events: counted } = listed.options.follow!;
+    /** By which the events that the client has were chosen. */
+    let view = viewOf(after);
+    const reset = (isTruncated: boolean) => {
+      view = undefined;
+      outlet.page(resetPage(isTruncated));
+    };
+    const open = (after?: string): Source =>
+      this.#feeds.follow(listed.kind, key, { after, last, counted }, {
+        room: () => outlet.room(),
+        events: (batch, version) => {
+          const pages = this.#pagesOf(listed, version);
+          if ((view ??= pages.view) === pages.view) return pages.of(batch).forEach((page) => outlet.page(page));
+          if (this.#feeds.isClosed) return;
+          // The new one is opened first, so that the lease stays.
+          const outdated = source;
+          source = open();
+          outdated.close();
+          reset(false);
+        },
+        reset,
+        ended: (error) => outlet.ended(this.#door.endOf(error, request)),
+      });
+    let source = open(after);
+    return { wake: () => source.wake(), close: () => source.close() };
+  }
+
+  #pagesOf(listed: Listed, version: number): EventPages {
+    const versions = this.#pages.get(listed) ?? [];
+    this.#pages.set(listed, versions);
+    return versions[version] ??= new EventPages(listed.options.follow!.events, version);
   }
 
   #output({ kind }: Listed, request: Subscribe, outlet: Outlet): Source {

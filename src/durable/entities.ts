@@ -18,7 +18,7 @@ import type { AnyDurable, DurableHandlers, EventOf } from "./actor/durable_actor
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
 import { BuiltIns } from "./built_ins.ts";
 import { RowBudget } from "./collection/row_budget.ts";
-import { type AtOptions, type EntityRef, KeyedRef } from "./entity_ref.ts";
+import { type AtOptions, CONTENT, type EntityRef, KeyedRef } from "./entity_ref.ts";
 import type { DurableEvent } from "./events.ts";
 import { Feeds } from "./feed/feeds.ts";
 import { type Followed, type FollowOptions, followStream } from "./feed/stream.ts";
@@ -370,15 +370,15 @@ export class Entities implements AsyncDisposable {
    */
   at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string, options?: AtOptions): WorkflowRef<I, R, M>;
   at(kind: Kind, key: string, options?: AtOptions): unknown {
-    const { idempotencyKey } = options ?? {};
+    const { idempotencyKey, [CONTENT]: content }: AtOptions & { [CONTENT]?: string } = options ?? {};
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     if (isWorkflow(kind)) {
       if (!this.#isClustered && !this.#hosted.has(kind.name)) {
         throw new TypeError(`Cannot reach "${kind.name}": host it first`);
       }
-      return workflowRef(this.#workflows, kind.name, checkKey(key), idempotencyKey);
+      return workflowRef(this.#workflows, kind.name, checkKey(key), idempotencyKey, content);
     }
-    return KeyedRef.of(this.#home, streamOf(kind.name, checkKey(key)), idempotencyKey);
+    return KeyedRef.of(this.#home, streamOf(kind.name, checkKey(key)), idempotencyKey, content);
   }
 
   /**

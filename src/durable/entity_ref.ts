@@ -42,6 +42,12 @@ export interface AtOptions {
   readonly idempotencyKey?: string | undefined;
 }
 
+/**
+ * An inner option of `at`: the hash of the request that the messages are made from. Those of equal requests count as
+ * the same message, even if they have other ids or times.
+ */
+export const CONTENT: unique symbol = Symbol("content");
+
 /** Returns the idempotency key for the next message of a type that a workflow step sends. */
 export type KeyOf = (type: string) => string;
 
@@ -51,17 +57,25 @@ export class KeyedRef {
   readonly #routes: Routes;
   readonly #stream: string;
   readonly #idempotencyKey: KeyOf | string | undefined;
+  /** See {@linkcode CONTENT}. */
+  readonly #content: string | undefined;
 
-  private constructor(routes: Routes, stream: string, idempotencyKey: KeyOf | string | undefined) {
+  private constructor(routes: Routes, stream: string, idempotencyKey?: KeyOf | string, content?: string) {
     this.#routes = routes;
     this.#stream = stream;
     this.#idempotencyKey = idempotencyKey;
+    this.#content = content;
     this.id = `/${stream}`;
   }
 
   /** The address of an actor; which messages it takes is the compiler's concern. */
-  static of<M extends AnyMessage>(routes: Routes, stream: string, idempotencyKey?: KeyOf | string): EntityRef<M> {
-    return new KeyedRef(routes, stream, idempotencyKey) as unknown as EntityRef<M>;
+  static of<M extends AnyMessage>(
+    routes: Routes,
+    stream: string,
+    idempotencyKey?: KeyOf | string,
+    content?: string,
+  ): EntityRef<M> {
+    return new KeyedRef(routes, stream, idempotencyKey, content) as unknown as EntityRef<M>;
   }
 
   /** Like `send` with an idempotency key, for a message that may have been handled before. */
@@ -130,7 +144,7 @@ export class KeyedRef {
     const copy: AnyMessage = JSON.parse(text);
     const key = this.#idempotencyKey;
     if (key === undefined) return copy;
-    const content = textHash(text);
+    const content = this.#content ?? textHash(text);
     if (typeof key === "string") {
       return new Delivery(copy, { kind: "key", id: `${copy.type} ${key}`, content, keptMs: ANSWER_KEPT_MS });
     }

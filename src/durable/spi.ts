@@ -3,10 +3,10 @@
  * without durable actors do not load it.
  * @module
  */
-export { isKeyConflict, textHash } from "./actor/answers.ts";
-export { KeyedRef } from "./entity_ref.ts";
+export { contentHash, isKeyConflict, textHash } from "./actor/answers.ts";
+export { CONTENT, KeyedRef } from "./entity_ref.ts";
 export type { EventBatch } from "./feed/cache.ts";
-export { isCursor } from "./feed/cursor.ts";
+export { isCursor, viewOf, withView } from "./feed/cursor.ts";
 export { type Feeds, feedsOf, type Subscription } from "./feed/feeds.ts";
 export type { PresenceChange } from "./feed/presence.ts";
 export { resetItem } from "./feed/stream.ts";

@@ -30,6 +30,7 @@ export class Calls {
       signal?.throwIfAborted();
       const link = this.#link;
       const value = copyOf(call.value);
+      const login = link.logins.now();
       const id = `${this.#prefix}.${++this.#count}`;
       const endsAt = link.platform.now() + timeout;
       let n = 0;
@@ -58,6 +59,7 @@ export class Calls {
 
       const leave = this.#join(ordered ? JSON.stringify([call.kind, call.key]) : id, () => {
         n = link.add({
+          login,
           begin: () => {
             isUnderWay = true;
             const leftMs = Math.max(0, Math.ceil(endsAt - link.platform.now()));
@@ -70,7 +72,6 @@ export class Calls {
             latest = failure ?? latest;
           },
           end: (failure) => fail(failure ?? { outcome: "not-delivered", message: "The client is closed" }),
-          isBound: () => isRepeat,
         });
       });
     });

@@ -11,6 +11,7 @@ import { type Platform, webPlatform } from "./platform.ts";
 import { Presences } from "./presence.ts";
 import { everyItem, latestValue, subscribe } from "./streams.ts";
 import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
+import type { ServerFrame } from "./wire.ts";
 
 /**
  * Makes a client for a gateway. It connects when it is first used, and then again whenever its socket is lost: calls
@@ -19,7 +20,8 @@ import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
  *
  * @typeParam G The type of the gateway: `typeof api`, imported with `import type`.
  * @param url Where the gateway is served. On a page it may be relative. A function is called for each socket.
- * @param token What the gateway's `authenticate` gets. A function is called for each socket.
+ * @param token What the gateway's `authenticate` gets. A function is called for each socket, and one that only looks
+ * the token up, without a promise, also for each call and subscription. These fail rather than go on for another user.
  *
  * @example
  * ```ts
@@ -77,7 +79,14 @@ export function connectOn<A>(
         const value = copyOf(question);
         return latestValue((ending, put) => {
           const begin = () => ({ ...target, op: "live", value } as const);
-          return subscribe(link, ending, { begin, receive: ({ reply }) => put(reply) }).cancel;
+          let latest: string | undefined;
+          // Each try begins with the present reply, which may be the one that the reader has.
+          const receive = ({ reply }: ServerFrame) => {
+            const text = JSON.stringify({ reply });
+            if (text !== latest) put(reply);
+            latest = text;
+          };
+          return subscribe(link, ending, { begin, receive }).cancel;
         });
       },
       presence() {

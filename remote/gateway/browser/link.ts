@@ -4,6 +4,7 @@
  */
 
 import { BURST_SHARE, PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS, RATE_SHARE } from "./limits.ts";
+import { type Login, Logins, type Token } from "./logins.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
 import type { ClientStatus } from "./types.ts";
 import {
@@ -17,8 +18,9 @@ import {
   TOKEN_REFUSED,
 } from "./wire.ts";
 
-/** A call or a subscription. It outlives sockets. */
+/** A call or a subscription. It outlives sockets, but not its user. */
 export interface Exchange {
+  readonly login: Login;
   /** The frame that opens it. Called when that is written: on each socket, and after each transient failure. */
   begin(): Call | Subscribe;
   /** Gets each frame with its number, except errors. */
@@ -27,14 +29,12 @@ export interface Exchange {
   interrupt(failure?: Failure): void;
   /** It is over, for this reason or because the client was closed. */
   end(failure?: Failure): void;
-  /** Whether it cannot go on for another user. */
-  isBound?(): boolean;
 }
 
 /** Where a link leads, and who hears how it is. */
 export interface LinkOptions {
   url(): string | URL;
-  token(): string | null | undefined | Promise<string | null | undefined>;
+  token(): Token;
   onStatus(status: ClientStatus): void;
   onRetry(failure: Failure): void;
 }
@@ -48,6 +48,7 @@ interface Open {
 /** Connects when there is something to do, keeps to the gateway's pace, and opens every exchange on each socket. */
 export class Link {
   readonly platform: Platform;
+  readonly logins: Logins;
   /** Why the last socket was lost, until another is ready. */
   trouble: Failure | undefined;
   readonly #options: LinkOptions;
@@ -60,7 +61,6 @@ export class Link {
   #socket: ClientSocket | undefined;
   /** Undefined until the token is accepted on this socket. */
   #ready: Ready | undefined;
-  #user: string | undefined;
   #failures = 0;
   #wasRefused = false;
   #heardAt = 0;
@@ -73,6 +73,7 @@ export class Link {
   constructor(platform: Platform, options: LinkOptions) {
     this.platform = platform;
     this.#options = options;
+    this.logins = new Logins(options.token);
   }
 
   /** Opens an exchange, and returns its number. It hears nothing before this has returned. */
@@ -106,7 +107,7 @@ export class Link {
   }
 
   #dial(): void {
-    if (this.#open.size === 0) return this.#setStatus("disconnected");
+    if (this.#open.size === 0) return this.#rest();
     this.#setStatus("connecting");
     let socket: ClientSocket;
     /** Why it has closed, unless the gateway says so. Browsers hide the status of a failed handshake. */
@@ -118,23 +119,28 @@ export class Link {
     } catch (error) {
       return this.#endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });
     }
+    let login: Login | undefined;
     socket.onopen = async () => {
       why = "The connection was lost";
+      // An earlier token comes first, to learn whose calls wait.
+      const waiting = [...this.#open.values()].map(({ exchange }) => exchange.login);
+      login = waiting.find(({ isChecked }) => !isChecked) ?? this.logins.now();
       try {
-        const token = await this.#options.token() ?? undefined;
+        const token = await this.logins.tokenOf(login) ?? undefined;
         if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token }));
       } catch (error) {
+        login.isChecked = true;
         if (socket === this.#socket) this.#redial(`Cannot get a token: ${error}`);
       }
     };
-    socket.onmessage = ({ data }: { data: string }) => this.#receive(JSON.parse(data));
+    socket.onmessage = ({ data }: { data: string }) => this.#receive(JSON.parse(data), login!);
     socket.onclose = ({ code, reason }: { code: number; reason: string }) => {
       if (code === SERVER_FAILED) return this.#endAll({ outcome: "failed", message: reason });
       // The first token may have expired on its way.
       if (code === TOKEN_REFUSED && this.#wasRefused) {
         return this.#endAll({ outcome: "refused", message: "The gateway has refused the token" });
       }
-      this.#wasRefused ||= code === TOKEN_REFUSED;
+      if (code === TOKEN_REFUSED && login) login.isChecked = this.#wasRefused = true;
       this.#redial(code >= 4000 ? reason : why);
     };
     this.#heardAt = this.platform.now();
@@ -151,10 +157,14 @@ export class Link {
     });
   }
 
-  #receive(frame: ServerFrame): void {
+  #receive(frame: ServerFrame, login: Login): void {
     const { ready, ping, n = 0, error } = frame;
     this.#heardAt = this.platform.now();
-    if (ready) return this.#resume(ready);
+    if (ready) {
+      // A token that has waited for a socket may no longer be the page's.
+      const hasWaited = !login.isChecked && this.trouble !== undefined;
+      return this.logins.accepted(login, ready.user) && !hasWaited ? this.#resume(ready) : this.#renew();
+    }
     if (ping) return this.write({ op: "pong" });
     const open = this.#open.get(n);
     if (open === undefined) return;
@@ -169,13 +179,8 @@ export class Link {
   }
 
   #resume(ready: Ready): void {
-    for (const [n, { exchange }] of this.#open) {
-      if (ready.user === this.#user || !exchange.isBound?.()) continue;
-      this.#end(n, { outcome: "refused", message: "The token now belongs to another user" });
-    }
     this.#ready = ready;
     this.trouble = undefined;
-    this.#user = ready.user;
     this.#failures = this.#spentUntil = 0;
     this.#wasRefused = false;
     this.#setStatus("connected");
@@ -186,8 +191,13 @@ export class Link {
     this.#enqueue(() => {
       const exchange = this.#open.get(n)?.exchange;
       if (exchange === undefined) return;
+      const [{ login }, { user, frameBytes }] = [exchange, this.#ready!];
+      if (!login.isChecked) return this.#renew();
+      if ((login.user ??= user) !== user) {
+        return this.#end(n, { outcome: "refused", message: "The token now belongs to another user" });
+      }
       const text = JSON.stringify({ ...exchange.begin(), n });
-      const [bytes, { frameBytes }] = [new TextEncoder().encode(text).length, this.#ready!];
+      const bytes = new TextEncoder().encode(text).length;
       if (bytes <= frameBytes) return this.#socket!.send(text);
       // The gateway would close the socket, and with it everything else.
       const failure = {
@@ -221,6 +231,12 @@ export class Link {
     }
   }
 
+  /** Takes another socket, because the token has changed. */
+  #renew(): void {
+    this.#hangUp();
+    this.#dial();
+  }
+
   #redial(message: string): void {
     this.#hangUp();
     const trouble = this.trouble = { outcome: "not-delivered", message } as const;
@@ -250,8 +266,13 @@ export class Link {
     this.#hangUp();
     this.trouble = undefined;
     this.#wasRefused = false;
-    this.#setStatus("disconnected");
+    this.#rest();
     for (const n of this.#open.keys()) this.#end(n, failure);
+  }
+
+  #rest(): void {
+    this.logins.forget();
+    this.#setStatus("disconnected");
   }
 
   #end(n: number, failure?: Failure): void {

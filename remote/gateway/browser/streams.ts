@@ -28,6 +28,7 @@ export type Ending = Pick<ReadableStreamDefaultController, "close" | "error">;
 /** Opens a subscription. */
 export function subscribe(link: Link, ending: Ending, reader: Reader): Subscription {
   const n = link.add({
+    login: link.logins.now(),
     interrupt() {},
     ...reader,
     end: (failure) =>

@@ -18,7 +18,7 @@ export interface Cursor extends Position {
   readonly parts?: number | undefined;
 }
 
-const CURSOR = /^(?:0\.0|[1-9]\d{0,14}\.\d{1,15}(?:\.[1-9]\d{0,8})?)$/;
+const CURSOR = /^(?:[0-9a-z]{1,14}_)?(?:0\.0|[1-9]\d{0,14}\.\d{1,15}(?:\.[1-9]\d{0,8})?)$/;
 
 /** Whether a value has the form of a cursor. */
 export function isCursor(value: unknown): value is string {
@@ -29,6 +29,16 @@ export function isCursor(value: unknown): value is string {
 export function encodeCursor({ seq, at, parts }: Cursor): string {
   if (at === NO_EVENT) return "0.0";
   return parts === undefined ? `${seq}.${at}` : `${seq}.${at}.${parts}`;
+}
+
+/** A cursor that also names its reader's view: a hash of what has decided which events that gets. */
+export function withView(cursor: string, view: string): string {
+  return `${view}_${cursor}`;
+}
+
+/** The view that a cursor names, if any. */
+export function viewOf(cursor: string | undefined): string | undefined {
+  return cursor?.split("_").at(-2);
 }
 
 /**
@@ -43,6 +53,6 @@ export function decodeCursor(text: string): Cursor {
       : `a value of type ${typeof text}`;
     throw new TypeError(`Cannot resume after ${shown}: pass the cursor of an item of this stream, or undefined`);
   }
-  const [seq, at, parts] = text.split(".").map(Number) as [number, number, number?];
+  const [seq, at, parts] = text.split("_").at(-1)!.split(".").map(Number) as [number, number, number?];
   return { seq, at: seq === 0 ? NO_EVENT : at, parts };
 }

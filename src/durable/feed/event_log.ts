@@ -185,14 +185,16 @@ export class EventLog {
     let length = 0;
     for (const event of as.isPartial ? [own!, ...events] : events) {
       if (rows.length > 0 && (length += event.text.length) > PAGE_LENGTH) break;
+      let row: Row | undefined;
       try {
-        const row = this.rowOf(event);
+        row = this.rowOf(event);
         if (as.isRemote) checkFits(row);
         rows.push(row);
       } catch (error) {
         // The reader gets the events before it first.
         if (rows.length > 0) break;
-        return { kind: "failed", why: `event ${event.seq} ("${event.name}") cannot be read: ${textOf(error)}` };
+        const why = `event ${event.seq} ("${event.name}") cannot be read: ${textOf(error)}`;
+        return { kind: "failed", why, isHeld: row === undefined };
       }
     }
     const parts = as.isPartial ? rows.shift()!.parts : undefined;

@@ -33,6 +33,7 @@ export class Feed implements ReaderFeed {
   presence: Presence | undefined;
   /** Empty until the first lease. */
   run = "";
+  version = 0;
   tail: Segment | undefined;
   readonly #cache: Cache;
   readonly #owner: FeedOwner;
@@ -72,6 +73,7 @@ export class Feed implements ReaderFeed {
   granted(status: Status): void {
     if (status.run !== this.run) {
       this.run = status.run;
+      this.version = status.version ?? 0;
       this.#changes = -1;
       this.dropEvents();
     }

@@ -64,6 +64,8 @@ export interface Status {
   readonly changes: number;
   /** Its last event. */
   readonly head?: Position | undefined;
+  /** How many migrations the owner applies to the events of this run. */
+  readonly version?: number | undefined;
   /** Why it has no events to follow. */
   readonly refusal?: string | undefined;
   readonly presence?: RosterChange | undefined;
@@ -72,7 +74,7 @@ export interface Status {
 }
 
 /** What an owner tells a node that has a lease. It may be lost: the next renewal makes up for it. */
-export interface Update extends Omit<Status, "refusal" | "lacksEntries"> {
+export interface Update extends Omit<Status, "version" | "refusal" | "lacksEntries"> {
   readonly stream: string;
   /** The events up to `head`, or the last of them. */
   readonly rows?: readonly Row[] | undefined;
@@ -119,8 +121,8 @@ export type Page =
   }
   /** The run is over. */
   | { readonly kind: "stale" }
-  /** Trying again would not help. */
-  | { readonly kind: "failed"; readonly why: string };
+  /** Trying again would not help. `isHeld` says that other code can read the event. */
+  | { readonly kind: "failed"; readonly why: string; readonly isHeld?: boolean | undefined };
 
 /** Sends a message that must not change its actor. The reply is the handler's. */
 export interface Query {

@@ -170,12 +170,15 @@ export class Publisher {
     const statuses = granted.map(({ interest: { stream, presence: has }, followed, isKnown }): Status => {
       if (this.#followed.get(stream) !== followed) throw closedError(stream, "its shard has moved");
       const { run, changes, log, refusal, present } = followed;
-      if (has === undefined) return { run, changes, head: log?.head, refusal };
+      // Also without a log: the push that first names a head may overtake the next status.
+      const version = source instanceof InMemoryActors ? undefined : source.kinds.get(kindOf(stream))?.version;
+      const status = { run, changes, head: log?.head, version, refusal };
+      if (has === undefined) return status;
       // A node that is not given the list sees that its own is outdated, and asks again.
       const needsList = (has.run !== run || has.version !== present!.version) && length < LEASE_LENGTH_MAX;
       const presence = needsList ? present!.whole() : present!.unchanged();
       length += lengthOfChange(presence);
-      return { run, changes, head: log?.head, refusal, presence, lacksEntries: isKnown ? undefined : true };
+      return { ...status, presence, lacksEntries: isKnown ? undefined : true };
     });
     return { owner: this.self, statuses };
   }

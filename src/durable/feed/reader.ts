@@ -4,6 +4,7 @@
  */
 
 import { CinemaError } from "../../errors.ts";
+import { ActorHeldError } from "../errors.ts";
 import { type EventBatch, eventsOf, type Segment } from "./cache.ts";
 import { type Cursor, encodeCursor, NO_EVENT } from "./cursor.ts";
 import type { Page, Read } from "./protocol.ts";
@@ -18,8 +19,11 @@ export interface Sink {
 export interface EventSink extends Sink {
   /** How many events it takes now. The parts of a split event may exceed that. */
   room(): number;
-  /** The next events. The first batch, and the one after a reset, comes even if it has none. */
-  events(batch: EventBatch): void;
+  /**
+   * The next events, as they are after `version` migrations. The first batch, and the first after a reset or of another
+   * version, comes even if it has none.
+   */
+  events(batch: EventBatch, version: number): void;
   /** The events so far do not lead to the next ones. `isTruncated` says that some before those are left out. */
   reset(isTruncated: boolean): void;
 }
@@ -33,6 +37,8 @@ export type CachedPage =
 export interface ReaderFeed {
   readonly stream: string;
   readonly run: string;
+  /** How many migrations the events of this run have had. */
+  readonly version: number;
   /** The latest events; undefined while the head is not known. */
   readonly tail: Segment | undefined;
   /** Reads from the store. Never rejects. */
@@ -52,7 +58,8 @@ export class Reader {
   /** The page that it has read. The cache may empty it. */
   #page: Segment | undefined;
   #isReading = false;
-  #owesBatch = true;
+  /** That of its last batch; undefined if one is owed. */
+  #version: number | undefined;
   #isClosed = false;
 
   constructor(
@@ -112,7 +119,7 @@ export class Reader {
     // A read may have been quicker than the push.
     if (segment !== tail && !(isTrusted && cursor.seq >= tail.end.seq)) return this.#read();
     this.#run = run;
-    if (this.#owesBatch) this.#give({ events: [], cursor: encodeCursor(cursor) });
+    if (this.#version !== this.#feed.version) this.#give({ events: [], cursor: encodeCursor(cursor) });
     return false;
   }
 
@@ -127,7 +134,7 @@ export class Reader {
     }).then((page) => {
       this.#isReading = false;
       if (this.#isClosed) return;
-      if (page.kind === "failed") return this.end(new CinemaError(`Cannot follow /${this.#feed.stream}: ${page.why}`));
+      if (page.kind === "failed") return this.end(errorOf(this.#feed.stream, page));
       if (page.kind === "page" && page.run === this.#feed.run) this.#open(page);
       this.advance();
     });
@@ -139,7 +146,7 @@ export class Reader {
     this.#moveTo(anchor);
     this.#setPage(segment);
     if (isReset) {
-      this.#owesBatch = true;
+      this.#version = undefined;
       this.#sink.reset(isTruncated);
     } else if (parts !== undefined) {
       this.#give({ events: eventsOf({ ...anchor, parts }).slice(had), cursor: encodeCursor(anchor) });
@@ -158,7 +165,12 @@ export class Reader {
   }
 
   #give(batch: EventBatch): void {
-    this.#owesBatch = false;
-    this.#sink.events(batch);
+    this.#version = this.#feed.version;
+    this.#sink.events(batch, this.#version);
   }
+}
+
+function errorOf(stream: string, { why, isHeld }: Extract<Page, { kind: "failed" }>): Error {
+  const text = `Cannot follow /${stream}: ${why}`;
+  return isHeld ? new ActorHeldError(text, { target: `/${stream}`, messageType: "follow" }) : new CinemaError(text);
 }

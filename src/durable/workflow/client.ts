@@ -78,10 +78,16 @@ export class WorkflowClient {
   }
 
   /** Sends a message to a journal. */
-  send<R>(stream: string, message: JournalMessage, options?: SendOptions, idempotencyKey?: string): Promise<R> {
+  send<R>(
+    stream: string,
+    message: JournalMessage,
+    options?: SendOptions,
+    idempotencyKey?: string,
+    content?: string,
+  ): Promise<R> {
     return this.#paced(stream, options, () => {
       if (idempotencyKey === undefined) return this.#home().to(stream).send(stream, message, options);
-      return KeyedRef.of<never>(this.#home(), stream, idempotencyKey).send(message as never, options);
+      return KeyedRef.of<never>(this.#home(), stream, idempotencyKey, content).send(message as never, options);
     }) as Promise<R>;
   }
 

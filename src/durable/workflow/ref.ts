@@ -34,6 +34,7 @@ export function workflowRef(
   kind: string,
   key: string,
   idempotencyKey: string | undefined,
+  content?: string,
 ): WorkflowRef<unknown, unknown, AnyMessage> {
   const stream = streamOf(kind, key);
   const deliver = <R>(type: "deliver" | "ask", msg: AnyMessage, options: EarlyOptions | undefined): Promise<R> => {
@@ -41,7 +42,13 @@ export function workflowRef(
     const id = `${JSON.stringify(typeIn(msg))} ${idempotencyKey}`;
     const message = JSON.parse(checkSize(encode(msg, "the message"), "the message")!);
     const early = options?.early || undefined;
-    return client.send(stream, { type, message, early }, options, idempotencyKey === undefined ? undefined : id);
+    return client.send(
+      stream,
+      { type, message, early },
+      options,
+      idempotencyKey === undefined ? undefined : id,
+      content,
+    );
   };
   /** Reports a repair, unless it has not applied. */
   const repaired = (action: string, isDone: boolean, details: Readonly<Record<string, string>> = {}): boolean => {
@@ -55,7 +62,7 @@ export function workflowRef(
     start: guarded(async (input, options) => {
       if (options !== undefined) warnOfUnknown(OPTIONS.startByRef, options);
       const message = { type: "start", input: encodeValue(input, "the input") } as const;
-      const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey);
+      const reply = await client.send<boolean | "in order">(stream, message, options, idempotencyKey, content);
       if (reply !== "in order") return reply;
       const joined = { name: "joined", ms: Math.min(options?.timeout ?? Infinity, QUEUE_JOIN_MS) } as const;
       await client.operate(stream, joined, options).catch(ignore("The start is stored; only its order is at stake"));

@@ -14,7 +14,7 @@ import { CallError, type Client } from "../../../remote/gateway/browser/mod.ts";
 import { gateway, type GatewayUser } from "../../../remote/gateway/mod.ts";
 import { type Entities, entity, type StoredFields, workflow } from "../../../src/durable/mod.ts";
 import { Answers, asked, hostRooms, Log, Rooms, schema, SECRET, Tallies } from "./kinds.ts";
-import { collect, Site, textsOf } from "./site.ts";
+import { collect, openGateway, Site, textsOf } from "./site.ts";
 
 const say = (text: string) => ({ type: "say", text } as const);
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
@@ -124,16 +124,115 @@ Deno.test("a call to an in-memory actor is not repeated, also where the gateway'
 
 Deno.test("a call that may have been handled never ends as refused, and is not repeated for another user", async () => {
   await using site = await Site.open();
-  for (const [kind, next] of [["room", "wrong"], ["room", "bob"], ["careless", "ada"]] as const) {
+  for (const next of ["wrong", "bob"]) {
     let token = "ada";
     const page = site.page(() => token);
     const before = await site.run(page.at("room", "r").send({ type: "count" })) as number;
     page.wires[0]!.stall();
+    const call = page.at("room", "r").send(say("once"));
     token = next;
-    assertEquals((await site.error(page.at(kind, "r").send(say("once")))).outcome, "unknown");
+    assertEquals((await site.error(call)).outcome, "unknown");
     assertEquals(await site.run(site.entities.at(Rooms, "r").send({ type: "count" })), before + 1);
   }
-  assertStringIncludes(`${site.reports.map(({ error }) => error)}`, "must give the same fields each time");
+});
+
+Deno.test("what a page has begun for one user never goes on for another, and a new token of the same user is no break", async () => {
+  const authenticate = (token?: string) => token ? { id: token.split(" ")[0]! } : undefined;
+  await using site = await Site.open({ authenticate });
+  const stored = collect(site.entities.follow(Rooms, "r", Log));
+  const lines = () => stored.splice(0).map(({ event }) => `${event.user}: ${event.text}`);
+  let token = "ada 1";
+  const room = site.page(() => token).at("room", "r");
+  const [items, counts] = [collect(room.follow()), collect(room.live({ type: "count" }))];
+  await site.run(room.send(say("one")));
+  await site.clock.advance(100);
+  token = "ada 2";
+  await site.run(room.send(say("two")));
+  await site.clock.advance(100);
+  token = "bob";
+  await site.run(room.send(say("three")));
+  for (const stream of [items, counts]) assertEquals(stream.pop().message, "The token now belongs to another user");
+  assertEquals([textsOf(items), counts.slice(-2)], [["one", "two"], [1, 2]]);
+  token = "";
+  assertEquals((await site.error(room.send(say("logged out")))).outcome, "refused");
+  assertEquals(lines(), ["ada: one", "ada: two", "bob: three"]);
+
+  // The server is down while the user changes, with and without an earlier socket.
+  for (const [isAsync, wasConnected] of [[false, false], [false, true], [true, false], [true, true]]) {
+    token = "ada";
+    const room = site.page(() => isAsync ? Promise.resolve(token) : token).at("room", "r");
+    if (wasConnected) await site.run(room.send({ type: "count" }));
+    await site.run(site.api.close());
+    const errors = ["first", "second"].map((text) => room.send(say(text)).catch(({ outcome }) => outcome));
+    await site.clock.advance(1_000);
+    token = "bob";
+    site.api = openGateway(site.entities, { authenticate });
+    assertEquals(await site.run(Promise.all(errors)), ["refused", "refused"]);
+    await site.run(room.send(say("mine")));
+    await site.clock.advance(100);
+    assertEquals(lines(), ["bob: mine"]);
+  }
+  await site.run(site.api.close());
+});
+
+Deno.test("a retry is known by what the client has sent, even if the server adds other fields to each try", async () => {
+  let serial = 0;
+  await using site = await Site.open({
+    kinds: ({ expose, accept }) => {
+      const say = accept(schema(() => true), () => ({ text: "x".repeat(++serial), user: "" }));
+      return {
+        room: expose(Rooms, { allow: () => true, send: { say } }),
+        answer: expose(Answers, {
+          allow: () => true,
+          start: accept(schema(() => true), () => `${++serial}`),
+          ask: { say },
+        }),
+      };
+    },
+  });
+  for (
+    const [method, path, reply] of [["POST", "room/r", 1], ["PUT", "answer/a", true], [
+      "POST",
+      "answer/a?ask",
+      7,
+    ]] as const
+  ) {
+    const call = (text: string) => site.http(method, path, JSON.stringify(say(text)), { "idempotency-key": method });
+    assertEquals([await (await call("a")).json(), await (await call("a")).json()], [{ reply }, { reply }]);
+    assertEquals((await call("b")).status, 409);
+  }
+});
+
+Deno.test("a follower is reset when another list or migration would give it events that were left out", async () => {
+  const listing = (...events: ("said" | "whispered")[]): Parameters<Site["start"]>[1] => ({
+    kinds: ({ expose }) => ({ room: expose(Rooms, { allow: () => true, follow: { state: Log, events } }) }),
+  });
+  await using site = new Site();
+  const old = await site.start("old", listing("said"));
+  const items = collect(site.page("ada").at("room", "r").follow());
+  await tell(site, ["one"]);
+  await site.run(site.entities.at(Rooms, "r").send({ type: "whisper" }));
+  await tell(site, ["two"]);
+  await site.clock.advance(100);
+  const after = items[0].cursor;
+  const wider = site.api = openGateway(site.entities, listing("said", "whispered"));
+  await site.run(old.close());
+  await site.clock.advance(6_000);
+  assertEquals(textsOf(items), ["one", "two", "reset", "one", SECRET, "two"]);
+  await site.run(wider.close());
+
+  // The new gateway meets the old owner first, whose events have the old name.
+  const oldEntities = site.entities;
+  const whispered = () => ({ type: "said", user: "", text: "renamed" });
+  await site.start("a", listing("said"), () => {});
+  const room = site.page("ada").at("room", "r");
+  const [resumed, own] = [collect(room.follow({ after })), collect(site.entities.follow(Rooms, "r", Log, { after }))];
+  await site.clock.advance(1_000);
+  assertEquals([textsOf(resumed), textsOf(own)], [["two"], [SECRET, "two"]]);
+  await site.nodes.start("new", (entities) => hostRooms(entities, { migrations: [{ events: { whispered } }] }));
+  await site.run(oldEntities.close());
+  await site.clock.advance(20_000);
+  assertEquals(textsOf(resumed), ["two", "reset", "one", "renamed", "two"]);
 });
 
 Deno.test("each error has its outcome, and only the operator gets the server's text", async () => {
@@ -181,7 +280,7 @@ Deno.test("a token that expires is replaced, and loses nothing; two refused toke
     authenticate: (token) => valid.has(token!) ? { id: "ada", expiresAt: site.clock.now() + 300 } : undefined,
   });
   let serial = 0;
-  const page = site.page(() => `t${serial++}`);
+  const page = site.page(() => Promise.resolve(`t${serial++}`));
   const room = page.at("room", "r");
   const items = collect(room.follow());
   await site.run(Promise.all(numbers(100).map((text) => room.send(say(text)))));
@@ -340,8 +439,9 @@ Deno.test("a live question outlasts the hold of its actor, and events are migrat
   await site.start("a", {}, (entities) => hostRooms(entities, { migrations: [{ events: { said }, rebuild: true }] }));
   const page = site.page("ada");
   const counts = collect(page.at("room", "r").live({ type: "count" }));
+  const all = collect(page.at("room", "r").follow());
   await site.clock.advance(3_000);
-  assertEquals([counts, new Set(page.retries)], [[], new Set(["The actor is held until it is repaired"])]);
+  assertEquals([counts, all, new Set(page.retries)], [[], [], new Set(["The actor is held until it is repaired"])]);
   isMended = true;
   await site.clock.advance(70_000);
   const items = collect(page.at("room", "r").follow({ last: 1 }));
@@ -350,6 +450,9 @@ Deno.test("a live question outlasts the hold of its actor, and events are migrat
   await tell(site, ["three"]);
   await site.clock.advance(100);
   assertEquals([counts, textsOf(items), textsOf(rest)], [[2, 3], ["one", "two", "three"], ["two", "three"]]);
+  site.api.disconnect("ada");
+  await site.clock.advance(6_000);
+  assertEquals([counts, textsOf(all)], [[2, 3], ["one", "two", "three"]]);
 });
 
 Deno.test("an invalid user fails the page's calls at once, and the operator learns what is wrong", async () => {

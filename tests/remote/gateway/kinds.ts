@@ -110,7 +110,6 @@ export function listKinds(
   const line = schema<{ text: string }>((value) => typeof value?.text === "string");
   const say = accept(line, ({ text }, user) => ({ text, user: user.id }));
   const text = schema<string>((value) => typeof value === "string");
-  let serial = 0;
   return {
     room: expose(Rooms, {
       allow,
@@ -120,7 +119,6 @@ export function listKinds(
       presence: (user) => user.id,
       setPresence: accept(text, (doing, user) => `${user.id} ${doing}`),
     }),
-    careless: expose(Rooms, { allow, send: { say: accept(line, () => ({ text: `${serial++}`, user: "" })) } }),
     tally: expose(Tallies, { allow, send: { count: accept() } }),
     answer: expose(Answers, { allow, start: accept(text), send: { say }, ask: { say }, cancel: true, output: true }),
     closed: expose(Answers, { allow }),

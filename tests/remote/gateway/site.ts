@@ -38,7 +38,7 @@ export function openPage(
   clock: Clock,
   random: SeededRandom,
   api: () => Gateway<unknown>,
-  token: string | (() => string),
+  token: string | (() => string | Promise<string>),
 ): Page {
   const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
   const client = connectOn({
@@ -104,7 +104,7 @@ export class Site implements AsyncDisposable {
   }
 
   /** A real client. */
-  page(token: string | (() => string)): Page {
+  page(token: string | (() => string | Promise<string>)): Page {
     const page = openPage(this.clock, this.#random, () => this.api, token);
     this.#ends.unshift(() => page.close());
     return page;
