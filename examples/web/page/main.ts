@@ -41,12 +41,15 @@ async function showCount(): Promise<void> {
 
 async function showAnswer(key: string): Promise<void> {
   const answer = element("answer");
+  const texts = new Map<string, string>(); // by step
   answer.ariaBusy = "true";
   for await (const item of client.at("answer", key).output()) {
     if (key !== sessionStorage["answer"]) return; // another question was asked
-    if (item.type === "wrote") answer.append(item.chunks.join(""));
-    else if (item.type === "ended") answer.ariaBusy = "false";
-    else answer.replaceChildren(); // a new try of the step begins
+    if (item.type === "reset") texts.clear();
+    else if (item.type === "begun") texts.set(item.step, ""); // a new try replaces the text of its step
+    else if (item.type === "wrote") texts.set(item.step, texts.get(item.step) + item.chunks.join(""));
+    else answer.ariaBusy = "false";
+    answer.textContent = [...texts.values()].join("");
   }
 }
 
