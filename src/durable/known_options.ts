@@ -17,7 +17,7 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   actor: { call: "host() of an actor", names: ["idleTimeout", "migrations"] },
   workflow: {
     call: "host() of a workflow",
-    names: ["version", "older", "maxSteps", "idleTimeout", "keep", "queue", "timeout"],
+    names: ["version", "older", "maxSteps", "idleTimeout", "keep", "tags", "queue", "timeout"],
     instead: {
       ...each(["limit", "rate", "group", "groupLimit", "busy", "priority"], (name) => `{ queue: { ${name} } }`),
       ...each(["cron", "schedule", "timeZone"], () => "entities.schedule(kind, name).set({ cron })"),
@@ -47,6 +47,7 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
       ...each(["delay", "startAt", "runAt"], () => "sleep() at the beginning of the workflow"),
       ...each(["priority", "group"], (name) => `{ queue: { ${name} } } in host()`),
       cron: "entities.schedule(kind, name).set({ cron })",
+      tags: "{ tags: (input) => tags } in host()",
       idempotencyKey: "entities.at(kind, key, { idempotencyKey })",
     },
   },

@@ -313,6 +313,12 @@ export const RECALL_GAP_MS = 10_000;
 /** Characters of the reason of an undone workflow that its row in the `run` table has. The journal has all of them. */
 export const RUN_ERROR_LENGTH_MAX = 1_000;
 
+/** The different errors of failing steps that such a row has. */
+export const RUN_ERRORS_MAX = 10;
+
+/** With more pending steps and waits, it has only the latest error, because each failure would look at all of them. */
+export const RUN_ERRORS_PENDING_MAX = 1_000;
+
 /** Workflows that a list reads at a time. Each may have 10,000 characters of tags. */
 export const LISTED_RUNS_MAX = 250;
 

@@ -78,6 +78,11 @@ export class Releases {
     return this.#store && this.#running.id;
   }
 
+  /** The initial state that was recorded for a release, once that is `ready`. */
+  defaultsOf(id: string | undefined): Fields | undefined {
+    return this.#find(id)?.defaults;
+  }
+
   /** Adds the running release to the store, and reads the earlier ones. */
   recordIn(store: ReleaseStore): Promise<void> {
     this.#store = store;
