@@ -165,3 +165,26 @@ Deno.test("a tell that is dropped stays so after a kill, and those behind it arr
     after: () => {},
   });
 });
+
+Deno.test("checkHistories names a field whose type has changed, and no union or null", async () => {
+  class Tab extends DurableActor<{ type: "fill" }, object> {
+    fill() {
+      Object.assign(this.state, { total: 5, items: ["a"], to: { zip: 1 }, limit: "none", note: "Hi", gone: null });
+    }
+  }
+  const [Tabs, store] = [entity<{ type: "fill" }>("tab"), new MemoryStore()];
+  const initial = { total: 0, items: [], to: { zip: 0 }, limit: 0, note: null, gone: "" };
+  await live(store, async (entities) => {
+    entities.host(Tabs, () => new Tab(initial));
+    await entities.at(Tabs, "a").send({ type: "fill" });
+  });
+  const check = async (changes: object, options = {}) =>
+    (await checkHistories(store, Tabs, () => new Tab({ ...initial, ...changes }), options)).map(({ error }) => error)
+      .join();
+  for (const fits of [{}, { note: "", gone: 0, total: null }, { limit: false }]) assertEquals(await check(fits), "");
+  assertMatch(await check({ total: { cents: 0 } }), /field total is a number, but .* has an object/);
+  assertMatch(await check({ items: {} }), /field items is an array, but .* has an object/);
+  assertMatch(await check({ to: { zip: "" } }), /field to.zip is a number, but .* has a string/);
+  const migrations = [{ state: (state: { total: number }) => ({ ...state, total: { cents: state.total } }) }];
+  assertEquals(await check({ total: { cents: 0 } }, { migrations }), "");
+});
