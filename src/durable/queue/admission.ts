@@ -10,6 +10,8 @@ import type { TurnContext } from "../actor/turn_context.ts";
 import { ADMISSION_SLACK_MS } from "../limits.ts";
 import { HeldError } from "../workflow/errors.ts";
 import { type History, isClosed, isQueued } from "../workflow/history.ts";
+import type { WorkflowOptions } from "../workflow/kind.ts";
+import { firstTags } from "../workflow/labels.ts";
 import type { Call, TakeSlot, TimeOut } from "../workflow/requests.ts";
 import { decodeValue } from "../workflow/values.ts";
 import { type Address, watcherId } from "../workflow/watchers.ts";
@@ -17,16 +19,23 @@ import { QUEUE_KIND, type QueueMessage, type Ticket } from "./messages.ts";
 import { type Limits, limitsOf, type QueueOptions } from "./options.ts";
 import { idOf } from "./roster.ts";
 
-/** The options `queue` and `timeout` of a kind. Its methods that take a journal run within a turn of that journal. */
+type AdmissionOptions = Pick<WorkflowOptions<unknown, unknown>, "tags" | "queue" | "timeout">;
+
+/** Applies those options of a kind. Its methods that take a journal run within a turn of that journal. */
 export class Admission {
   /** Undefined if the kind has no queue. */
   readonly limits: Limits | undefined;
   readonly #kind: string;
   readonly #options: QueueOptions<unknown>;
+  readonly #tags: AdmissionOptions["tags"];
   readonly #timeoutMs: number;
 
   /** @throws {TypeError | RangeError} If an option is wrong. */
-  constructor(kind: string, queue: QueueOptions<unknown> | undefined, timeout: number = Infinity) {
+  constructor(kind: string, { tags, queue, timeout = Infinity }: AdmissionOptions) {
+    if (tags !== undefined && typeof tags !== "function") {
+      throw new TypeError(`Cannot host "${kind}": tags must be a function, as in ({ customer }) => ({ customer })`);
+    }
+    this.#tags = tags;
     this.limits = queue === undefined ? undefined : limitsOf(kind, queue);
     this.#kind = kind;
     this.#options = { ...queue };
@@ -38,14 +47,19 @@ export class Admission {
     return this.limits?.limit === 1 || this.limits?.groupLimit === 1 ? "in order" : true;
   }
 
-  /** Puts a workflow that has started into the queue, or lets it begin. Returns why neither can be done. */
+  /** Tags a workflow that has started, and puts it into the queue or lets it begin. Returns why it cannot. */
   enter(journal: AnyDurable, ctx: TurnContext): HeldError | undefined {
     const history = stateOf(journal) as History;
     const { limits } = this;
+    const tagsError = history.queue === "stalled" ? undefined : this.#tag(journal);
     if (isClosed(history)) return undefined;
     if (history.queue === "stalled") {
       persistImmutable(journal, "queued", { queue: "waiting" });
       return void this.#tell({ type: "rebook", key: ctx.key, startedAt: history.startedAt! }, ctx);
+    }
+    if (tagsError !== undefined) {
+      if (history.queue !== "outside") persistImmutable(journal, "queued", { queue: "outside" });
+      return tagsError;
     }
     if (limits === undefined) {
       if (history.queue !== undefined) persistImmutable(journal, "queued", {});
@@ -104,6 +118,13 @@ export class Admission {
     const givesUpWaiting = isQueued(history) && isClosed(history);
     if (givesUpWaiting) persistImmutable(journal, "queued", {});
     if ((givesUpWaiting || isOver) && queue !== undefined && queue !== "outside") this.#leave(startedAt!, ctx);
+  }
+
+  #tag(journal: AnyDurable): HeldError | undefined {
+    const [tagsOf, history] = [this.#tags, stateOf(journal) as History];
+    if (tagsOf === undefined || history.tags !== undefined) return undefined;
+    const tags = firstTags(() => tagsOf(decodeValue(history.input)));
+    return tags instanceof HeldError ? tags : void persistImmutable(journal, "tagged", { tags });
   }
 
   #lenderAmong(callers: readonly Address[] | undefined): string | undefined {

@@ -103,8 +103,39 @@ const CAUSES_MAX = 100;
 /** The messages of an error and its causes, as in `fetch failed: connection refused`. */
 export function describe(error: unknown): string {
   let text = "";
-  for (const part of causesOf(error).map(textOf)) if (!text.includes(part)) text += text === "" ? part : `: ${part}`;
+  for (const part of causesOf(error).map((one) => messageOf(one))) {
+    if (!text.includes(part)) text += text === "" ? part : `: ${part}`;
+  }
   return keepStart(text, ERROR_LENGTH_MAX);
+}
+
+/** The fields in which APIs say what went wrong. Others may have secrets, which nothing can hide in a text. */
+const TELLING_FIELDS: readonly string[] = [
+  ...["status", "statusCode", "statusText", "code"],
+  ...["error", "errors", "error_description", "message", "reason"],
+];
+
+/** How deep those fields are followed, and how many items or names of fields are told. */
+const DEPTH_MAX = 3;
+const ITEMS_MAX = 10;
+
+/** Like `textOf`, but also says something of an object that has no message. */
+function messageOf(thrown: unknown, depth = 0): string {
+  const text = textOf(thrown);
+  try {
+    if (typeof thrown !== "object" || thrown === null || thrown instanceof Error || depth > DEPTH_MAX) return text;
+    if (!text.includes("[object ") && Object.getPrototypeOf(thrown) !== null) return text;
+    if (Array.isArray(thrown)) return thrown.slice(0, ITEMS_MAX).map((item) => messageOf(item, depth + 1)).join("; ");
+    const told = TELLING_FIELDS.flatMap((name) => {
+      const value: unknown = Reflect.get(thrown, name) ?? "";
+      return value === "" || typeof value === "function" ? [] : `${name}: ${messageOf(value, depth + 1)}`;
+    });
+    const names = Object.keys(thrown).slice(0, ITEMS_MAX);
+    return told.join(", ") || (names.length === 0 ? text : `an object with the fields ${names.join(", ")}`);
+  } catch {
+    // Anything may have been thrown, even an object that cannot be read.
+    return text;
+  }
 }
 
 /** The stack of an error, or of what has caused a hold. */

@@ -76,8 +76,8 @@ export interface Source {
 }
 
 /**
- * Where a workflow stands in the queue of its kind. It is `"outside"` while its group or priority cannot be had, and
- * `"stalled"` if it has a slot, but could not begin when the rate allowed it.
+ * Where a workflow stands in the queue of its kind. It is `"outside"` while its tags, group or priority cannot be had,
+ * and `"stalled"` if it has a slot, but could not begin when the rate allowed it.
  */
 export type QueueState = "outside" | "waiting" | "admitted" | "stalled";
 

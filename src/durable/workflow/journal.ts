@@ -112,7 +112,8 @@ export class Journal extends DurableActor<JournalMessage, History> {
       });
       if (earlyCancel !== undefined && appliesTo(earlyCancel, request)) {
         this.persist({ type: "cancelled", reason: earlyCancel.reason });
-      } else this.#host.admission.enter(this, ctx);
+      }
+      this.#host.admission.enter(this, ctx);
     });
     if (this.#history.queue !== "waiting") {
       // The code begins at once, and asks for its first steps.

@@ -129,7 +129,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   /**
    * Manually completes a step that is held or keeps failing. The step counts as done with `result`, or as undone if its
    * `undo` was running. Resolves once that is stored, or with `false` if the workflow was not at that step. With
-   * `isUndo`, it skips only the undo, or with `false` only the step.
+   * `isUndo`, it skips only the undo, or with `false` only the step. Nothing checks `result` against the type of the
+   * step: without one, the code gets `undefined`.
    *
    * @throws {Rejection} If several steps of that name are running, and the first is neither held nor failing. Say
    * which: `"pay#1"`, `"pay#2"`.
@@ -220,7 +221,7 @@ export interface WorkflowStatus {
   readonly parent?: { readonly kind: string; readonly key: string };
   /** What its code has last passed to {@linkcode WorkflowContext.show}. */
   readonly shown?: unknown;
-  /** What its code has set with {@linkcode WorkflowContext.tag}. */
+  /** What {@linkcode WorkflowOptions.tags} and {@linkcode WorkflowContext.tag} have set. */
   readonly tags?: Readonly<Record<string, string>>;
 }
 
@@ -268,6 +269,11 @@ export interface WorkflowOptions<I, R, M extends AnyMessage = never> {
    * its history. By default the key and the result stay for ever, and the history for 30 days.
    */
   readonly keep?: number | undefined;
+  /**
+   * The tags that a workflow has from its start, and so while it waits in the `queue`. Its code can change them with
+   * {@linkcode WorkflowContext.tag}. If this throws or returns invalid tags, the workflow is held before it begins.
+   */
+  readonly tags?: ((input: I) => Readonly<Record<string, string | undefined>>) | undefined;
   /** Limits how many workflows of this kind run in the whole cluster, however they are started. */
   readonly queue?: QueueOptions<I> | undefined;
   /**

@@ -4,6 +4,7 @@
  * @module
  */
 
+import { ignore } from "../../internal/ignore.ts";
 import { encode } from "../actor/storable.ts";
 import { SHOWN_LENGTH_MAX, TAG_NAME_LENGTH_MAX, TAG_VALUE_LENGTH_MAX, TAGS_MAX } from "../limits.ts";
 import { HeldError } from "./errors.ts";
@@ -50,6 +51,18 @@ export function tagging(tags: Readonly<Record<string, string | undefined>>): Lab
     if (value !== undefined) checkText(value, `the tag "${name}"`, TAG_VALUE_LENGTH_MAX);
   }
   return { tags: new Map(entries) };
+}
+
+/** The tags that the option `tags` gives a workflow, or why it gives none. */
+export function firstTags(tagsOf: () => Readonly<Record<string, string | undefined>>): Tags | HeldError {
+  try {
+    const given = tagsOf();
+    if (given instanceof Promise) given.catch(ignore("The promise itself is refused"));
+    const labels = changed({}, tagging(given));
+    return tooManyTags(labels) ?? labels?.tags ?? {};
+  } catch (error) {
+    return new HeldError("the tags function of its kind has failed", error);
+  }
 }
 
 /** A database must be able to index the text as it is. */

@@ -12,7 +12,7 @@ import { INDEX_POLL, INDEX_WAIT_MS, LISTED_RUNS_MAX, TALLIED_RUNS_MAX } from "..
 import { compareRuns, type FoundRun, type RunPlace, type RunStore, type RunTally } from "../store/runs.ts";
 import { keyOf } from "../store/turn.ts";
 import { cursorOf, placeOf, type Selection, selectionOf, type WorkflowFilter } from "./filter.ts";
-import { labelsOf } from "./run_row.ts";
+import { errorsOf, labelsOf } from "./run_row.ts";
 import { optional } from "./status.ts";
 
 /** Options of {@linkcode Entities.count}. */
@@ -60,7 +60,9 @@ export interface ListedWorkflow {
   readonly endedAt?: number;
   /** Why it is held, failing or undone. A long text may be cut off; `status()` has all of it. */
   readonly error?: string;
-  /** What its code has passed to `tag`. */
+  /** If several of its steps are failing, `error` is the latest, and these are up to nine that differ from it. */
+  readonly otherErrors?: readonly string[];
+  /** What the option `tags` of its kind, and `tag` in its code, have set. */
   readonly tags: Readonly<Record<string, string>>;
   /** Whether it is paused. */
   readonly isPaused: boolean;
@@ -174,7 +176,7 @@ function listed(row: FoundRun): ListedWorkflow {
     ...optional("version", typeof version === "string" ? version : undefined),
     startedAt: row.startedAt,
     ...optional("endedAt", row.endedAt),
-    ...optional("error", row.text === "" ? undefined : JSON.parse(row.text) as string),
+    ...errorsOf(row),
     ...labelsOf(row),
     cursor: cursorOf(row),
   };

@@ -55,7 +55,7 @@ export function planOf(
     replays: new Semaphore(REPLAYS_MAX),
     idleTimeout: checkIdleTimeout(name, idleTimeout),
     keep: checkKeep(name, options.keep),
-    admission: new Admission(name, options.queue, options.timeout),
+    admission: new Admission(name, options),
     backfill: new Backfill(name),
     process,
   };

@@ -3,13 +3,13 @@
  * @module
  */
 
-import { RUN_ERROR_LENGTH_MAX } from "../limits.ts";
+import { RUN_ERROR_LENGTH_MAX, RUN_ERRORS_MAX, RUN_ERRORS_PENDING_MAX } from "../limits.ts";
 import { type FoundRun, isEnded, NO_TAGS, type RunChange, type RunRow, UNFINISHED } from "../store/runs.ts";
 import type { History } from "./history.ts";
 import type { WorkflowStatus } from "./kind.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { textOfRefusal } from "./refusal.ts";
-import { statusKindOf } from "./status.ts";
+import { optional, statusKindOf } from "./status.ts";
 
 /** Something that is true of a workflow beside its status, and that it can be found by. */
 interface Flag {
@@ -25,23 +25,39 @@ export const FLAGS: Readonly<Record<"isPaused" | "isFailing", Flag>> = {
   isFailing: { tag: "failing", statuses: ["running", "undoing"] },
 };
 
+/** Stands between the errors in the text of a failing workflow's row. It is stored, and reads as a line break. */
+const NEXT_ERROR = "\u2029";
+
 /** What stands for a tag of the workflow's code among the tags of a row. */
 export function tagOf(name: string, value: string): string {
   return JSON.stringify([name, value]);
 }
 
 /** The fields of a history that its row is made from, besides its status. Each is replaced whenever it changes. */
-export type RowSources = Pick<History, "version" | "held" | "failure" | "pausedAt" | "tags">;
+export type RowSources = Pick<History, "version" | "held" | "failure" | "pausedAt" | "tags"> & {
+  readonly errors: string | undefined;
+};
 
 /** Those fields as they are now. */
-export function rowSourcesOf({ version, held, failure, pausedAt, tags }: History): RowSources {
-  return { version, held, failure, pausedAt, tags };
+export function rowSourcesOf(history: History): RowSources {
+  const { version, held, failure, pausedAt, tags } = history;
+  return { version, held, failure, pausedAt, tags, errors: failingErrorsOf(history) };
 }
 
 /** Whether none of them has changed. */
-export function hasSameSources(a: RowSources, b: RowSources): boolean {
+export function hasSameSources(a: RowSources, b: History): boolean {
   return a.version === b.version && a.held === b.held && a.failure === b.failure && a.pausedAt === b.pausedAt &&
-    a.tags === b.tags;
+    a.tags === b.tags && a.errors === failingErrorsOf(b);
+}
+
+/** The different errors of the steps that are failing, as one text that begins with the latest. */
+function failingErrorsOf({ failure, tries, open }: History): string | undefined {
+  if (failure === undefined) return undefined;
+  const errors = new Set([failure.error]);
+  for (const { error } of open.length > RUN_ERRORS_PENDING_MAX ? [] : Object.values(tries ?? {})) {
+    if (error !== undefined && errors.add(error).size === RUN_ERRORS_MAX) break;
+  }
+  return Array.from(errors, (one) => one.slice(0, RUN_ERROR_LENGTH_MAX).replaceAll(NEXT_ERROR, "\n")).join(NEXT_ERROR);
 }
 
 /** The row of a workflow that has started. `before` is its status before the turn. */
@@ -51,8 +67,10 @@ export function runRowOf(history: History, before: WorkflowStatus["kind"]): RunC
   if (status === "none") return undefined;
   const refusal = status === "undone" ? end?.refusal : undefined;
   const failure = FLAGS.isFailing.statuses.includes(status) ? history.failure : undefined;
-  const reason = refusal === undefined ? failure?.error : textOfRefusal(refusal);
-  const error = status === "held" ? held!.error : reason?.slice(0, RUN_ERROR_LENGTH_MAX);
+  const reason = refusal === undefined
+    ? failure && failingErrorsOf(history)
+    : textOfRefusal(refusal).slice(0, RUN_ERROR_LENGTH_MAX);
+  const error = status === "held" ? held!.error : reason;
   const tags = Object.entries(history.tags ?? {}).map(([name, value]) => tagOf(name, value));
   if (history.pausedAt !== undefined) tags.push(FLAGS.isPaused.tag);
   if (failure !== undefined) tags.push(FLAGS.isFailing.tag);
@@ -73,4 +91,12 @@ export function labelsOf(row: FoundRun): Pick<ListedWorkflow, "tags" | keyof typ
   const has = ({ tag, statuses }: Flag): boolean => all.includes(tag) && statuses.includes(row.status);
   const tags = Object.fromEntries(all.filter((tag) => tag.startsWith("[")).map((tag) => JSON.parse(tag)));
   return { tags, isPaused: has(FLAGS.isPaused), isFailing: has(FLAGS.isFailing) };
+}
+
+/** The errors in a row. */
+export function errorsOf({ status, text }: FoundRun): Pick<ListedWorkflow, "error" | "otherErrors"> {
+  if (text === "") return {};
+  const all: string = JSON.parse(text);
+  const [error = "", ...others] = FLAGS.isFailing.statuses.includes(status) ? all.split(NEXT_ERROR) : [all];
+  return { error, ...optional("otherErrors", others.length === 0 ? undefined : others) };
 }

@@ -8,7 +8,7 @@ import { interceptedStore } from "../../../../src/testing/intercepted_store.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { needs } from "../../../support/permissions.ts";
 import { engineOf, inFolder, onlyShared, sharedStoreOf, turn, Writer } from "../engines.ts";
-import { at, type Code, Counters, Jobs, live, test } from "./jobs.ts";
+import { at, type Code, Counters, Jobs, live, newWorld, test } from "./jobs.ts";
 
 needs("read", "write");
 
@@ -148,4 +148,47 @@ Deno.test("in real time, an age or seconds are not taken for a time", async () =
     await assertRejects(() => entities.count(Jobs, { since }), TypeError, "not seconds or an age");
   }
   assertEquals(await entities.count(Jobs, { since: 0 }), 0);
+});
+
+test("The option tags sets tags at the start, and holds a workflow while it fails", async () => {
+  const code: Code = async (_, { receive, tag }) => {
+    await receive("note");
+    tag({ way: undefined, stage: "end" });
+  };
+  const wrong = [() => JSON.parse(""), () => Promise.reject(), () => ({ way: 1 }), () => undefined];
+  for (const [n, tags] of wrong.entries()) {
+    const [world, queue] = [newWorld(), n % 2 === 0 ? undefined : { limit: 1 }];
+    await live(code, async (job, clock) => {
+      await Promise.all([job.start("x"), clock.advance(100)]);
+      assertMatch(`${(await job.status()).kind} ${(await job.status()).error}`, /^held the tags function .* failed/);
+    }, { ...world, options: { tags: tags as never, queue } });
+    await live(code, async (job, clock, entities) => {
+      await at(entities, "b").cancel("No", { early: true });
+      await Promise.all([at(entities, "b").start("x"), clock.advance(1_000)]);
+      assertEquals(await keys(entities, { tags: { way: "x" } }), "b a");
+      await job.send({ type: "note", text: "" });
+      await clock.advance(100);
+      assertEquals([(await job.status()).kind, (await job.status()).tags], ["done", { stage: "end" }]);
+    }, { ...world, options: { tags: (way) => ({ way: `${way}`, none: undefined }), queue } });
+  }
+  await assertRejects(() => live(code, async () => {}, { options: { tags: {} as never } }), TypeError, "a function");
+});
+
+test("A thrown object is told by the fields that say what went wrong, and by no other value", async () => {
+  const loop: Record<string, unknown> = {};
+  loop["error"] = loop;
+  const thrown = new Map<unknown, string>([
+    [{ status: 401, error: "invalid_grant", token: "s3cret" }, "status: 401, error: invalid_grant"],
+    [new Error("Bad", { cause: { password: "s3cret" } }), "Bad: an object with the fields password"],
+    [{ errors: [{ message: "No" }, { code: 7, card: "s3cret" }] }, "errors: No; code: 7"],
+    [Object.assign(Object.create(null), { error: { reason: "Full" } }), "error: reason: Full"],
+    [new Response(null, { status: 503 }), "status: 503"],
+    [loop, `${"error: ".repeat(4)}[object Object]`],
+  ]);
+  for (const [error, text] of thrown) {
+    await live((_, { step }) => step("s", () => Promise.reject(error)), async (job, clock) => {
+      await Promise.all([job.start(1), clock.advance(1)]);
+      assertEquals((await job.status()).error, text);
+    });
+  }
 });
