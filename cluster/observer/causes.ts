@@ -25,7 +25,13 @@ export class Causes<T extends { readonly at: number }> {
   }
 }
 
-/** The text of an error without its words that have digits, which are mostly ids, addresses and times. */
+/** Numbers that say what went wrong, known by the word before them: statuses of HTTP, and other codes of errors. */
+const STATUS = /(?<=^|\b(?:http(?:\/\d\.?\d?)?|status|(?:status_?)?code|error|returned)\W{1,3})[45]\d\d(?![\w-]|\.\d)/;
+const OTHER_CODE = /(?<=\b(?:errno|sqlstate|(?:error|exit) code)\W{1,3})\w{1,5}\b/;
+const CODE = new RegExp(`(${STATUS.source}|${OTHER_CODE.source})`, "i");
+
+/** The text of an error without its other words that have digits, which are mostly ids, addresses and times. */
 export function causeOf(error: string): string {
-  return error.replaceAll(/[\w-]+/g, (word) => /\d/.test(word) ? "#" : word);
+  const masked = (text: string) => text.replaceAll(/[\w-]+/g, (word) => /\d/.test(word) ? "#" : word);
+  return error.split(CODE).map((part, at) => at % 2 === 0 ? masked(part) : part).join("");
 }

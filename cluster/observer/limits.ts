@@ -141,6 +141,9 @@ export const REPAIR_BYTES_MAX: number = 2 * 1024 * 1024;
 /** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
 export const TROUBLES_READ_MAX = 1_000;
 
+/** The newest running workflows, among which a count by tag looks for those that have no tags yet. */
+export const UNTAGGED_READ_MAX = 10_000;
+
 /** Causes that are listed for one sort of trouble of a kind. Errors that name a customer would have one each. */
 export const CAUSES_OF_KIND_MAX = 5;
 

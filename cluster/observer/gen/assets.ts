@@ -6459,11 +6459,12 @@ class RepairDialog {
     this.#confirm.disabled = true;
     this.#status.replaceChildren("Counting…");
     try {
-      const { count: matches, at } = await readRoute("count", filter);
+      const { count: matches, at, untagged = 0 } = await readRoute("count", filter);
       [this.#count, this.#countedAt] = [matches, at];
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
+        untagged === 0 ? "" : \` Left out: \${plural(untagged, "running workflow")} without tags, as in a queue.\`,
       );
       setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches, "workflow")}\`);
       this.#confirm.disabled = matches === 0;
@@ -6586,7 +6587,8 @@ const WORKFLOW_REPAIRS = {
     verb: "Cancel",
     confirm: "Cancel workflow",
     effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
-      "have an undo are undone, the last one first.",
+      "have an undo are undone, the last one first. A step that has begun is still retried, unless it has " +
+      "abortOnCancel, so it may yet take effect: skip it afterwards if it must not.",
     isFinal: true,
   },
   terminate: {
@@ -7038,11 +7040,12 @@ function drawAttention({ total, groups, gaps }, known) {
   const shares = [...Map.groupBy(groups, ({ source }) => STATUSES[source])].map(([status, alike]) =>
     \`\${count(alike.reduce((sum, group) => sum + group.count, 0))} \${status}\`
   );
-  // Where some are not listed, the shares would not add up.
+  // Where some are not listed, or are listed for several causes, the shares would not add up.
+  const addsUp = groups.reduce((sum, group) => sum + group.count, 0) === total;
   const note = box(
     "p",
     "note",
-    \`\${count(total)} in trouble\${gaps.length === 0 && shares.length > 1 ? \`: \${shares.join(", ")}\` : ""}\`,
+    \`\${count(total)} in trouble\${gaps.length === 0 && addsUp && shares.length > 1 ? \`: \${shares.join(", ")}\` : ""}\`,
   );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>
@@ -7574,7 +7577,8 @@ function drawWorkflows(workflows, kind, { at }) {
       (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
-    Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
+    Error: workflows.some(({ error }) => error !== undefined) &&
+      (({ error, otherErrors = [] }) => [error, ...otherErrors].map((one) => errorLines(one))),
   });
 }
 

@@ -8,7 +8,7 @@ import { EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";
 import type { ActorDocument, Excerpt, KeysDocument } from "./documents.ts";
-import type { Query } from "./query.ts";
+import { type Query, quoted, RouteError } from "./query.ts";
 
 /** Keys of each kind that a search in all kinds gives. */
 const FOUND_MAX = 10;
@@ -40,6 +40,9 @@ export async function readActor(kind: ReachedKind, query: Query, shown: Disclosu
   const collection = query.text("collection") ?? collections[0]?.name;
   const hasRows = collection !== undefined && shown.isOn && !shown.hides(collection);
   const firstSeq = Number(/^event (\d+)$/.exec(wanted ?? "")?.[1] ?? query.integer("from") ?? seq - limit + 1);
+  if (hasRows && query.rowKey !== undefined) {
+    for await (const first of actor.rows(collection, { limit: 1 })) checkAfter(query.rowKey, first.key);
+  }
   const [pending, events, rows] = await Promise.all([
     Array.fromAsync(actor.pending({ limit })),
     Array.fromAsync(actor.events({ after: Math.max(0, firstSeq - 1), limit })),
@@ -64,4 +67,14 @@ export async function readActor(kind: ReachedKind, query: Query, shown: Disclosu
     rows: rows?.slice(0, limit).map(({ key }) => ({ key, value: excerpt(`row ${JSON.stringify(key)}`) })),
     next: rows !== undefined && rows.length > limit ? JSON.stringify(rows[limit - 1]!.key) : undefined,
   };
+}
+
+/** The types of keys, in the order in which they sort. */
+const KEY_TYPES: readonly string[] = ["number", "string", "object"];
+
+/** A key of a type that sorts before all keys of the collection would start the list over. */
+function checkAfter(after: unknown, firstKey: unknown): void {
+  if (KEY_TYPES.indexOf(typeof after) >= KEY_TYPES.indexOf(typeof firstKey)) return;
+  const [type, example] = typeof firstKey === "string" ? ["strings", quoted(`${after}`)] : ["lists", '["a",1]'];
+  throw new RouteError(400, `The keys of this collection are ${type}, so "after" must be JSON such as ${example}`);
 }

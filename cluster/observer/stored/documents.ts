@@ -51,6 +51,9 @@ export interface TroubleGroup {
 
 /** `troubles.json`. */
 export interface TroublesDocument {
+  /** When it was read. Requests share a reading for a second; what it says of actors may be a second older. */
+  readonly at: number;
+  /** A workflow whose steps fail for several causes counts once here, and is in each of their groups. */
   readonly total: number;
   readonly groups: readonly TroubleGroup[];
   /** Why there may be more than is listed, such as a node that does not answer. */
@@ -86,6 +89,8 @@ export interface WorkflowRow {
   readonly startedAt: number;
   readonly endedAt?: number | undefined;
   readonly error?: string | undefined;
+  /** In a list, the errors of other steps that are failing too. */
+  readonly otherErrors?: readonly string[] | undefined;
   readonly tags?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -232,11 +237,14 @@ export interface SchedulesDocument {
 /** A line of the response to a repair. */
 export interface RepairProgress {
   readonly total: number;
+  /** Those to which it was applied. One that was retried may have failed again. */
   readonly changed: number;
   /** Those to which it does not apply, or which no longer match the filter. */
   readonly unchanged: number;
   readonly failed: number;
   /** The first failures. */
   readonly errors: readonly { readonly key: string; readonly error: string }[];
+  /** With a filter by tag: the running workflows that were left out because they have no tags yet. */
+  readonly untagged?: number | undefined;
   readonly isOver: boolean;
 }

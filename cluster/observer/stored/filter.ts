@@ -3,9 +3,16 @@
  * @module
  */
 
-import { keepStart, type ListedWorkflow, type ListOptions, StoreError, unixMs } from "../../../src/spi.ts";
+import {
+  keepStart,
+  type ListedWorkflow,
+  type ListOptions,
+  StoreError,
+  unixMs,
+  type WorkflowRef,
+} from "../../../src/spi.ts";
 import { causeOf } from "../causes.ts";
-import { CAUSE_CHARS_MAX, MATCHES_MAX, READ_TIMEOUT_MS } from "../limits.ts";
+import { CAUSE_CHARS_MAX, MATCHES_MAX, READ_TIMEOUT_MS, UNTAGGED_READ_MAX } from "../limits.ts";
 import type { ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import { type Query, quoted, RouteError } from "./query.ts";
@@ -25,6 +32,18 @@ export const FILTER_NAMES: readonly string[] = [
 /** What the errors of workflows or actors have in common if they fail for the same reason. */
 export function sharedCauseOf(error: string): string {
   return keepStart(causeOf(error.slice(0, 2 * CAUSE_CHARS_MAX)), CAUSE_CHARS_MAX).toWellFormed();
+}
+
+/** The steps and undos that are being retried. A status has only the one that has failed last. */
+export async function failingSteps(
+  ref: Pick<WorkflowRef<unknown, unknown, never>, "history">,
+  timeout: number,
+): Promise<{ readonly name: string; readonly error: string }[]> {
+  const { entries = [] } = await ref.history({ timeout }) ?? {};
+  return entries.flatMap(({ name, status, failures }) => {
+    const error = failures?.at(-1)?.error;
+    return error !== undefined && (status === "failing" || status === "undoing") ? { name, error } : [];
+  });
 }
 
 /** Reads from the store's index. While that is incomplete, reads what it has, and says so. */
@@ -59,6 +78,12 @@ export class Filter {
       until: query.time("until", now),
     };
     this.#error = query.text("error")?.toLowerCase();
+    if (this.#error?.trim() === "") {
+      throw new RouteError(
+        400,
+        '"error" is empty, and would match any error: give a part of its text, or leave it out',
+      );
+    }
     this.#cause = query.text("cause");
   }
 
@@ -76,7 +101,7 @@ export class Filter {
           `Cannot search the errors of more than ${MATCHES_MAX} workflows: add a status or a time`,
         );
       }
-      if (this.#matchesError(row.error) && found.push(row) === limit) break;
+      if (this.#matchesAny([row.error, ...row.otherErrors ?? []]) && found.push(row) === limit) break;
     }
     return found;
   }
@@ -86,23 +111,40 @@ export class Filter {
     return await this.#kind.view.entities.count(this.#kind, { ...this.#indexed, ...options });
   }
 
+  /**
+   * How many of the newest workflows a filter by tag misses only because they have no tags, as those that wait in a
+   * queue may not. Undefined if there are none.
+   */
+  async untagged(): Promise<number | undefined> {
+    const [kind, { status = "running", tags = {}, isFailing }] = [this.#kind, this.#indexed];
+    const takesWaiting = [status].flat().includes("running") && !isFailing && !this.#searchesErrors;
+    if (!kind.hasQueue || !takesWaiting || Object.keys(tags).length === 0) return undefined;
+    const all = { ...this.#indexed, status: "running", tags: {}, partial: true, limit: UNTAGGED_READ_MAX } as const;
+    let count = 0;
+    for await (const row of kind.view.entities.list(kind, all)) if (Object.keys(row.tags).length === 0) count++;
+    return count || undefined;
+  }
+
   /** Whether a workflow that has matched still does, as far as that changes by itself. */
-  stillMatches(
+  async stillMatches(
+    ref: Pick<WorkflowRef<unknown, unknown, never>, "history">,
     now: Pick<ListedWorkflow, "isPaused" | "isFailing"> & { status: string; error?: string | undefined },
-  ): boolean {
+  ): Promise<boolean> {
     const { status = now.status, isPaused = now.isPaused, isFailing = now.isFailing } = this.#indexed;
-    return [status].flat().includes(now.status) && isPaused === now.isPaused && isFailing === now.isFailing &&
-      this.#matchesError(now.error);
+    if (![status].flat().includes(now.status) || isPaused !== now.isPaused || isFailing !== now.isFailing) return false;
+    if (this.#matchesAny([now.error])) return true;
+    return now.isFailing && this.#matchesAny((await failingSteps(ref, READ_TIMEOUT_MS)).map(({ error }) => error));
   }
 
   get #searchesErrors(): boolean {
     return this.#error !== undefined || this.#cause !== undefined;
   }
 
-  #matchesError(error: string | undefined): boolean {
-    if (error === undefined) return !this.#searchesErrors;
-    if (this.#cause !== undefined && sharedCauseOf(error) !== this.#cause) return false;
-    return error.toLowerCase().includes(this.#error ?? "");
+  #matchesAny(errors: readonly (string | undefined)[]): boolean {
+    return !this.#searchesErrors || errors.some((error) => {
+      if (error === undefined || (this.#cause !== undefined && sharedCauseOf(error) !== this.#cause)) return false;
+      return error.toLowerCase().includes(this.#error ?? "");
+    });
   }
 }
 

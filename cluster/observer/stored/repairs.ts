@@ -3,6 +3,7 @@
  * @module
  */
 
+import { Rejection } from "../../../mod.ts";
 import { entity, workflow, type WorkflowRef } from "../../../src/spi.ts";
 import { LOOKS_PER_LINE, MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
@@ -12,7 +13,7 @@ import type { RepairProgress } from "./documents.ts";
 import { Filter, FILTER_NAMES } from "./filter.ts";
 import { Query, quoted, RouteError } from "./query.ts";
 import { StopOrder } from "./stop_order.ts";
-import { rowOf } from "./workflows.ts";
+import { rowOf, unknownWorkflow } from "./workflows.ts";
 
 type Ref = WorkflowRef<unknown, unknown, never>;
 
@@ -39,7 +40,7 @@ interface Action {
   prepare(given: Arguments): (ref: Ref) => Promise<boolean>;
 }
 
-const NOT_RUNNING = "it has ended, or has not begun";
+const NOT_RUNNING = "it has ended";
 
 const ACTIONS: Readonly<Record<string, Action>> = {
   retry: {
@@ -80,7 +81,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   cancel: {
     names: ["reason"],
-    unless: "it has ended, is being undone already, or has not begun",
+    unless: "it has ended, or is being undone already",
     stops: true,
     prepare: ({ kind, query }) => async (ref) => {
       const reason = query.text("reason");
@@ -100,7 +101,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   pause: {
     names: [],
-    unless: "it is paused already, has ended, or has not begun",
+    unless: "it is paused already, or has ended",
     prepare: () => (ref) => ref.pause(),
   },
   resume: { names: [], unless: "it is not paused", prepare: () => (ref) => ref.resume() },
@@ -149,15 +150,23 @@ export async function repair(
   const refOf = (key: string): Ref => kind.view.entities.at(workflow<unknown, unknown>(kind.name), key);
   if (filter === undefined) {
     const key = query.required("key");
-    if (await change(refOf(key))) return [ONE_CHANGED].values();
-    throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${action.unless}`);
+    try {
+      if (await change(refOf(key))) return [ONE_CHANGED].values();
+      throw new RouteError(409, `Cannot ${name} ${quoted(`${kind.name}/${key}`)}: ${action.unless}`);
+    } catch (error) {
+      if (!(error instanceof RouteError || error instanceof Rejection)) throw error;
+      const status = await refOf(key).status({ timeout: READ_TIMEOUT_MS });
+      throw status.kind === "none" ? unknownWorkflow(kind, key) : error;
+    }
   }
   const matching = new Filter(kind, Query.of(filter, FILTER_NAMES), disclosure);
-  for (const key of await confirmedKeys(matching, query.integer("count"))) matched.add(key);
-  return changeAll([...matched], action, action.stops ? new StopOrder(kind) : undefined, async (key) => {
+  const untagged = await matching.untagged();
+  for (const key of await confirmedKeys(matching, query.integer("count"), untagged)) matched.add(key);
+  return changeAll([...matched], untagged, action, action.stops ? new StopOrder(kind) : undefined, async (key) => {
     const ref = refOf(key);
     // A long repair must not cancel a workflow that has recovered meanwhile.
-    return matching.stillMatches(rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }))) && await change(ref);
+    const now = rowOf(await ref.status({ timeout: READ_TIMEOUT_MS }));
+    return await matching.stillMatches(ref, now) && await change(ref);
   });
 }
 
@@ -206,16 +215,17 @@ async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown):
 }
 
 /** The keys are read before the first change, so that the repair cannot reach what it starts or holds itself. */
-async function confirmedKeys(filter: Filter, confirmed: number | undefined): Promise<string[]> {
+async function confirmedKeys(filter: Filter, confirmed: number | undefined, untagged = 0): Promise<string[]> {
   const keys = (await filter.list({ limit: MATCHES_MAX + 1 })).map(({ key }) => key);
   if (keys.length > MATCHES_MAX) {
     throw new RouteError(400, `Cannot change more than ${MATCHES_MAX} workflows at once: narrow the filter by time`);
   }
   if (confirmed !== undefined && keys.length <= confirmed) return keys.reverse();
   const why = confirmed === undefined ? "" : `, more than the ${confirmed} that were confirmed`;
+  const missed = untagged === 0 ? "" : ` ${untagged} running workflows have no tags yet, and would be left out.`;
   throw new RouteError(
     409,
-    `Nothing was changed. ${keys.length} workflows match${why}: confirm with "count": ${keys.length}`,
+    `Nothing was changed.${missed} ${keys.length} workflows match${why}: confirm with "count": ${keys.length}`,
   );
 }
 
@@ -226,11 +236,12 @@ function batchesOf(keys: readonly string[]): string[][] {
 
 async function* changeAll(
   keys: readonly string[],
+  untagged: number | undefined,
   { mustApply, unless }: Action,
   order: StopOrder | undefined,
   change: (key: string) => Promise<boolean>,
 ): AsyncIterator<RepairProgress> {
-  const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0 };
+  const counts = { total: keys.length, changed: 0, unchanged: 0, failed: 0, untagged };
   const errors: { key: string; error: string }[] = [];
   for (const [i, batch] of order === undefined ? [] : batchesOf(keys).entries()) {
     if ((i + 1) * REPAIRS_AT_ONCE % LOOKS_PER_LINE === 0) yield { ...counts, errors, isOver: false };

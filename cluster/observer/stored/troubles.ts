@@ -3,15 +3,18 @@
  * @module
  */
 
-import { type Clock, ignore, keepStart, type ListOptions, textOf, workflow } from "../../../src/spi.ts";
+import { type Clock, ignore, keepStart, type ListOptions, textOf, unixMs, workflow } from "../../../src/spi.ts";
 import { CAUSES_MAX, CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { ProjectionRow, TroubleGroup, TroublesDocument } from "./documents.ts";
-import { readIndex, sharedCauseOf } from "./filter.ts";
+import { failingSteps, readIndex, sharedCauseOf } from "./filter.ts";
 import { within } from "./within.ts";
 
 /** A workflow or an actor in trouble. */
 type Troubled = Pick<TroubleGroup, "source" | "kind" | "name" | "error"> & TroubleGroup["some"][number];
+
+/** The troubles of one source. */
+type Part = Omit<TroublesDocument, "at">;
 
 /** How many of a group are named. */
 const NAMED_MAX = 5;
@@ -36,9 +39,10 @@ const ORDER: readonly TroubleGroup["source"][] = [
 
 /** Reads `troubles.json`. */
 export async function readTroubles(census: Census, clock: Clock): Promise<TroublesDocument> {
+  const at = unixMs();
   const { troubles, gaps } = await census.reports.get();
-  const read = (what: string, part: Promise<TroublesDocument>) =>
-    within(clock, SURVEY_TIMEOUT_MS, part).catch((error): TroublesDocument => {
+  const read = (what: string, part: Promise<Part>) =>
+    within(clock, SURVEY_TIMEOUT_MS, part).catch((error): Part => {
       return { total: 0, groups: [], gaps: [`Cannot read ${what}: ${textOf(error)}`] };
     });
   const unhosted = await read("the kinds of the stored workflows", unhostedWorkflows(census));
@@ -56,6 +60,7 @@ export async function readTroubles(census: Census, clock: Clock): Promise<Troubl
   );
   const more = groups.length > CAUSES_MAX ? [`${groups.length - CAUSES_MAX} more causes are not listed`] : [];
   return {
+    at,
     total: parts.reduce((sum, { total }) => sum + total, 0),
     groups: await Promise.all(groups.slice(0, CAUSES_MAX).map((group) => withStep(group, kinds))),
     gaps: [...new Set(parts.flatMap(({ gaps }) => gaps)), ...more],
@@ -74,7 +79,7 @@ export async function readProjections(
   return { projections: rows.sort((a, b) => a.name.localeCompare(b.name)), gaps };
 }
 
-async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Promise<TroublesDocument> {
+async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Promise<Part> {
   const { name, view: { entities } } = kind;
   const filter = TROUBLED[source];
   const [rows, isPartial] = await readIndex((options) =>
@@ -87,11 +92,15 @@ async function workflowsOf(kind: ReachedKind, source: keyof typeof TROUBLED): Pr
     ...isPartial ? [`The store is still indexing the workflows of ${name}`] : [],
     ...total > rows.length ? [`Of ${total} ${source} workflows of ${name}, the newest ${rows.length} are listed`] : [],
   ];
-  return { total, gaps, groups: groupsOf(rows.map(({ key, error = "" }) => ({ source, kind: name, key, error }))) };
+  const troubles = rows.flatMap(({ key, error = "", otherErrors = [] }) => {
+    const byCause = Map.groupBy([error, ...otherErrors], sharedCauseOf);
+    return Array.from(byCause.values(), ([first]) => ({ source, kind: name, key, error: first! }));
+  });
+  return { total, gaps, groups: groupsOf(troubles) };
 }
 
 /** Nothing fails for these, because nothing runs. */
-async function unhostedWorkflows(census: Census): Promise<TroublesDocument> {
+async function unhostedWorkflows(census: Census): Promise<Part> {
   const { hasAllKinds } = await census.reports.get();
   const [groups, gaps]: [TroubleGroup[], string[]] = [[], []];
   for (const kind of await census.unhostedKinds()) {
@@ -131,5 +140,10 @@ async function withStep(group: TroubleGroup, kinds: readonly ReachedKind[]): Pro
   const status = await ref?.status({ timeout: SURVEY_TIMEOUT_MS }).catch(
     ignore("The group is of use without its step"),
   );
-  return status ? { ...group, name: status.step, parent: status.parent } : group;
+  if (!ref || !status) return group;
+  const hasCause = ({ error = "" }: { readonly error?: string }) => sharedCauseOf(error) === group.cause;
+  const steps = group.source === "failing" && group.cause !== undefined && !hasCause(status)
+    ? await failingSteps(ref, SURVEY_TIMEOUT_MS).catch(ignore("The step that has failed last stands in"))
+    : undefined;
+  return { ...group, name: (steps || []).find(hasCause)?.name ?? status.step, parent: status.parent };
 }

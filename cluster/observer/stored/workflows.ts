@@ -20,7 +20,8 @@ export async function listWorkflows(kind: ReachedKind, query: Query, shown: Disc
   const workflows = rows.slice(0, limit).map((row) => {
     const { key, status, isPaused, isFailing, version, startedAt, endedAt, error, tags } = row;
     const texts = { error: error && keepStart(error, ERROR_CHARS_MAX), tags: shown.tags(tags) };
-    return { key, status, isPaused, isFailing, version, startedAt, endedAt, ...texts };
+    const otherErrors = row.otherErrors?.map((other) => keepStart(other, ERROR_CHARS_MAX));
+    return { key, status, isPaused, isFailing, version, startedAt, endedAt, ...texts, otherErrors };
   });
   return { workflows, next: rows.length > limit ? rows[limit - 1]!.cursor : undefined, isPartial };
 }
@@ -30,11 +31,11 @@ export async function countWorkflows(
   kind: ReachedKind,
   query: Query,
   shown: Disclosure,
-): Promise<{ count: number; isPartial: boolean; at: number }> {
+): Promise<{ count: number; isPartial: boolean; at: number; untagged: number | undefined }> {
   const filter = new Filter(kind, query, shown);
   const at = unixMs();
   const [count, isPartial] = await readIndex((options) => filter.count(options));
-  return { count, isPartial, at };
+  return { count, isPartial, at, untagged: await filter.untagged() };
 }
 
 /** The fields of a status that a filter looks at. */
@@ -42,6 +43,11 @@ export function rowOf(
   { kind, isPaused = false, tries, error }: WorkflowStatus,
 ): Pick<WorkflowRow, "status" | "isPaused" | "isFailing" | "error"> {
   return { status: kind, isPaused, isFailing: tries !== undefined, error };
+}
+
+/** The error for a key that has no workflow. */
+export function unknownWorkflow({ name }: ReachedKind, key: string): RouteError {
+  return new RouteError(404, `The workflow ${quoted(`${name}/${key}`)} has not begun, or was deleted`);
 }
 
 /** Reads `workflow.json`. */
@@ -58,7 +64,7 @@ export async function readWorkflow(
     ? { from: query.integer("from", -Number.MAX_SAFE_INTEGER) ?? -query.limit, limit: query.limit }
     : { from: Number(index), limit: 1 };
   const [status, history] = await Promise.all([ref.status(), ref.history(range)]);
-  if (history === undefined) throw new RouteError(404, `The workflow ${quoted(`${kind.name}/${key}`)} has not begun`);
+  if (history === undefined) throw unknownWorkflow(kind, key);
   // A result can be a bare value, which only the name of its step describes.
   const results = history.entries.map(({ index, name, result }): [string, unknown] => {
     return [`entry ${index}`, result !== undefined && shown.hides(name.replace(/#\d+$/, "")) ? HIDDEN : result];

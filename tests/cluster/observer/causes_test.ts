@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { Causes } from "../../../cluster/observer/causes.ts";
+import { causeOf, Causes } from "../../../cluster/observer/causes.ts";
 import { CAUSES_MAX } from "../../../cluster/observer/limits.ts";
 import { observer } from "../../../cluster/observer/mod.ts";
 import { stateOf } from "../../support/observer.ts";
@@ -26,4 +26,16 @@ Deno.test("beyond the limit, the cause that has not occurred for the longest tim
   causes.add("new", { at: 101 });
   const names = causes.list().map(({ cause }) => cause);
   assertEquals([names.length, names[0], ...names.slice(-2)], [CAUSES_MAX, "new", "2", "0"]);
+});
+
+Deno.test("a cause keeps the code of an error, and no id that looks like one", () => {
+  const causes = {
+    "HTTP 402 for order 503": "HTTP 402 for order #",
+    "HTTP/1.1 503 at 10:15": "HTTP/#.# 503 at #:#",
+    "429 Too Many Requests": "429 Too Many Requests",
+    "status: 401, error: invalid_grant": "status: 401, error: invalid_grant",
+    "SQLSTATE 40P01 in tx-17": "SQLSTATE 40P01 in #",
+    "error 4711, code 404-a, zip code 50667": "error #, code #, zip code #",
+  };
+  for (const [error, cause] of Object.entries(causes)) assertEquals(causeOf(error), cause);
 });

@@ -285,7 +285,10 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     [{ ...cancel, filter: null, count: 1 }, /400 .*JSON object/],
     [{ ...cancel, kind: "cart", key: "1", id: "x" }, /400 .*no action .*cancel.* for an actor/],
     [{ ...cancel, action: "resume", key: "1" }, /409 .*not paused/],
-    [{ ...cancel, action: "retry", key: "2" }, /409 .*has not begun/],
+    [{ ...cancel, key: "2" }, /404 .*has not begun, or was deleted/],
+    [{ ...cancel, action: "retry", key: "2" }, /404 .*has not begun/],
+    [{ ...cancel, action: "fork", key: "2", to: "3" }, /404 .*has not begun/],
+    [{ ...cancel, filter: { error: "" }, count: 1 }, /400 .*would match any error/],
     [{ ...cancel, action: "skip", key: "1", step: "charge" }, /400 .*result.*isVoid/],
     [{ ...cancel, action: "skip", key: "1", step: "charge", isVoid: true }, /409 .*not stuck at that step/],
     [{ ...cancel, action: "delete", key: "1" }, /409 /],
@@ -437,6 +440,9 @@ Deno.test("an actor that is not loaded shows its events, rows, timers and tells,
   const { isLoaded, state, events, rows, pending } = await one.read("actor.json?kind=cart&key=ada");
   assertEquals([isLoaded, state.value, rows[0].value.value], [false, { items: ["egg"] }, "egg"]);
   assertEquals([fieldsOf(events, "seq", "type"), fieldsOf(pending, "source", "type")], [["1 added"], ["timer add"]]);
+  const after = (key: string) => one.read(`actor.json?kind=cart&key=ada&collection=rows&after=${key}`);
+  assertMatch((await after("1002")).error, /are strings, .* such as "1002"/);
+  assertEquals([(await after('"1002"')).rows.length, (await after('"first"')).rows.length], [1, 0]);
   await one.entities.at(Carts, "ada").send({ type: "pass", to: "bob" });
   await one.clock.advance(10);
   const [{ id }] = (await one.read("actor.json?kind=cart&key=bob")).pending;
@@ -567,4 +573,62 @@ Deno.test("the unfinished workflows of a kind that is no longer hosted are in tr
   host(entities, { isBroken: false });
   await clock.advance(5_000);
   assertEquals((await read("troubles.json")).total, 0);
+});
+
+Deno.test("a cancel by tag reaches what waits in a queue, or says how many have no tags yet", async () => {
+  await using one = await shop();
+  const mailed: string[] = [];
+  const options = { early: { tags: (to: string) => ({ to }) }, late: {} };
+  for (const [name, own] of Object.entries(options)) {
+    const kind = workflow<string>(name);
+    one.entities.host(kind, async (to, { tag, sleep, step }) => {
+      tag({ to });
+      await sleep(60_000);
+      await step("mail", () => void mailed.push(name));
+    }, { queue: { limit: 2 }, ...own });
+    for (const key of keysOf(5)) await one.entities.at(kind, key).start("ada");
+  }
+  await one.clock.advance(100);
+  const counts = [
+    await one.read("count.json?kind=early&tag=to=ada"),
+    await one.read("count.json?kind=late&tag=to=ada"),
+  ];
+  assertEquals(counts.map(({ count, untagged }) => [count, untagged]), [[5, undefined], [2, 3]]);
+  assertEquals((await one.read("count.json?kind=late&tag=to=ada&status=held")).untagged, undefined);
+  const cancel = { action: "cancel", filter: { tag: "to=ada" } };
+  assertMatch((await one.post({ ...cancel, kind: "late" })).body.error, /3 running workflows have no tags yet/);
+  assertEquals((await one.post({ ...cancel, kind: "late", count: 2 })).body.untagged, 3);
+  assertEquals((await one.post({ ...cancel, kind: "early", count: 5 })).body.changed, 5);
+  await one.clock.advance(200_000);
+  assertEquals(mailed, ["late", "late", "late"]);
+});
+
+Deno.test("a workflow is found and repaired by the error of each of its failing steps", async () => {
+  await using one = await shop();
+  const Pairs = workflow<void, unknown>("pair");
+  const down = new Set(["bank", "post", "mail"]);
+  one.entities.host(
+    Pairs,
+    (_, { step }) =>
+      Promise.all(
+        ["bank", "post", "mail"].map((name) =>
+          step(name, () => down.has(name) ? Promise.reject(new Error(`The ${name} is down`)) : 1, {
+            backoff: () => 1e6,
+          })
+        ),
+      ),
+  );
+  await one.entities.at(Pairs, "1").start();
+  await one.clock.advance(100);
+  const counts = () =>
+    Array.fromAsync(["bank", "post", "mail"], async (name) => {
+      return (await one.read(`count.json?kind=pair&error=${name}`)).count;
+    });
+  assertEquals(await counts(), [1, 1, 1]);
+  const { total, groups, at } = await one.read("troubles.json");
+  assertEquals([total, typeof at], [1, "number"]);
+  assertEquals(fieldsOf(groups, "name", "error"), [...down].sort().map((name) => `${name} The ${name} is down`));
+  const skip = { action: "skip", kind: "pair", filter: { error: "bank" }, count: 1, step: "bank", result: 1 };
+  assertEquals((await one.post(skip)).body.changed, 1);
+  assertEquals(await counts(), [0, 1, 1]);
 });

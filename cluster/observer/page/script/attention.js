@@ -45,11 +45,12 @@ export function drawAttention({ total, groups, gaps }, known) {
   const shares = [...Map.groupBy(groups, ({ source }) => STATUSES[source])].map(([status, alike]) =>
     `${count(alike.reduce((sum, group) => sum + group.count, 0))} ${status}`
   );
-  // Where some are not listed, the shares would not add up.
+  // Where some are not listed, or are listed for several causes, the shares would not add up.
+  const addsUp = groups.reduce((sum, group) => sum + group.count, 0) === total;
   const note = box(
     "p",
     "note",
-    `${count(total)} in trouble${gaps.length === 0 && shares.length > 1 ? `: ${shares.join(", ")}` : ""}`,
+    `${count(total)} in trouble${gaps.length === 0 && addsUp && shares.length > 1 ? `: ${shares.join(", ")}` : ""}`,
   );
   const head = box("header", "panel-head", html("h2", { id: "attention-title" }, "Needs attention"), total > 0 && note);
   const rows = groups.map((group) =>

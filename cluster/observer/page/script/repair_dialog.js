@@ -92,11 +92,12 @@ class RepairDialog {
     this.#confirm.disabled = true;
     this.#status.replaceChildren("Counting…");
     try {
-      const { count: matches, at } = await readRoute("count", filter);
+      const { count: matches, at, untagged = 0 } = await readRoute("count", filter);
       [this.#count, this.#countedAt] = [matches, at];
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, `${plural(matches, "workflow matches", "workflows match")}.`),
+        untagged === 0 ? "" : ` Left out: ${plural(untagged, "running workflow")} without tags, as in a queue.`,
       );
       setText(this.#confirm, `${this.#repair.verb} ${plural(matches, "workflow")}`);
       this.#confirm.disabled = matches === 0;

@@ -38,7 +38,8 @@ const WORKFLOW_REPAIRS = {
     verb: "Cancel",
     confirm: "Cancel workflow",
     effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
-      "have an undo are undone, the last one first.",
+      "have an undo are undone, the last one first. A step that has begun is still retried, unless it has " +
+      "abortOnCancel, so it may yet take effect: skip it afterwards if it must not.",
     isFinal: true,
   },
   terminate: {

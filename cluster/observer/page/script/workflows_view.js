@@ -134,7 +134,8 @@ function drawWorkflows(workflows, kind, { at }) {
       (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
-    Error: workflows.some(({ error }) => error !== undefined) && (({ error }) => errorLines(error)),
+    Error: workflows.some(({ error }) => error !== undefined) &&
+      (({ error, otherErrors = [] }) => [error, ...otherErrors].map((one) => errorLines(one))),
   });
 }
 
