@@ -112,7 +112,7 @@ export function describe(error: unknown): string {
 /** The fields in which APIs say what went wrong. Others may have secrets, which nothing can hide in a text. */
 const TELLING_FIELDS: readonly string[] = [
   ...["status", "statusCode", "statusText", "code"],
-  ...["error", "errors", "error_description", "message", "reason"],
+  ...["error", "errors", "error_description", "message"],
 ];
 
 /** How deep those fields are followed, and how many items or names of fields are told. */

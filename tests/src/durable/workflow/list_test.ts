@@ -181,7 +181,7 @@ test("A thrown object is told by the fields that say what went wrong, and by no 
     [{ status: 401, error: "invalid_grant", token: "s3cret" }, "status: 401, error: invalid_grant"],
     [new Error("Bad", { cause: { password: "s3cret" } }), "Bad: an object with the fields password"],
     [{ errors: [{ message: "No" }, { code: 7, card: "s3cret" }] }, "errors: No; code: 7"],
-    [Object.assign(Object.create(null), { error: { reason: "Full" } }), "error: reason: Full"],
+    [Object.assign(Object.create(null), { error: { code: "Full" } }), "error: code: Full"],
     [new Response(null, { status: 503 }), "status: 503"],
     [loop, `${"error: ".repeat(4)}[object Object]`],
   ]);
