@@ -193,8 +193,9 @@ export class Door {
   endOf(error: unknown, request: Subscribe): ClientFailure | undefined {
     if (error === undefined || this.isClosed) return undefined;
     const failure = this.failure(error, request);
-    // Nobody would open the subscription again after the repair.
-    return error instanceof ActorHeldError ? unavailable("The actor is held until it is repaired") : failure;
+    if (!(error instanceof ActorHeldError)) return failure;
+    // Nobody would open the subscription again after the repair. The status of a workflow is not for pages.
+    return unavailable(request.op === "output" ? undefined : "The actor is held until it is repaired");
   }
 
   /** Tells the operator what the gateway cannot do. */

@@ -32,6 +32,7 @@ const GOODBYES = {
   invalid: [SERVER_FAILED, INVALID_USER],
   unchecked: [4502, UNCHECKED_TOKEN],
   closing: [4503, "The server is not available"],
+  slow: [4504, "The server's authenticate() has taken too long"],
 } as const;
 
 /** Beats without a frame after which a socket is pinged. One more, and it is closed. */
@@ -65,7 +66,7 @@ export class Session extends Connection implements SocketListener {
     super(connections);
     // Deno closes the request with the upgrade.
     this.#request = new Request(request.url, { headers: request.headers });
-    this.#timer = connections.door.clock.schedule(HELLO_MS, () => this.#close("silent"));
+    this.#timer = connections.door.clock.schedule(HELLO_MS, () => this.#giveUp());
   }
 
   open(socket: GatewaySocket): void {
@@ -147,6 +148,14 @@ export class Session extends Connection implements SocketListener {
 
   #send(frame: ServerFrame): void {
     this.write(JSON.stringify(frame));
+  }
+
+  /** The user is not known in time. */
+  #giveUp(): void {
+    if (this.#request !== undefined) return this.#close("silent");
+    const error = new Error(`authenticate() has not answered within ${HELLO_MS} ms of the opening of a socket`);
+    this.connections.door.report("authenticate a client", error);
+    this.#close("slow");
   }
 
   #greet(token: string | undefined): void {

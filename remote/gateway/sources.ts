@@ -6,6 +6,7 @@
 import type { AnyMessage } from "../../mod.ts";
 import type { Entity, OutputItem, Workflow } from "../../src/durable/mod.ts";
 import {
+  checkKey,
   checkOutputKey,
   type Feeds,
   isCursor,
@@ -50,6 +51,12 @@ export interface Source {
 
 /** Opens a subscription that has passed the checks. Its outlet hears nothing before this has returned. */
 export type Opener = (outlet: Outlet) => Source;
+
+/** Where a subscription is present, and the JSON that it shows there. */
+interface Entry {
+  readonly key: string;
+  readonly text: string | undefined;
+}
 
 /** The subscriptions of one gateway. */
 export class Sources {
@@ -97,10 +104,11 @@ export class Sources {
       const message = await listed.message("live", value, user);
       return (outlet) => this.#live(this.#question(listed, request, message), outlet);
     }
+    const key = presenceKey(request);
     const text = value === undefined
       ? presenceText(await listed.options.presence!(user))
       : await this.checkPresence(user, { ...request, op: "setPresence" });
-    return (outlet) => this.#presence(listed, { ...request, text }, outlet);
+    return (outlet) => this.#presence(listed, request, { key, text }, outlet);
   }
 
   #follow(listed: Listed, request: Subscribe, outlet: Outlet): Source {
@@ -147,13 +155,15 @@ export class Sources {
       for (;;) {
         const { value: item } = await reader.read();
         while (!isClosed && item !== undefined && outlet.room() <= 0) await new Promise<void>((go) => wake = go);
-        if (isClosed) return;
-        if (item === undefined) return outlet.ended();
+        if (isClosed || item === undefined) return;
         outlet.page(new Page([{ text: outputText(item), cursor: item.cursor }], item.cursor));
         if (item.type === "ended") return outlet.finish();
       }
     };
-    pump().catch((error) => isClosed || outlet.ended(this.#door.endOf(error, request)));
+    pump().catch((error) => {
+      // Feeds that have closed without a failure only send the client to another node.
+      if (!isClosed) outlet.ended(this.#door.endOf(this.#feeds.isClosed ? this.#feeds.failure : error, request));
+    });
     return {
       wake: () => wake?.(),
       close() {
@@ -189,13 +199,13 @@ export class Sources {
     return { wake, close: () => (isClosed = true, question.delete(watcher)) };
   }
 
-  #presence({ kind }: Listed, request: Subscribe & { readonly text: string | undefined }, outlet: Outlet): Source {
+  #presence({ kind }: Listed, request: Subscribe, { key, text }: Entry, outlet: Outlet): Source {
     let isBehind = false;
     const send = (change: PresenceChange) => {
       if (!this.#changes.has(change)) this.#changes.set(change, changeText(change));
       outlet.latest("present", this.#changes.get(change));
     };
-    const joined = this.#feeds.join(kind, request.key, request.text, {
+    const joined = this.#feeds.join(kind, key, text, {
       presence(change) {
         isBehind ||= outlet.isFull();
         if (!isBehind) send(change);
@@ -211,6 +221,15 @@ export class Sources {
       close: () => joined.close(),
       set: (text) => joined.set(text),
     };
+  }
+}
+
+/** Each name of a kind has its own rights and values, and so its own list. A list needs no actor at its key. */
+function presenceKey({ kind: name, key }: Subscribe): string {
+  try {
+    return checkKey(`${JSON.stringify(name)} ${key}`);
+  } catch {
+    throw refusal(400, "The key is too long for a presence");
   }
 }
 

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CallError } from "./errors.ts";
+import { CallError, CLOSED } from "./errors.ts";
 import { copyOf } from "./json.ts";
 import { CALL_TIMEOUT_MS } from "./limits.ts";
 import type { Link } from "./link.ts";
@@ -52,7 +52,8 @@ export class Calls {
       };
       const abort = () => finish(reject, signal!.reason);
       const cancelTimer = link.platform.schedule(timeout, () => {
-        const why = (link.trouble ?? latest)?.message ?? "The gateway has given no answer";
+        const why = (link.trouble ?? latest)?.message ?? (isUnderWay ? undefined : link.backlog()) ??
+          "The gateway has given no answer";
         fail({ outcome: "not-delivered", message: `The call has timed out after ${timeout} ms. ${why}` });
       });
       signal?.addEventListener("abort", abort);
@@ -60,6 +61,7 @@ export class Calls {
       const leave = this.#join(ordered ? JSON.stringify([call.kind, call.key]) : id, () => {
         n = link.add({
           login,
+          isCall: true,
           begin: () => {
             isUnderWay = true;
             const leftMs = Math.max(0, Math.ceil(endsAt - link.platform.now()));
@@ -71,7 +73,7 @@ export class Calls {
             isUnderWay = false;
             latest = failure ?? latest;
           },
-          end: (failure) => fail(failure ?? { outcome: "not-delivered", message: "The client is closed" }),
+          end: (failure) => fail(failure ?? CLOSED),
         });
       });
     });

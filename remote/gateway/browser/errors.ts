@@ -27,3 +27,6 @@ export class CallError extends Error {
     this.detail = detail;
   }
 }
+
+/** Why a call or an output has ended with its client. */
+export const CLOSED = { outcome: "not-delivered", message: "The client is closed" } as const;

@@ -4,7 +4,7 @@
  */
 
 import { BURST_SHARE, PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS, RATE_SHARE } from "./limits.ts";
-import { type Login, Logins, type Token } from "./logins.ts";
+import { type Login, Logins, NOBODY, type Token } from "./logins.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
 import type { ClientStatus } from "./types.ts";
 import {
@@ -20,7 +20,9 @@ import {
 
 /** A call or a subscription. It outlives sockets, but not its user. */
 export interface Exchange {
-  readonly login: Login;
+  login: Login;
+  /** Whether it acts in the name of its user, rather than only reads. */
+  readonly isCall?: boolean;
   /** The frame that opens it. Called when that is written: on each socket, and after each transient failure. */
   begin(): Call | Subscribe;
   /** Gets each frame with its number, except errors. */
@@ -42,6 +44,8 @@ export interface LinkOptions {
 interface Open {
   readonly exchange: Exchange;
   failures: number;
+  /** The socket on which it was last opened. */
+  socket?: ClientSocket | undefined;
   cancelRetry?: () => void;
 }
 
@@ -53,8 +57,8 @@ export class Link {
   trouble: Failure | undefined;
   readonly #options: LinkOptions;
   readonly #open: Map<number, Open> = new Map();
-  /** The writes that wait for their turn on this socket. */
-  readonly #queue: Set<() => void> = new Set();
+  /** The writes that wait for their turn on this socket. One that has become needless sends nothing, and is free. */
+  #queue: Set<() => void> = new Set();
   #lastNumber = 0;
   #status: ClientStatus = "disconnected";
   #isClosed = false;
@@ -96,9 +100,22 @@ export class Link {
     this.#open.delete(n);
   }
 
-  /** Writes a frame on this socket, if there is one. */
-  write(frame: ClientFrame): void {
-    this.#enqueue(() => this.#socket!.send(JSON.stringify(frame)));
+  /** Forgets a subscription, and tells the gateway if that knows of it. */
+  cancel(n: number): void {
+    const socket = this.#open.get(n)?.socket;
+    this.remove(n);
+    if (socket && socket === this.#socket) this.#enqueue(() => this.#send({ op: "end", n }));
+  }
+
+  /** Lets the gateway send more items of a subscription on this socket. */
+  grant(n: number, credit: number): void {
+    this.#enqueue(() => this.#open.has(n) && this.#send({ op: "more", n, credit }));
+  }
+
+  /** Says so if frames wait because of the gateway's pace. */
+  backlog(): string | undefined {
+    if (this.#queue.size === 0 || this.#spentUntil <= this.platform.now()) return undefined;
+    return `The client has more to send than the gateway's limit of ${this.#ready!.framesPerSecond} framesPerSecond`;
   }
 
   close(): void {
@@ -140,7 +157,10 @@ export class Link {
       if (code === TOKEN_REFUSED && this.#wasRefused) {
         return this.#endAll({ outcome: "refused", message: "The gateway has refused the token" });
       }
-      if (code === TOKEN_REFUSED && login) login.isChecked = this.#wasRefused = true;
+      if (code === TOKEN_REFUSED && login) {
+        login.isChecked = this.#wasRefused = true;
+        login.user ??= NOBODY;
+      }
       this.#redial(code >= 4000 ? reason : why);
     };
     this.#heardAt = this.platform.now();
@@ -150,7 +170,7 @@ export class Link {
   #watch(): void {
     const heardAt = this.#heardAt;
     const leftMs = heardAt + PING_AFTER_MS - this.platform.now();
-    if (leftMs <= 0) this.write({ op: "ping" });
+    if (leftMs <= 0) this.#signal("ping");
     this.#cancelTimer = this.platform.schedule(leftMs > 0 ? leftMs : PONG_MS, () => {
       if (leftMs <= 0 && this.#heardAt === heardAt) this.#redial("The gateway has given no answer");
       else this.#watch();
@@ -165,7 +185,7 @@ export class Link {
       const hasWaited = !login.isChecked && this.trouble !== undefined;
       return this.logins.accepted(login, ready.user) && !hasWaited ? this.#resume(ready) : this.#renew();
     }
-    if (ping) return this.write({ op: "pong" });
+    if (ping) return this.#signal("pong");
     const open = this.#open.get(n);
     if (open === undefined) return;
     if (error === undefined) {
@@ -189,16 +209,25 @@ export class Link {
 
   #begin(n: number): void {
     this.#enqueue(() => {
-      const exchange = this.#open.get(n)?.exchange;
-      if (exchange === undefined) return;
+      const open = this.#open.get(n);
+      if (open === undefined) return;
+      const { exchange } = open;
+      // Such a stream has shown nothing yet, and passes the checks for the user who has come.
+      if (exchange.login.user === NOBODY && !exchange.isCall) exchange.login = this.logins.now();
       const [{ login }, { user, frameBytes }] = [exchange, this.#ready!];
       if (!login.isChecked) return this.#renew();
       if ((login.user ??= user) !== user) {
-        return this.#end(n, { outcome: "refused", message: "The token now belongs to another user" });
+        const message = login.user === NOBODY
+          ? "The gateway has refused the token, and the next may belong to another user"
+          : "The token now belongs to another user";
+        return this.#end(n, { outcome: "refused", message });
       }
       const text = JSON.stringify({ ...exchange.begin(), n });
       const bytes = new TextEncoder().encode(text).length;
-      if (bytes <= frameBytes) return this.#socket!.send(text);
+      if (bytes <= frameBytes) {
+        open.socket = this.#socket;
+        return this.#send(text);
+      }
       // The gateway would close the socket, and with it everything else.
       const failure = {
         outcome: "refused",
@@ -209,9 +238,14 @@ export class Link {
     });
   }
 
-  #enqueue(write: () => void): void {
+  /** Goes before all that waits, so that neither side takes a busy client for a lost connection. */
+  #signal(op: "ping" | "pong"): void {
+    this.#enqueue(() => this.#send({ op }), true);
+  }
+
+  #enqueue(write: () => void, isUrgent = false): void {
     if (!this.#ready) return;
-    this.#queue.add(write);
+    this.#queue = isUrgent ? new Set([write, ...this.#queue]) : this.#queue.add(write);
     // Never at once, so that no exchange ends within its own call.
     if (this.#queue.size === 1) queueMicrotask(() => this.#flush());
   }
@@ -219,16 +253,24 @@ export class Link {
   #flush(): void {
     this.#cancelFlush?.();
     for (const write of this.#queue) {
-      const now = this.platform.now();
-      const waitMs = this.#spentUntil - now - 1_000 * BURST_SHARE;
+      const waitMs = this.#spentUntil - this.platform.now() - Math.max(0, 1_000 * BURST_SHARE - this.#frameMs());
       if (waitMs > 0) {
         this.#cancelFlush = this.platform.schedule(Math.ceil(waitMs), () => this.#flush());
         return;
       }
-      this.#spentUntil = Math.max(this.#spentUntil, now) + 1_000 / (this.#ready!.framesPerSecond * RATE_SHARE);
       this.#queue.delete(write);
       write();
     }
+  }
+
+  #send(frame: ClientFrame | string): void {
+    this.#spentUntil = Math.max(this.#spentUntil, this.platform.now()) + this.#frameMs();
+    this.#socket!.send(typeof frame === "string" ? frame : JSON.stringify(frame));
+  }
+
+  /** How much of the gateway's rate a frame uses. */
+  #frameMs(): number {
+    return 1_000 / (this.#ready!.framesPerSecond * RATE_SHARE);
   }
 
   /** Takes another socket, because the token has changed. */

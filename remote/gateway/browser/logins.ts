@@ -6,6 +6,9 @@
 /** What a page's function gives as its token. */
 export type Token = string | null | undefined | Promise<string | null | undefined>;
 
+/** The user of a token that was refused before any was accepted. No other user is the same. */
+export const NOBODY = "";
+
 /** A time in which the page has had one user. What is made in it goes on only for that user. */
 export interface Login {
   /** The token with which it began. */

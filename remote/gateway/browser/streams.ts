@@ -3,7 +3,7 @@
  * @module
  */
 
-import { CallError } from "./errors.ts";
+import { CallError, CLOSED } from "./errors.ts";
 import { CREDIT } from "./limits.ts";
 import type { Link } from "./link.ts";
 import type { ServerFrame, Subscribe } from "./wire.ts";
@@ -13,6 +13,8 @@ interface Reader {
   begin(): Subscribe;
   receive(frame: ServerFrame): void;
   interrupt?(): void;
+  /** Whether it has an end of its own, for which the closing of the client must not be taken. */
+  readonly isFinite?: boolean;
 }
 
 /** An open subscription. */
@@ -31,16 +33,10 @@ export function subscribe(link: Link, ending: Ending, reader: Reader): Subscript
     login: link.logins.now(),
     interrupt() {},
     ...reader,
-    end: (failure) =>
+    end: (failure = reader.isFinite ? CLOSED : undefined) =>
       failure ? ending.error(new CallError(failure.outcome, failure.message, failure.detail)) : ending.close(),
   });
-  return {
-    n,
-    cancel() {
-      link.remove(n);
-      link.write({ op: "end", n });
-    },
-  };
+  return { n, cancel: () => link.cancel(n) };
 }
 
 /**
@@ -59,7 +55,7 @@ export function everyItem(link: Link, target: Subscribe, beside?: (ending: Endin
   };
   const grant = ({ desiredSize }: ReadableStreamDefaultController) => {
     if (credit === undefined || desiredSize! - credit < CREDIT / 2) return;
-    link.write({ op: "more", n: subscription.n, credit: desiredSize! - credit });
+    link.grant(subscription.n, desiredSize! - credit);
     credit = desiredSize!;
   };
   return new ReadableStream({
@@ -67,6 +63,7 @@ export function everyItem(link: Link, target: Subscribe, beside?: (ending: Endin
       const ending: Ending = { close: () => (cancel(), out.close()), error: (error) => (cancel(), out.error(error)) };
       subscription = subscribe(link, ending, {
         begin: () => ({ ...target, after, credit: credit = Math.max(0, out.desiredSize!) }),
+        isFinite: target.op === "output",
         interrupt: () => credit = undefined,
         receive({ items = [], after: next, isLast }) {
           after = next ?? after;

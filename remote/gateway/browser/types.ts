@@ -108,6 +108,6 @@ export interface Client<A> {
   ): A[K] extends { readonly "~types"?: infer T extends Listing }
     ? Pick<ClientRef<T>, T["methods"] & keyof ClientRef<T>>
     : never;
-  /** Closes the socket for good. Open calls reject, and streams end. */
+  /** Closes the socket for good. Open calls and unfinished outputs fail, and the other streams end. */
   close(): void;
 }

@@ -110,8 +110,13 @@ export function outputStream(
         throw error;
       });
       if (stop.signal.aborted) return;
-      if (item !== undefined) controller.enqueue(item);
-      if (item !== undefined && item.type !== "ended") return;
+      if (item === undefined) {
+        close();
+        // A normal end would pass for the whole output.
+        throw new CinemaError(`Cannot read the rest of the output of /${streamOf(kind, key)}: the entities are closed`);
+      }
+      controller.enqueue(item);
+      if (item.type !== "ended") return;
       close();
       controller.close();
     },

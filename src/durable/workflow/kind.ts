@@ -83,8 +83,8 @@ export interface WorkflowRef<in I, out R, in M extends AnyMessage> {
   result(options?: SendOptions): Promise<R>;
   /**
    * A stream of what its steps write to their `output`, from the beginning or from a cursor, and then of how it has
-   * ended. It waits for a workflow that has not begun, and closes early if the entities do. A day after the end, only
-   * the item `"ended"` is left.
+   * ended. It waits for a workflow that has not begun, and fails if the entities close first. A day after the end,
+   * only the item `"ended"` is left.
    *
    * @throws {TypeError} If the cursor is invalid.
    * @throws {RangeError} If the kind and the key have more than 999 characters together.

@@ -543,6 +543,104 @@ Deno.test("the output of a deleted workflow is refused as such", async () => {
   assertEquals([outcome, message, site.reports], ["refused", "The workflow was deleted", []]);
 });
 
+Deno.test("each name of a kind has its own presence, on all nodes", async () => {
+  const options: Parameters<Site["start"]>[1] = {
+    kinds: ({ expose }) => ({
+      room: expose(Rooms, { allow: () => true, presence: () => "guest" }),
+      staff: expose(Rooms, { allow: () => true, presence: () => SECRET }),
+    }),
+  };
+  await using site = await Site.open(options);
+  const guest = site.page("ada");
+  const join = (page: typeof guest, name: string, key = "r") => collect(page.at(name, key).presence());
+  const lists = [join(guest, "room"), join(guest, "room", '"staff" r'), join(site.page("bob"), "staff")];
+  await site.clock.advance(100);
+  await site.start("b", options);
+  join(site.page("cy"), "staff");
+  await site.clock.advance(20_000);
+  const alone = { values: ["guest"], total: 1 };
+  assertEquals(lists.map((list) => list.at(-1)), [alone, alone, { values: [SECRET, SECRET], total: 2 }]);
+  assert(!JSON.stringify(guest.wires.map(({ frames }) => frames)).includes(SECRET));
+});
+
+Deno.test("what a page has given up delays nothing, and a call that waits for the pace says so", async () => {
+  await using site = await Site.open();
+  const page = site.page("ada");
+  const count = (key: string, options = {}) => page.at("tally", key).send({ type: "count" }, options);
+  await site.run(count("t"));
+  const stop = new AbortController();
+  const aborted = Promise.allSettled(numbers(500).map((key) => count(key, { signal: stop.signal })));
+  const streams = numbers(500).map((key) => page.at("room", key).live({ type: "count" }));
+  const { outcome, message } = await site.error(count("t", { timeout: 100 }));
+  assertEquals([outcome, message.endsWith("limit of 100 framesPerSecond")], ["not-delivered", true]);
+  stop.abort();
+  await Promise.all([aborted, ...streams.map((stream) => stream.cancel())]);
+  assertEquals([await site.run(count("t", { timeout: 100 })), page.retries], [2, []]);
+});
+
+Deno.test("pings go before the frames that wait", async () => {
+  await using site = await Site.open({
+    limits: { framesPerSecond: 1 },
+    kinds: ({ expose, accept }) => ({
+      tally: expose(Tallies, { allow: () => new Promise(() => {}), send: { count: accept() } }),
+    }),
+  });
+  const page = site.page("ada");
+  Promise.allSettled(numbers(20).map((key) => page.at("tally", key).send({ type: "count" })));
+  await site.clock.advance(15_000);
+  assertEquals([page.wires.length, page.retries], [1, []]);
+});
+
+Deno.test("half an output never passes for the whole", async () => {
+  await using site = await Site.open();
+  const [leaving, staying] = [site.page("ada"), site.page("ada")];
+  await site.run(leaving.at("answer", "a").start("why"));
+  const [cut, moved, own] = [leaving.at("answer", "a"), staying.at("answer", "a"), site.entities.at(Answers, "a")]
+    .map((answer) => collect(answer.output()));
+  await site.clock.advance(200);
+  leaving.close();
+  const { entities } = site;
+  await site.start("b");
+  await site.run(entities.close());
+  await site.run(staying.at("answer", "a").ask(say("end")));
+  await site.clock.advance(6_000);
+  assertEquals([cut, own, moved].map((items) => items!.map((item) => item.type ?? item.message)), [
+    ["begun", "wrote", "The client is closed"],
+    ["begun", "wrote", "Cannot read the rest of the output of /answer/a: the entities are closed"],
+    ["begun", "wrote", "ended"],
+  ]);
+});
+
+Deno.test("a slow authenticate is named as the cause, to the page and to the operator", async () => {
+  await using site = await Site.open({ authenticate: () => new Promise<undefined>(() => {}) });
+  const { message } = await site.error(site.page("ada").at("room", "r").send(say("a"), { timeout: 6_000 }));
+  assertStringIncludes(message, "authenticate() has taken too long");
+  assertStringIncludes(`${site.reports[0]!.error}`, "authenticate() has not answered within 5000 ms");
+});
+
+Deno.test("the calls of a first token that is refused do not go to whoever signs in next", async () => {
+  await using site = await Site.open();
+  for (const isAsync of [false, true]) {
+    let token = "wrong";
+    const room = site.page(() => isAsync ? Promise.resolve(token) : token).at("room", `${isAsync}`);
+    await site.run(site.api.close());
+    const errors = ["first", "second"].map((text) => room.send(say(text)).catch(({ outcome }) => outcome));
+    const counts = collect(room.live({ type: "count" }));
+    await site.clock.advance(1_000);
+    token = "bob";
+    site.api = openGateway(site.entities);
+    assertEquals(await site.run(Promise.all(errors)), ["refused", "refused"]);
+    assertEquals(await site.run(room.send(say("mine"))), 1);
+    await site.clock.advance(100);
+    assertEquals(counts.at(-1), 1);
+    token = "cy";
+    site.api.disconnect("bob");
+    await site.clock.advance(1_000);
+    assertEquals(counts.at(-1).outcome, "refused");
+  }
+  await site.run(site.api.close());
+});
+
 interface Move extends Message {
   type: "move";
   to: "up" | "down";

@@ -259,7 +259,7 @@ Deno.test("output outlasts a restart, and is deleted a day after the end, also b
     await first.answer.start("abcdefghijkl");
     await clock.advance(70);
   }
-  assertEquals([await page.ended, page.end], [undefined, undefined]);
+  assertEquals([`${await page.ended}`.endsWith("the entities are closed"), page.end], [true, undefined]);
   const half = page;
   {
     await using second = await open(code, store, clock);
