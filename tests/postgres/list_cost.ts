@@ -19,13 +19,15 @@ import { PostgresServer } from "./server.ts";
 
 const MANY = Number(Deno.args[0] ?? 1_000_000);
 const Orders = workflow<number, void>("order");
+/** Workflow `n` has started `n` ms after this. */
+const START = Date.UTC(2026, 0);
 
 /** Makes a store with so many rows of workflows. */
 type Make = (name: string, count: number) => Promise<Store>;
 
 const FILTERS: Readonly<Record<string, (count: number) => ListOptions>> = {
   "the newest": () => ({}),
-  "from the middle": (count) => ({ until: count / 2 }),
+  "from the middle": (count) => ({ until: START + count / 2 }),
   "a rare status": () => ({ status: "held" }),
   "a rare tag": () => ({ tags: { customer: "ada" } }),
   "a rare status, a common tag": () => ({ status: "held", tags: { shop: "main" } }),
@@ -36,9 +38,8 @@ const FILTERS: Readonly<Record<string, (count: number) => ListOptions>> = {
 /** The columns of row `n` from `kind` on. Whatever the count, 100 are held, and 200 have the rare tag. */
 function columnsOf(count: number): string {
   const [common, rare] = [tagOf("shop", "main"), tagOf("customer", "ada")];
-  return `'order', case when n % ${
-    count / 100
-  } = 0 then 'held' when n % 10 = 1 then 'running' else 'done' end, '0', n, n, '',
+  return `'order', case when n % ${count / 100} = 0 then 'held' when n % 10 = 1 then 'running' else 'done' end,
+    '0', ${START} + n, ${START} + n, '',
     case when n % ${count / 200} = 0 then '${JSON.stringify([common, rare])}' else '${JSON.stringify([common])}' end`;
 }
 
