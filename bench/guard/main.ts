@@ -17,14 +17,14 @@
 import { checkOut } from "../../tests/support/check_out.ts";
 import { table } from "../peers/table.ts";
 import { SideProcess } from "./side_process.ts";
-import { judge, ROUNDS_MIN, type Verdict } from "./verdict.ts";
+import { isSuspect, judge, ROUNDS_MIN, type Verdict } from "./verdict.ts";
 
 /** In each round both sides repeat a benchmark until they have taken this long together. */
 const REPEAT_MS = 250;
 /** After a first run of this length, of both sides together, compiling is a small part and no other run follows. */
 const LONG_MS = 800;
-/** Unless `--rounds` is given, only the rounds that every benchmark needs go on after this time. */
-const BUDGET_MS = 470_000;
+/** Unless `--rounds` is given, only the benchmarks that seem to differ get extra rounds after this time. */
+const BUDGET_MS = 240_000;
 
 interface Benchmark {
   readonly file: string;
@@ -64,9 +64,7 @@ if (own.length === 0) refuse(`Cannot find a file of benchmarks with ${words.join
 let files = inBoth(own, chosen([...filesIn(earlier, "", "_bench.ts"), ...programs]));
 for (let round = 1; round <= roundsMax && files.length > 0; round++) {
   console.error(`${seconds().padStart(4)} s  round ${round}, files: ${files.length}`);
-  for (const file of files) {
-    if (round <= ROUNDS_MIN || flags.length > 0 || performance.now() < BUDGET_MS) await runRound(file, round);
-  }
+  for (const file of files) await runRound(file, round);
   files = [...new Set(benchmarks.filter(isOpen).map(({ file }) => file))];
 }
 report();
@@ -104,7 +102,9 @@ async function ratioOf(name: string, first: SideProcess, second: SideProcess): P
 /** Whether it needs another round. A difference must last for twice the least number, to rule out a lucky streak. */
 function isOpen({ ratios }: Benchmark): boolean {
   if (ratios.length < ROUNDS_MIN) return true;
-  const { outcome } = judge(ratios);
+  const verdict = judge(ratios);
+  if (flags.length === 0 && performance.now() > BUDGET_MS && !isSuspect(verdict)) return false;
+  const { outcome } = verdict;
   return outcome === "unclear" || (outcome !== "same" && ratios.length < 2 * ROUNDS_MIN);
 }
 

@@ -37,3 +37,8 @@ export function judge(ratios: readonly number[]): Verdict {
   if (size >= DIFFERENT_MIN && size > t * error) return { ratio, error, outcome: mean > 0 ? "slower" : "faster" };
   return { ratio, error, outcome: size + 2 * error < SAME_MAX ? "same" : "unclear" };
 }
+
+/** Whether a few more rounds are likely to show a difference: it is large enough, and three standard errors. */
+export function isSuspect({ ratio, error }: Verdict): boolean {
+  return Math.abs(Math.log(ratio)) >= Math.max(DIFFERENT_MIN, 3 * error);
+}
