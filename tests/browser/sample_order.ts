@@ -61,6 +61,7 @@ const ORDER: WorkflowDocument = {
 };
 
 const TROUBLES: TroublesDocument = {
+  at: NOW,
   total: 1,
   gaps: [],
   groups: [{ source: "failing", kind: "order", error: ERROR, cause: ERROR, count: 1, some: [{ key: ORDER.key }] }],
