@@ -88,7 +88,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
       const status = await ref.status({ timeout: READ_TIMEOUT_MS });
       if (status.kind !== "running" && status.kind !== "held" || !await ref.cancel(reason)) return false;
       // The library reports the other repairs itself, but a cancel is also an ordinary call of programs.
-      const details = reason === undefined ? {} : { reason };
+      const details: Record<string, string> = reason === undefined ? {} : { reason };
       kind.view.report({ kind: "repaired", action: "cancel", entity: kind.name, key: ref.key, details });
       return true;
     },
@@ -210,7 +210,7 @@ async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown):
   const unless = chosen(reasons, action, "a schedule");
   const outcome = await view.entities.schedule(workflow<unknown>(kind), name)[action as keyof typeof reasons]();
   if (!outcome) throw new RouteError(409, `Cannot ${action} the schedule ${quoted(name)}: ${unless}`);
-  const details = outcome === true ? { schedule: name } : { schedule: name, run: outcome };
+  const details: Record<string, string> = outcome === true ? { schedule: name } : { schedule: name, run: outcome };
   view.report({ kind: "repaired", action, entity: kind, key: name, details });
 }
 
