@@ -31,6 +31,13 @@ const opens = (path: string): string => `
   await SqliteStore.open(${JSON.stringify(path)}).then((store) => store.close()).then(() => console.log("opened"),
     ({ name, reason }) => console.log(name, reason));`;
 
+Deno.test("SqliteStore opens in a process that may not use eval", () =>
+  inFolder(async (folder) => {
+    const rights = [`--allow-read=${folder}`, `--allow-write=${folder}`];
+    const flags = [...rights, "--v8-flags=--disallow-code-generation-from-strings"];
+    assertEquals((await runText(opens(`${folder}/store.db`), flags)).stdout, "opened\n");
+  }));
+
 Deno.test("SqliteStore refuses what is no store of this version, and changes nothing in it", () =>
   inFolder(async (folder) => {
     await Deno.writeTextFile(`${folder}/text`, "Dear diary, ".repeat(1_000));

@@ -23,13 +23,28 @@ export interface Channel {
 }
 
 /**
+ * Runs the program that it is sent. As a module, the program would take the thread twice as long to start, so it is one
+ * only if a flag of V8 forbids `eval`.
+ */
+const DENO_LOADER = `import * as sqlite from "node:sqlite";
+  onmessage = async ({ data }) => {
+    let main;
+    try {
+      main = (0, eval)(data);
+    } catch {
+      main = (await import("data:text/javascript," + encodeURIComponent("export default " + data))).default;
+    }
+    main(self, sqlite);
+  };`;
+
+/**
  * Starts a thread. `main` is the source of a function, which is called there with the port to this thread and the
  * module `node:sqlite`. Its messages must be arrays. Closing the channel terminates the thread.
  */
 export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   if (typeof Deno !== "undefined") {
-    const text = `import * as sqlite from "node:sqlite"; (${main})(self, sqlite)`;
-    const worker = new Worker(`data:text/javascript,${encodeURIComponent(text)}`, { type: "module" });
+    const worker = new Worker(`data:text/javascript,${encodeURIComponent(DENO_LOADER)}`, { type: "module" });
+    worker.postMessage(main);
     worker.onmessage = ({ data }) => onMessage(data);
     worker.onerror = (event) => {
       event.preventDefault();

@@ -107,12 +107,22 @@ modules["src/durable/store/sqlite/platform.ts"] = (() => {
 function isSupported() {
 return typeof Deno !== "undefined" ? !/^(1|2\\.[0-7])\\./.test(Deno.version.deno) : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
 }
+const DENO_LOADER = \`import * as sqlite from "node:sqlite";
+onmessage = async ({ data }) => {
+let main;
+try {
+main = (0, eval)(data);
+} catch {
+main = (await import("data:text/javascript," + encodeURIComponent("export default " + data))).default;
+}
+main(self, sqlite);
+};\`;
 function startThread(main, onMessage, failed) {
 if (typeof Deno !== "undefined") {
-const text = \`import * as sqlite from "node:sqlite"; (\${main})(self, sqlite)\`;
-const worker = new Worker(\`data:text/javascript,\${encodeURIComponent(text)}\`, {
+const worker = new Worker(\`data:text/javascript,\${encodeURIComponent(DENO_LOADER)}\`, {
 type: "module"
 });
+worker.postMessage(main);
 worker.onmessage = ({ data })=>onMessage(data);
 worker.onerror = (event)=>{
 event.preventDefault();
