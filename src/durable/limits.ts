@@ -89,6 +89,14 @@ export const TURNS_PER_COMMIT_MAX = 1_000;
  */
 export const QUICK_TURN_MS = 0.01;
 
+/** A commit waits this long for more turns even on the fastest disk, because each commit also costs CPU time. */
+export const SHORT_GATHER_MS = 1;
+
+/**
+ * How the times of such a wait and of a quick commit fade with each commit, so that a gate adapts within some hundred.
+ */
+export const GATHER_DECAY = 0.99;
+
 /** Characters that one commit takes, unless a single turn has more. */
 export const COMMIT_LENGTH_MAX = 2_097_152;
 

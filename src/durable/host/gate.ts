@@ -9,8 +9,10 @@ import { queueInRootContext } from "../../internal/root_context.ts";
 import {
   COMMIT_LENGTH_MAX,
   COMMIT_TRIES_MAX,
+  GATHER_DECAY,
   QUICK_TURN_MS,
   ROWS_PER_MACROTASK,
+  SHORT_GATHER_MS,
   TURNS_PER_COMMIT_MAX,
   WAITING_LENGTH_MAX,
   WAITING_TURNS_MAX,
@@ -92,6 +94,9 @@ export class Gate {
   #expected = 0;
   /** The actors whose next turn it briefly waits for; see `Turn.isFollowed`. */
   readonly #followed: Set<string> = new Set();
+  /** How long the last of these waits took, and the quickest of the recent commits. */
+  #gatherMs = 0;
+  #commitMs = Infinity;
   #turns = 0;
   /** The number of pending turns, by actor. */
   readonly #turnsOf: Map<string, number> = new Map();
@@ -231,7 +236,9 @@ export class Gate {
       if (imports === this.#imports) this.#claim = { ...this.#claim, position: batch.before + batch.turns };
       this.#turnsMax = TURNS_PER_COMMIT_MAX;
       this.#tries = 0;
-      const isQuick = this.#clock.now() - startedAt < batch.turns * QUICK_TURN_MS;
+      const tookMs = this.#clock.now() - startedAt;
+      this.#commitMs = Math.max(SHORT_GATHER_MS, Math.min(tookMs, this.#commitMs / GATHER_DECAY));
+      const isQuick = tookMs < batch.turns * QUICK_TURN_MS;
       // On a fast disk, half of the turns are stored while the other half are being handled.
       this.#expected = isQuick ? this.#turns >> 1 : this.#turns;
       if (batch.turns > 0) this.#listener.committed(batch);
@@ -267,11 +274,19 @@ export class Gate {
    * Senders that were answered together tend to send again together, and waiting for them halves the number of commits.
    * They arrive in this macrotask, or in the next if the scheduler yields. A turn that follows another may need
    * one more.
+   *
+   * If these macrotasks take longer than a commit, as they do with many workflows, it is quicker to keep the store
+   * busy. A shared store is kept busy by the other shards.
    */
   async #gather(): Promise<void> {
-    let macrotasks = 0;
-    for (; macrotasks < 2 && this.#turns < this.#expected; macrotasks++) await this.#clock.yield();
-    for (; macrotasks < 3 && this.#followed.size > 0; macrotasks++) await this.#clock.yield();
+    if (!this.#isShared && this.#gatherMs > this.#commitMs) this.#gatherMs *= GATHER_DECAY;
+    else if (this.#turns < this.#expected || this.#followed.size > 0) {
+      const startedAt = this.#clock.now();
+      let macrotasks = 0;
+      for (; macrotasks < 2 && this.#turns < this.#expected; macrotasks++) await this.#clock.yield();
+      for (; macrotasks < 3 && this.#followed.size > 0; macrotasks++) await this.#clock.yield();
+      this.#gatherMs = this.#clock.now() - startedAt;
+    }
     if (this.#followed.size > 0) this.#followed.clear();
   }
 

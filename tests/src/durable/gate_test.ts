@@ -1,7 +1,9 @@
 // How many turns share a commit, and who waits for which.
 
 import { assertEquals } from "@std/assert";
+import { Gate } from "../../../src/durable/host/gate.ts";
 import { type EntityRef, MemoryStore } from "../../../src/durable/mod.ts";
+import { Turn } from "../../../src/durable/store/turn.ts";
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { type AccountMessage, add, Kept, live, Plain } from "./accounts.ts";
 import { FaultyStore } from "./faulty_store.ts";
@@ -27,6 +29,33 @@ test("those who were answered together share the next commit, too", async () => 
   }, clock);
   // Only the first ones find the store idle.
   assertEquals([sizes.length, sizes.slice(1, 4)], [5, [100, 100, 100]]);
+});
+
+/** How many of 300 commits wait for the follower of their turn, on a clock that only macrotasks and commits move. */
+async function waitsAmong300(macrotaskMs: number, commitMs: number, isShared = false): Promise<number> {
+  let now = 0;
+  const pass = (ms: number) => Promise.resolve(void (now += ms));
+  const clock = { tickMs: 0, now: () => now, schedule: () => ({ cancel() {} }), yield: () => pass(macrotaskMs) };
+  const store = {
+    commit: () => pass(commitMs).then(() => ({ kind: "stored" as const })),
+    settle: () => Promise.reject(new Error("No outcome is unknown")),
+  };
+  const listener = { committed() {}, failed() {}, closed() {} };
+  const gate = new Gate(store, clock, { epoch: 1, id: "", position: 0 }, listener, isShared);
+  let waits = 0;
+  for (let n = 0; n < 300; n++) {
+    const before = now;
+    await new Promise((resolve) => gate.push("a/b", Object.assign(new Turn("a/b"), { isFollowed: true }), resolve));
+    if (now - before > commitMs) waits++;
+  }
+  return waits;
+}
+
+test("a commit waits for more turns only if that is quicker than a second commit", async () => {
+  assertEquals(await waitsAmong300(1, 10), 300, "a slow disk");
+  assertEquals(await waitsAmong300(0.25, 0.125), 300, "a fast disk and an idle process");
+  assertEquals(await waitsAmong300(1, 1), 3, "a fast disk and a busy process, which is tried again now and then");
+  assertEquals(await waitsAmong300(1, 1, true), 300, "a store that other shards keep busy");
 });
 
 test("an answer waits for what is before it, and not for the commit after that", async () => {
