@@ -8,7 +8,7 @@ import type { AnyMessage, Reply } from "../../message.ts";
 import { type Entity, type JsonSafe, typeIn } from "../kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../limits.ts";
 import type { Workflow } from "../workflow/kind.ts";
-import { encode } from "./storable.ts";
+import { checkLength, encode } from "./storable.ts";
 import { copyInitial } from "./state_codec.ts";
 
 /**
@@ -125,7 +125,9 @@ export function makeWith(state: object, make: () => AnyDurable): AnyDurable {
   }
 }
 
-/** Like `persist`, for fields that nobody changes afterwards: the state gets them without a copy. */
+/**
+ * Like `persist`, for the library's own plain data that nobody changes afterwards: it is neither checked nor copied.
+ */
 export let persistImmutable: (actor: AnyDurable, type: string, fields: object) => void;
 
 /** A durable actor as the engine sees it. */
@@ -185,7 +187,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     beginTurn = (actor, events) => {
       actor.#events = events;
     };
-    persistImmutable = (actor, type, fields) => actor.#record(type, fields, false);
+    persistImmutable = (actor, type, fields) => actor.#record(type, fields, true);
     stateOf = (actor) => actor.#state;
     hasReadState = (actor) => actor.#hasReadState;
     restoreState = (actor, state) => {
@@ -226,20 +228,22 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
    */
   protected persist(event: EventOf<S>): void {
     const { type, ...fields } = event as { readonly type: string };
-    this.#record(type, fields, true);
+    this.#record(type, fields, false);
   }
 
-  #record(type: string, fields: object, needsCopy: boolean): void {
+  #record(type: string, fields: object, isTrusted: boolean): void {
     if (this.#events === undefined) {
       throw new TypeError(`Cannot persist "${type}" outside a handler: events are stored with a message`);
     }
     if (this.#events.length === EVENTS_PER_TURN_MAX) {
       throw new RangeError(`Cannot persist "${type}": the limit is ${EVENTS_PER_TURN_MAX} events in one turn`);
     }
-    const text = encode(fields, `the event "${typeIn({ type })}"`)!;
+    const what = `the event "${typeIn({ type })}"`;
+    const text = isTrusted ? JSON.stringify(fields) : encode(fields, what)!;
+    if (isTrusted) checkLength(text, what);
     // What is applied is what is stored, so that it has the same effect when the actor is started again.
     try {
-      checkSynchronous(applyEvent(this.#state, type, needsCopy ? JSON.parse(text) : fields), type);
+      checkSynchronous(applyEvent(this.#state, type, isTrusted ? fields : JSON.parse(text)), type);
     } catch (error) {
       withFailedEvent.add(this);
       throw error;
