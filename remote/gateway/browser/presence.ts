@@ -34,7 +34,7 @@ export class Presences {
     this.#calls = calls;
   }
 
-  /** Is present until the returned function is called, and passes each list to `put`. */
+  /** Is present until the returned function is called, and passes each list to `put`. If that throws, it ends. */
   join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void {
     const name = nameOf(target);
     const place = this.#places.get(name) ?? { subscriptions: 0, left: new AbortController() };
@@ -58,7 +58,11 @@ export class Presences {
         if (isWhole) entries.clear();
         for (const id of left) entries.delete(id);
         for (const [id, value] of joined) entries.set(id, value);
-        put([...entries.values()], total);
+        try {
+          put([...entries.values()], total);
+        } catch (error) {
+          leaving.error(error);
+        }
       },
     });
     return leave;

@@ -66,7 +66,8 @@ export interface ClientRef<T extends Listing> {
   ): Promise<T["send"][K][1]>;
   /**
    * The actor's events, each once and in order: all of them, the `last` few and all later ones, or those `after` a
-   * cursor. With `onPresence`, the reader is also present, as with {@linkcode ClientRef.presence}.
+   * cursor. With `onPresence`, the reader is also present, as with {@linkcode ClientRef.presence}. An error that it
+   * throws ends the stream.
    */
   follow(options?: {
     readonly after?: string | undefined;

@@ -377,6 +377,21 @@ Deno.test("presence spans nodes, shows the latest value, outlives a socket, and 
   assertEquals(lists.at(-1), { values: ["ada"], total: 1 });
 });
 
+Deno.test("an onPresence that throws ends its own stream with that error, and the page leaves", async () => {
+  await using site = await Site.open();
+  const room = site.page("ada").at("room", "r");
+  const error = new Error("There is no such element");
+  const failed = collect(room.follow({
+    onPresence() {
+      throw error;
+    },
+  }));
+  const lists = collect(site.page("bob").at("room", "r").presence());
+  await site.clock.advance(2_000);
+  assertEquals([failed.at(-1), lists.at(-1).values], [error, ["bob"]]);
+  assertEquals(await site.run(room.send({ type: "count" })), 0);
+});
+
 Deno.test("a live question is asked once for all its readers, at most every 50 ms, and a slow one gets the latest", async () => {
   await using site = await Site.open();
   const question = (user: string) => site.page(user).at("room", "r").live({ type: "count" });
