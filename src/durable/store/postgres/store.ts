@@ -7,7 +7,12 @@ import { systemClock } from "../../../clock.ts";
 import { StoreError } from "../../errors.ts";
 import { type Backend, type Compaction, compactionOf, type ProgressOptions, type Store } from "../store.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
-import type * as Deferred from "./deferred.ts";
+import { checkClient, clientFrom } from "./client_check.ts";
+import { Database } from "./database.ts";
+import { PostgresEngine } from "./engine.ts";
+import { exportStream } from "./export.ts";
+import { compact } from "./housekeeping.ts";
+import { importLines } from "./import.ts";
 import {
   checkTables,
   type PostgresScriptOptions,
@@ -47,14 +52,12 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
  * ```
  */
 export class PostgresStore implements Store {
-  readonly #engine: Deferred.PostgresEngine;
-  readonly #deferred: typeof Deferred;
+  readonly #engine: PostgresEngine;
   /** Aborted when the store is closed. */
   readonly #closed: AbortController = new AbortController();
 
-  private constructor(engine: Deferred.PostgresEngine, deferred: typeof Deferred) {
+  private constructor(engine: PostgresEngine) {
     this.#engine = engine;
-    this.#deferred = deferred;
   }
 
   /**
@@ -97,15 +100,13 @@ export class PostgresStore implements Store {
     if (!(timeout > 0 && timeout < Infinity)) {
       throw new RangeError(`Cannot wait ${timeout} ms for an answer: timeout must be finite and greater than 0`);
     }
-    const deferred = await import("./deferred.ts");
-    const { checkClient, clientFrom, Database, PostgresEngine } = deferred;
     const clock = systemClock;
     const wrapped = clientFrom(client);
     const database = new Database({ client: wrapped, clock, timeoutMs: timeout });
     try {
       await checkClient(wrapped, database);
       const shards = await prepareTables(database, options);
-      return new PostgresStore(new PostgresEngine({ database, clock, schema, shards }), deferred);
+      return new PostgresStore(new PostgresEngine({ database, clock, schema, shards }));
     } catch (error) {
       await database.stopRetrying();
       database.leave();
@@ -145,7 +146,7 @@ export class PostgresStore implements Store {
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
-    return this.#deferred.exportStream(() => this.#engine.session("export the store"), this.#closed.signal);
+    return exportStream(() => this.#engine.session("export the store"), this.#closed.signal);
   }
 
   /**
@@ -169,8 +170,7 @@ export class PostgresStore implements Store {
    * ```
    */
   async import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
-    const { signal, onProgress } = options;
-    await this.#deferred.importLines(this.#engine, lines, { signal: this.#endedBy(signal), onProgress });
+    await importLines(this.#engine, lines, { signal: this.#endedBy(options.signal), onProgress: options.onProgress });
   }
 
   /**
@@ -179,7 +179,7 @@ export class PostgresStore implements Store {
    * cluster, without `Entities`. The server's vacuum then makes the space available again.
    */
   async compact(options: ProgressOptions = {}): Promise<Compaction> {
-    await this.#deferred.compact(this.#engine, this.#endedBy(options.signal), options.onProgress);
+    await compact(this.#engine, this.#endedBy(options.signal), options.onProgress);
     return await compactionOf(this.#engine);
   }
 
