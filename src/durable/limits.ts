@@ -93,7 +93,8 @@ export const QUICK_TURN_MS = 0.01;
 export const SHORT_GATHER_MS = 1;
 
 /**
- * How the times of such a wait and of a quick commit fade with each commit, so that a gate adapts within some hundred.
+ * A gate remembers how long it has waited, and its quickest commit. Both fade by this factor with each commit, so that
+ * it adapts to another load or disk within a few hundred commits.
  */
 export const GATHER_DECAY = 0.99;
 
