@@ -10,7 +10,7 @@ import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { SeededRandom } from "../../src/testing/mod.ts";
 import { Load, loadOf, type LoadSample } from "./load.ts";
 import { RecordWriter } from "./records.ts";
-import { Store, storeName, StoreProtocol, STORES } from "./stores.ts";
+import { PlannedFailure, Store, storeName, StoreProtocol, STORES } from "./stores.ts";
 
 /** How a node is set up. */
 export interface SoakSetup {
@@ -55,8 +55,12 @@ export type SoakWord =
 const setup: SoakSetup = JSON.parse(Deno.args[0]!);
 const writer = new RecordWriter();
 const say = (word: SoakWord): void => writer.text(word);
-// Handlers that fail on purpose are no news.
-const system = new ActorSystem({ onUnobservedFailure: () => say({ kind: "wrong", what: "a store has ended" }) });
+const system = new ActorSystem({
+  onUnobservedFailure({ isFatal, error }) {
+    if (isFatal) say({ kind: "wrong", what: "a store has ended" });
+    else if (!(error instanceof PlannedFailure)) say({ kind: "wrong", what: `a store has failed: ${error}` });
+  },
+});
 const node = new ClusterNode(`node-${setup.node}`, setup.addr, { preset: "local", advertise: setup.advertise });
 const random = new SeededRandom(setup.seed);
 const load = new Load({ ...setup, client: new ClusterClient(node), writer, random });

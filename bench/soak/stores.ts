@@ -53,6 +53,9 @@ export const STORES: readonly StoreKind[] = [{ delayMs: 0, capacity: 256 }, { de
 const [REJECTED_EACH, FAILED_EACH] = [997, 1_499];
 const PREFIX_BYTES = 8;
 
+/** What a handler throws on purpose. */
+export class PlannedFailure extends Error {}
+
 /** The name of an actor. */
 export function storeName(node: number, actor: number): string {
   return `store-${node}-${actor}`;
@@ -110,7 +113,7 @@ export class Store extends Actor<Put | Note> {
     const isWhole = body.length === bodyBytes(seq) && body.every((byte) => byte === (seq & 0xFF));
     if (!isWhole) this.#writer.text({ kind: "wrong", what: `the body of ${seq} from ${pair} has changed on its way` });
     if (seq % REJECTED_EACH === 0) throw new Rejection("Not this one");
-    if (seq % FAILED_EACH === 0) throw new Error("The handler fails here, on purpose");
+    if (seq % FAILED_EACH === 0) throw new PlannedFailure("The handler fails here, on purpose");
   }
 }
 
