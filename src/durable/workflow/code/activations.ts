@@ -15,9 +15,9 @@ import { Exchange, type Exchangeable } from "../../../internal/exchange.ts";
 import { interceptRejections } from "../../../internal/rejections.ts";
 import { type AsyncVariable, newAsyncVariable } from "../../host/try_scope.ts";
 import { causesOf } from "../api/errors.ts";
-import type { Entrant } from "../legacy/entrant.ts";
+import { LostMessages } from "../legacy/lost_messages.ts";
 import { BARE_RACE } from "./bare_races.ts";
-import { combinators, type RaceWatcher } from "./races.ts";
+import { combinators, isCombining, type RaceWatcher } from "./races.ts";
 import { type Reader, readOnlyWarning, strictTimeAndChance, timeAndChance } from "./time_and_chance.ts";
 
 /** Bun reports unhandled rejections only after a whole batch of macrotasks. */
@@ -65,13 +65,14 @@ export class Activations implements RaceWatcher {
 
   /** Whether the kind is strict. */
   readonly isStrict: boolean;
+  /** See {@linkcode RaceWatcher.lostMessages}. */
+  readonly lostMessages: LostMessages | undefined;
   readonly #clock: Clock;
   readonly #reader: Reader;
   /** Rejected promises without a handler, with their reasons. Undefined until the code has seen an error. */
   #unhandled: Map<Promise<unknown>, unknown> | undefined;
   /** Those of them that `newlyUnhandled` has not returned. */
   #unseen: Set<Promise<unknown>> | undefined;
-  #losers: Entrant[] | undefined;
   /** Where rejections are reported late: how many of its activations may still have one reported. */
   #recent = 0;
 
@@ -79,6 +80,7 @@ export class Activations implements RaceWatcher {
     this.#clock = clock;
     this.#reader = reader;
     this.isStrict = isStrict;
+    this.lostMessages = isStrict ? undefined : new LostMessages(this);
     platform ??= Activations.#preparePlatform();
   }
 
@@ -104,21 +106,14 @@ export class Activations implements RaceWatcher {
     if (Activations.#readerOf() === this.#reader) this.#reader.warn(BARE_RACE);
   }
 
-  /** See {@linkcode RaceWatcher.lost}. */
-  lost(entrant: Entrant): void {
-    (this.#losers ??= []).push(entrant);
+  /** Whether a combinator of `Promise` is being called. */
+  get isCombining(): boolean {
+    return isCombining();
   }
 
   /** Whether {@linkcode Activations.newlyUnhandled} can find anything. */
   get mayHaveNewErrors(): boolean {
     return REPORTS_LATE || Boolean(this.#unseen?.size);
-  }
-
-  /** The promises that were fulfilled after they had lost a race, since the last call. */
-  takeLosers(): Entrant[] | undefined {
-    const losers = this.#losers;
-    this.#losers = undefined;
-    return losers;
   }
 
   /** Calls the main function in the first activation. All that it starts counts as the code of this execution. */

@@ -8,7 +8,7 @@
 
 import { AgainError, CancelledError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
-import { COMMANDS, type LateCall } from "../history/commands.ts";
+import type { LateCall } from "../history/commands.ts";
 import type { Rule } from "../history/lifecycle.ts";
 import { isFailure } from "../history/refusal.ts";
 import type { Verdict } from "../journal/requests.ts";
@@ -23,8 +23,8 @@ import { Unhandled, type UnhandledHost } from "./unhandled.ts";
 /** The execution that ends. */
 export interface EndingHost
   extends LeftoversHost, UnhandledHost, Pick<BranchesHost, "checkActive" | "hasFailed" | "mayWin" | "undo"> {
-  /** Whether the kind is strict now. */
-  readonly isKindStrict: boolean;
+  /** See `WorkflowOptions.strict`. */
+  readonly strict: boolean | undefined;
   /** Whether an end at this point of the history is under the strict rule. */
   isStrictHere(): boolean;
   /** Lets the code run until it waits again, and then calls {@linkcode Ending.windDown}. */
@@ -45,8 +45,8 @@ export class Ending {
   hasMainEnded = false;
   readonly #host: EndingHost;
   #verdict: Verdict | undefined;
-  /** The rule that applies from the first verdict on; undefined before that. */
-  #isStrict: boolean | undefined;
+  /** Set at the first verdict, unless the strict rule applies. */
+  #lenient: LenientEnd<Pending> | undefined;
   /** What was done about the commands that were pending at the verdict. */
   #leftoversWere: "left" | "cancelled" | undefined;
   /** What late calls throw outside of cancelled branches. */
@@ -56,7 +56,6 @@ export class Ending {
   #leftovers: Leftovers | undefined;
   #lateCalls: LateCalls | undefined;
   #unhandled: Unhandled | undefined;
-  #lenientEnd: LenientEnd<Pending> | undefined;
 
   constructor(host: EndingHost) {
     this.#host = host;
@@ -87,9 +86,9 @@ export class Ending {
     return this.#leftovers;
   }
 
-  /** The waits that a kind which is not strict has dropped. */
+  /** See `LenientEnd.dropped`. */
   get dropped(): readonly Pending[] {
-    return this.#lenientEnd?.dropped ?? [];
+    return this.#lenient?.dropped ?? [];
   }
 
   /** Whether {@linkcode Ending.judgeNewErrors} has anything left from an earlier call. */
@@ -116,9 +115,9 @@ export class Ending {
     return ruler === undefined ? this.#verdict !== undefined : ruler.error !== undefined;
   }
 
-  /** Whether late steps in this part of the code still run. */
-  isLenient(branch: Branch | undefined): boolean {
-    return !this.#isStrict && !branch?.isInGroup;
+  /** What takes over the late commands in this part of the code, unless they are refused. */
+  lenientFor(branch: Branch | undefined): LenientEnd<Pending> | undefined {
+    return branch?.isInGroup ? undefined : this.#lenient;
   }
 
   /** The promise for a late call that is refused. With `call`, that is noted and reported. */
@@ -129,11 +128,6 @@ export class Ending {
     return this.#useLateCalls().refuse(this.#host.activations.give(error), ruler);
   }
 
-  /** Drops a wait of a kind that is not strict. */
-  drop(wait: Pending): void {
-    this.#useLenientEnd().drop(wait);
-  }
-
   /** The calls that were refused since the last call of this. */
   takeLateCalls(): readonly LateCall[] | undefined {
     return this.#lateCalls?.take();
@@ -141,16 +135,21 @@ export class Ending {
 
   /** Notes the outcome of a command, and returns whether the code has stopped waiting for it. */
   settle(name: string): boolean {
-    return this.#leftovers?.settle(name) || (this.#lenientEnd?.has(name) ?? false);
+    return this.#leftovers?.settle(name) || (this.#lenient?.has(name) ?? false);
   }
 
   // ------------------------------------------------------------------------------------------------------------- ends
 
   /** The first end counts: another part of the code may have called `again`, or the workflow was cancelled. */
   decide(verdict: Verdict): void {
-    this.#verdict ??= verdict;
+    if (this.#verdict !== undefined) return;
+    this.#verdict = verdict;
     // Until now both rules have led to the same history. From now on a deployment must not change the rule.
-    this.#isStrict ??= this.#host.isStrictHere();
+    if (!this.#host.isStrictHere()) this.#lenient = this.#newLenientEnd();
+  }
+
+  get #isStrict(): boolean {
+    return this.#verdict !== undefined && this.#lenient === undefined;
   }
 
   /** Ends the round. Returns what the code awaits, unless that never settles. */
@@ -169,8 +168,9 @@ export class Ending {
 
   /** Cancels the whole code. With `keepsResult`, it has returned, and only what it has left running is cancelled. */
   cancel(reason: string, keepsResult: boolean): void {
-    if (!keepsResult) this.#verdict = undefined;
-    this.decide({ kind: "ended", refusal: { text: reason } });
+    const verdict: Verdict = { kind: "ended", refusal: { text: reason } };
+    this.decide(verdict);
+    if (!keepsResult) this.#verdict = verdict;
     this.#cancelLeftovers(reason);
   }
 
@@ -215,34 +215,35 @@ export class Ending {
 
   /** Judges code that has a verdict; see `Replay.conclude`. */
   conclude(wantsResult: boolean): Promise<Verdict | undefined> | Verdict | undefined {
-    const { pending: { size }, activations, isKindStrict } = this.#host;
+    const { pending: { size }, activations } = this.#host;
     const verdict = this.#verdict!;
     if (size === 0) {
       if (this.#isCodeStuck) this.#host.warn(STUCK_CODE);
-      return activations.hasErrors || this.#lenientEnd !== undefined ? this.#checkEnd(verdict) : verdict;
+      return activations.hasErrors || this.dropped.length > 0 ? this.#checkEnd(verdict) : verdict;
     }
     if (!wantsResult || verdict.kind !== "ended" || verdict.refusal !== undefined) return undefined;
     const returned: Verdict = { ...verdict, kind: "returned" };
-    if (this.#isStrict || isKindStrict) return returned;
-    return this.#useLenientEnd().mayGiveResult(size)?.then((may) => may ? returned : undefined);
+    const may = this.#lenient?.mayGiveResult(size) ?? true;
+    if (typeof may === "boolean") return may ? returned : undefined;
+    return may.then((may) => may ? returned : undefined);
   }
 
   /** Whether code that should have ended has not, although nothing is pending. */
   get #isCodeStuck(): boolean {
     // Without the strict rule, `again` never settles.
     if (!this.#isStrict && this.#verdict!.kind === "again") return false;
-    return this.#branches?.isShielded || (this.#isStrict! && this.isCancelled && !this.hasMainEnded);
+    return this.#branches?.isShielded || (this.#isStrict && this.isCancelled && !this.hasMainEnded);
   }
 
   /** Returns the verdict, unless the code has left an error unhandled, or steps undone. */
   async #checkEnd(verdict: Verdict): Promise<Verdict | undefined> {
     const { isCancelled } = this;
-    const isStrict = this.#isStrict || this.#host.isKindStrict;
+    const lenient = this.#lenient;
     if (this.#host.activations.hasErrors) {
-      await this.#useUnhandled().judgeEnd({ isCancelled, isStrict }, this.#leftovers, this.#branches);
+      await this.#useUnhandled().judgeEnd({ isCancelled, lenient }, this.#leftovers, this.#branches);
     }
     if (this.#host.hasFailed()) return undefined;
-    const reason = isCancelled || isStrict ? undefined : await this.#lenientEnd?.findSleepingWork();
+    const reason = isCancelled ? undefined : await lenient?.findSleepingWork();
     return reason === undefined ? verdict : void this.#host.fail(reason, undefined);
   }
 
@@ -262,10 +263,7 @@ export class Ending {
   }
 
   #leave(command: Pending): void {
-    if (!this.isLenient(command.branch)) return this.#useLeftovers().leave(command);
-    if (COMMANDS[command.kind].delaysEnd) return;
-    this.#host.pending.remove(command);
-    this.drop(command);
+    (this.lenientFor(command.branch) ?? this.#useLeftovers()).leave(command);
   }
 
   /** The code was cancelled, or has ended with a `Rejection`. */
@@ -278,10 +276,7 @@ export class Ending {
     const error = this.#error = leftovers.newError(reason);
     this.#branches?.cancelAll(error);
     for (const command of [...dropped, ...this.#lateCommands()]) {
-      const isLenient = this.isLenient(command.branch);
-      if (isLenient) leftovers.drop(command, error, "all");
-      else leftovers.cancel(command, error);
-      if (isLenient && !COMMANDS[command.kind].delaysEnd) this.drop(command);
+      (this.lenientFor(command.branch) ?? leftovers).cancel(command, error);
     }
   }
 
@@ -301,14 +296,18 @@ export class Ending {
     return this.#unhandled ??= new Unhandled(this.#host);
   }
 
-  #useLenientEnd(): LenientEnd<Pending> {
-    const { activate, activations, copy, pending } = this.#host;
-    return this.#lenientEnd ??= new LenientEnd({
+  #newLenientEnd(): LenientEnd<Pending> {
+    const { activate, activations, copy, pending, strict, warn } = this.#host;
+    return new LenientEnd({
       activate,
-      steps: () => [...pending.steps.values()].filter(({ branch }) => this.isLate(branch) && this.isLenient(branch)),
+      pending,
+      strict,
+      warn,
+      steps: () => [...pending.steps.values()].filter(({ branch }) => this.isLate(branch) && this.lenientFor(branch)),
+      abandon: (command, error) => this.#useLeftovers().drop(command, error, "all"),
       newError: (reason) => activations.give(new CancelledError(reason)),
       unhandled: async () => (await activations.unhandled()).filter((error) => !this.#leftovers?.hasCaused(error)),
-      copy: async () => (await copy()).#useLenientEnd(),
+      copy: async () => (await copy()).#lenient,
     });
   }
 }

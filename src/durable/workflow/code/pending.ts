@@ -46,6 +46,20 @@ export class PendingCommands {
     return this.steps.get(name) ?? this.waits.get(name);
   }
 
+  /** The `receive` calls that have lost a race. */
+  lostReceives(): Pending[] {
+    return this.waits.size === 0 ? [] : this.#receives().filter(({ promise }) => promise.hasLost);
+  }
+
+  /** What the other `receive` calls take. */
+  waitingSelectors(): Selector[] {
+    return this.#receives().filter(({ promise }) => !promise.hasLost).map(({ selector }) => selector!);
+  }
+
+  #receives(): Pending[] {
+    return [...this.waits.values()].filter(({ kind }) => kind === "receive");
+  }
+
   add(command: Pending): void {
     (COMMANDS[command.kind].delaysEnd ? this.steps : this.waits).set(command.name, command);
     command.branch?.addCommand(command);

@@ -9,7 +9,7 @@
  */
 
 import type { Exchangeable } from "../../../internal/exchange.ts";
-import { Entrant } from "../legacy/entrant.ts";
+import type { LostMessages } from "../legacy/lost_messages.ts";
 import { noteForeign, noteMade, whenForeign } from "./bare_races.ts";
 import { Branch } from "./branch.ts";
 
@@ -139,8 +139,13 @@ export interface RaceWatcher {
   readonly isStrict: boolean;
   /** In a strict kind: a race waits for something that the context cannot stop. */
   racedForeign(): void;
-  /** In other kinds: a plain promise was fulfilled after it had lost. */
-  lost(entrant: Entrant): void;
+  /** Only in other kinds. */
+  readonly lostMessages: LostMessages | undefined;
+}
+
+/** Whether a combinator is being called. */
+export function isCombining(): boolean {
+  return combining !== undefined;
 }
 
 /**
@@ -149,7 +154,6 @@ export interface RaceWatcher {
  */
 export function combinators(active: typeof watcherOf): Exchangeable[] {
   watcherOf = active;
-  const lost = (entrant: Entrant) => watcherOf()?.lost(entrant);
 
   /** As much of a promise class as the combinators use. */
   class Race {
@@ -157,14 +161,13 @@ export function combinators(active: typeof watcherOf): Exchangeable[] {
       const { promise, resolve, reject } = CommandPromise.pending(true);
       start(deciding(promise, resolve), deciding(promise, reject));
       noteMade(promise);
-      Entrant.isCombining = true;
       return combining = promise;
     }
 
     static resolve(value: unknown): Promise<unknown> {
       const promise = Promise.resolve(value);
       if (watcherOf()!.isStrict) noteEntry(value, combining!);
-      else if (promise === value) Entrant.enter(promise, combining!, lost);
+      else if (promise === value) watcherOf()!.lostMessages!.enter(promise, combining!);
       return entering = promise;
     }
   }
@@ -180,7 +183,6 @@ export function combinators(active: typeof watcherOf): Exchangeable[] {
         return result;
       } finally {
         combining = outer;
-        Entrant.isCombining = outer !== undefined;
         entering = undefined;
       }
     };

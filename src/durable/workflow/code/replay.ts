@@ -34,8 +34,6 @@ import { winnersIn } from "../history/seen.ts";
 import type { AnyCode } from "../history/versions.ts";
 import type { Withdrawn } from "../journal/calls.ts";
 import type { Verdict } from "../journal/requests.ts";
-import { lateStepWarning } from "../legacy/lenient_end.ts";
-import { LostMessages } from "../legacy/lost_messages.ts";
 import { Activations } from "./activations.ts";
 import type { Branch, Completed } from "./branch.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
@@ -107,9 +105,6 @@ export class Replay implements CommandSink {
   #isRepeating = false;
   /** The outcomes for waits that were cancelled meanwhile, unless the history has one. */
   #unclosed: Map<string, Settlement> | undefined;
-  /** The message of this activation, until the code replies, or asks for anything but another message. */
-  #unusedMessage: AnyMessage | undefined;
-  #lostMessages: LostMessages | undefined;
   #warnings: Warning[] | undefined;
   #labels: LabelChanges | undefined;
   /** How often each name was used. */
@@ -209,21 +204,13 @@ export class Replay implements CommandSink {
 
   /** The `receive` calls that must take no message, because nothing waits for it. */
   get paused(): string[] {
-    const paused: string[] = [];
-    for (const [name, { kind, promise }] of this.#pending.waits) {
-      if (kind === "receive" && promise.hasLost) paused.push(name);
-    }
-    for (const { name, kind } of this.#ending?.dropped ?? []) if (kind === "receive") paused.push(name);
-    return paused;
+    const dropped = this.#ending?.dropped.filter(({ kind }) => kind === "receive") ?? [];
+    return [...this.#pending.lostReceives(), ...dropped].map(({ name }) => name);
   }
 
   /** Those of them that have lost a race, and on which the code has called `then`. */
   get pausedWithCallback(): string[] {
-    const names: string[] = [];
-    for (const [name, { kind, promise }] of this.#pending.waits) {
-      if (kind === "receive" && promise.hasCallback && promise.hasLost) names.push(name);
-    }
-    return names;
+    return this.#pending.lostReceives().filter(({ promise }) => promise.hasCallback).map(({ name }) => name);
   }
 
   /** Moves the commands issued since the last call to `entries`. */
@@ -275,7 +262,7 @@ export class Replay implements CommandSink {
 
   /** The types of the messages that have turned out to be lost since the last call; see `LostMessages`. */
   takeLost(): readonly string[] {
-    return this.#lostMessages?.take() ?? [];
+    return this.#activations.lostMessages?.take() ?? [];
   }
 
   /** The warnings since the last call. Those of the stored history were reported when it was stored. */
@@ -333,18 +320,17 @@ export class Replay implements CommandSink {
     const branch = ending?.branch;
     const fullLabel = branch?.isInGroup ? labelInBranch(branch.prefix, label, !delaysEnd) : label;
     const isLate = ending !== undefined && ending.isLate(branch);
-    if (isLate && !ending.isLenient(branch)) {
+    const lenient = isLate ? ending.lenientFor(branch) : undefined;
+    if (isLate && lenient === undefined) {
       const name = delaysEnd ? fullLabel : shownName(fullLabel);
       return ending.refuse(branch, { kind, name, position: this.#unstoredEntries });
     }
     const name = this.#unique(labelInFork(fullLabel, this.#options.key, this.#known[this.#at]));
     if (kind === "call" && this.#isCalledAgain(name, make)) return never();
-    if (kind !== "receive") this.#unusedMessage = undefined;
+    if (kind !== "receive") this.#activations.lostMessages?.used();
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
     const pending: Pending = { promise, resolve, reject, kind, name, branch };
-    if (isLate && !delaysEnd) ending.drop(pending);
-    else if (!this.#add(pending, make, body)) return never();
-    if (isLate && delaysEnd && this.#options.strict === undefined) this.warn(lateStepWarning(name));
+    if ((lenient?.admits(pending) ?? true) && !this.#add(pending, make, body)) return never();
     return promise as unknown as Promise<never>;
   }
 
@@ -373,7 +359,7 @@ export class Replay implements CommandSink {
     if (!this.#tickets?.has(message)) {
       throw new TypeError("Cannot reply: pass the very message that receive() returned");
     }
-    this.#unusedMessage = undefined;
+    this.#activations.lostMessages?.used();
     const ticket = this.#tickets.get(message);
     if (ticket !== undefined) this.#replies.push({ ticket, ...result });
   }
@@ -572,8 +558,8 @@ export class Replay implements CommandSink {
     const result = decodeValue(value);
     if (pending.kind === "receive" && result !== undefined) {
       (this.#tickets ??= new WeakMap()).set(result as object, ticket);
-      this.#unusedMessage = result as AnyMessage;
-      pending.branch?.addMessage(this.#unusedMessage.type);
+      this.#activations.lostMessages?.received(result as AnyMessage);
+      pending.branch?.addMessage((result as AnyMessage).type);
     }
     return this.#activate(() => pending.resolve(result));
   }
@@ -617,20 +603,9 @@ export class Replay implements CommandSink {
 
   readonly #afterActivation = (): Promise<void> | undefined => {
     if (this.#overflow !== undefined) this.#failure ??= overflowError(this.#overflow);
-    this.#findLostMessages();
+    this.#activations.lostMessages?.judge(this.#pending);
     return this.#failure === undefined ? this.#ending?.windDown() : undefined;
   };
-
-  #findLostMessages(): void {
-    const [losers, message] = [this.#activations.takeLosers(), this.#unusedMessage];
-    this.#unusedMessage = undefined;
-    if (losers && message) (this.#lostMessages ??= new LostMessages()).suspect(message, losers);
-    this.#lostMessages?.judge(
-      [...this.#pending.waits.values()].flatMap(({ selector, promise }) =>
-        selector && !promise.hasLost ? [selector] : []
-      ),
-    );
-  }
 
   #failToAsk(name: string): undefined {
     return this.#fail(`its code does not ask for "${name}" any more${this.#options.strict ? SHARED_STATE : ""}`);
@@ -671,7 +646,7 @@ export class Replay implements CommandSink {
       activations: this.#activations,
       steps: this.steps,
       pending: this.#pending,
-      isKindStrict: options.strict === true,
+      strict: options.strict,
       isStrictHere: () => (this.#isRepeating ? options.wasStrict : options.strict) ?? false,
       isStored: ({ order }) => order < this.#storedSteps,
       hasFailed: () => this.#failure !== undefined || this.#overflow !== undefined,
@@ -690,7 +665,8 @@ export class Replay implements CommandSink {
         else this.#append({ settled });
       },
       copy: async () => {
-        const copy = await Replay.run({ ...options, original: this.moments, misplaced: () => {} }, this.#log);
+        const lookAhead = { ...options, wasStrict: undefined, original: this.moments, misplaced: () => {} };
+        const copy = await Replay.run(lookAhead, this.#log);
         return copy.#useEnding();
       },
     });

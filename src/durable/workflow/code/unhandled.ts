@@ -6,10 +6,11 @@
 import { describe } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import { asRejection, isFailure } from "../history/refusal.ts";
-import { STRICT_HINT } from "../legacy/lenient_end.ts";
+import type { LenientEnd } from "../legacy/lenient_end.ts";
 import type { Activations } from "./activations.ts";
 import type { Branches } from "./branches.ts";
 import type { Leftovers } from "./leftovers.ts";
+import type { Pending } from "./pending.ts";
 
 /** The execution whose errors are judged. */
 export interface UnhandledHost {
@@ -55,7 +56,7 @@ export class Unhandled {
 
   /** Judges what is still unhandled when the code has ended. */
   async judgeEnd(
-    { isCancelled, isStrict }: { isCancelled: boolean; isStrict: boolean },
+    { isCancelled, lenient }: { isCancelled: boolean; lenient: LenientEnd<Pending> | undefined },
     leftovers: Leftovers | undefined,
     branches: Branches | undefined,
   ): Promise<void> {
@@ -68,7 +69,8 @@ export class Unhandled {
         branches?.discard(error);
         continue;
       }
-      if (!isStrict) return this.#host.fail(`its code does not await ${this.#sourceOf(error)} ${STRICT_HINT}`, error);
+      const fault = lenient?.faultOfUnhandled(this.#sourceOf(error));
+      if (fault !== undefined) return this.#host.fail(fault, error);
       if (asRejection(error) !== undefined) refusal ??= error;
     }
     // Each workflow may have lost other work, so each reports that.

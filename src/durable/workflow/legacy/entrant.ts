@@ -12,29 +12,36 @@ export interface Contest {
   readonly isOver: boolean;
 }
 
+/** The execution in which a promise enters a race. */
+export interface EntrantWatcher {
+  /** Whether a combinator is being called. What that does with a promise is not a use. */
+  isCombining(): boolean;
+  /** The promise was fulfilled after its race was over. */
+  lost(entrant: Entrant): void;
+}
+
 /** A plain promise in a race. It gets a prototype that notices its later uses. */
 export class Entrant {
-  /** Whether a combinator is being called. What that does with a promise is not a use. */
-  static isCombining = false;
-
   static readonly #byPromise: WeakMap<object, Entrant> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
         const entrant = Entrant.#byPromise.get(this);
-        if (entrant !== undefined && !Entrant.isCombining) entrant.#isUsed = true;
+        if (entrant !== undefined && !entrant.#watcher.isCombining()) entrant.#isUsed = true;
         return Promise;
       },
     },
   });
 
+  readonly #watcher: EntrantWatcher;
   /** The latest race that it is in. */
   #race: Contest;
   /** Whether it is used outside of a race, or has counted in one. */
   #isUsed = false;
   #isFulfilled = false;
 
-  private constructor(race: Contest) {
+  private constructor(race: Contest, watcher: EntrantWatcher) {
+    this.#watcher = watcher;
     this.#race = race;
   }
 
@@ -43,17 +50,17 @@ export class Entrant {
     return !this.#isUsed;
   }
 
-  /** Notes that a promise enters a race. `onLost` is called if the promise is fulfilled after the race is over. */
-  static enter(promise: Promise<unknown>, race: Contest, onLost: (entrant: Entrant) => void): void {
+  /** Notes that a promise enters a race. */
+  static enter(promise: Promise<unknown>, race: Contest, watcher: EntrantWatcher): void {
     const known = Entrant.#byPromise.get(promise);
     if (known !== undefined) {
       known.#race = race;
       known.#isUsed ||= known.#isFulfilled;
     } else if (Object.getPrototypeOf(promise) === Promise.prototype) {
-      const entrant = new Entrant(race);
+      const entrant = new Entrant(race, watcher);
       promise.then(() => {
         entrant.#isFulfilled = true;
-        if (entrant.#race.isOver) onLost(entrant);
+        if (entrant.#race.isOver) watcher.lost(entrant);
       }, ignore("The race handles it"));
       if (Reflect.setPrototypeOf(promise, Entrant.#prototype)) Entrant.#byPromise.set(promise, entrant);
     }

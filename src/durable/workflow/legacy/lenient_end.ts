@@ -8,9 +8,10 @@
  */
 
 import type { Warning } from "../api/warning.ts";
+import { type Command as StoredCommand, COMMANDS } from "../history/commands.ts";
 
 /** The remedy for work that nobody awaits, as a part of the reason for a hold. */
-export const STRICT_HINT = "(await it, or host the kind with { strict: true })";
+const STRICT_HINT = "(await it, or host the kind with { strict: true })";
 
 /** The number of pending steps below which each change of it is worth a look ahead. */
 const FEW_STEPS = 10;
@@ -20,7 +21,7 @@ const SLEEPS_AHEAD_MAX = 3;
 
 /** As much of a pending command as is used here. */
 interface Command {
-  readonly kind: string;
+  readonly kind: StoredCommand["kind"];
   readonly name: string;
   readonly promise: { readonly isUsed: boolean; readonly hasLost: boolean };
   readonly resolve: (value: unknown) => void;
@@ -29,8 +30,15 @@ interface Command {
 
 /** An execution of the code. */
 export interface LenientHost<C extends Command> {
+  /** The option of the kind today. A workflow that has begun to end in this way goes on so after a deployment. */
+  readonly strict: boolean | undefined;
+  /** The commands that the code waits for. */
+  readonly pending: { remove(command: C): void };
   /** The pending steps outside of `race`, `map` and `shield`. */
   steps(): C[];
+  /** Lets a command throw at once, while its work goes on with all its retries. */
+  abandon(command: C, error: Error): void;
+  warn(warning: Warning): void;
   /** Lets the code run until it waits again. */
   activate(act: () => void): Promise<void>;
   /** An error that the code may be given. */
@@ -38,17 +46,16 @@ export interface LenientHost<C extends Command> {
   /** The errors that the code has left unhandled, apart from those of cancelled branches. */
   unhandled(): Promise<unknown[]>;
   /** The end of a second execution that has got as far as this one, and runs no step. */
-  copy(): Promise<LenientEnd<C>>;
+  copy(): Promise<LenientEnd<C> | undefined>;
 }
 
-/** The warning for a step that begins after a cancel or a return, in a kind without the option `strict`. */
-export function lateStepWarning(name: string): Warning {
+function lateStepWarning(name: string): Warning {
   const text = `"${name}" begins after a cancel or a return. Host the kind with { strict: true }, and put clean-up ` +
     "into shield(); or keep this behaviour with { strict: false }";
   return { text, topic: "late step" };
 }
 
-/** Created when code that has ended has pending commands, or asks for a wait. */
+/** Created at the first cancel or return. It takes over the late commands outside of `race` and `map`. */
 export class LenientEnd<C extends Command> {
   readonly #host: LenientHost<C>;
   /** The waits whose outcome the code will not get, by name. */
@@ -65,9 +72,24 @@ export class LenientEnd<C extends Command> {
     return [...this.#dropped.values()];
   }
 
-  /** Drops a wait. */
-  drop(wait: C): void {
-    this.#dropped.set(wait.name, wait);
+  /** Whether a late command is issued as usual. If not, it is dropped. */
+  admits(command: C): boolean {
+    if (isWait(command)) this.#dropped.set(command.name, command);
+    else if (this.#host.strict === undefined) this.#host.warn(lateStepWarning(command.name));
+    return !isWait(command);
+  }
+
+  /** A command that is pending at the return. */
+  leave(command: C): void {
+    if (!isWait(command)) return;
+    this.#host.pending.remove(command);
+    this.#dropped.set(command.name, command);
+  }
+
+  /** A command that is pending or dropped at a cancel. */
+  cancel(command: C, error: Error): void {
+    this.#host.abandon(command, error);
+    if (isWait(command)) this.#dropped.set(command.name, command);
   }
 
   /** Whether the named wait was dropped. */
@@ -76,15 +98,22 @@ export class LenientEnd<C extends Command> {
   }
 
   /** Whether the result may be given out while `count` steps are pending, because none of them can spoil it. */
-  mayGiveResult(count: number): Promise<boolean> | undefined {
-    if (this.#probedSteps > 0 && (count === this.#probedSteps || count >= FEW_STEPS)) return undefined;
+  mayGiveResult(count: number): Promise<boolean> | boolean {
+    if (this.#host.strict) return true;
+    if (this.#probedSteps > 0 && (count === this.#probedSteps || count >= FEW_STEPS)) return false;
     this.#probedSteps = count;
     return this.#findUnawaitedStep(0).then((name) => name === undefined);
   }
 
+  /** Why the workflow is held, if its code has ended without handling an error of this source. */
+  faultOfUnhandled(source: string): string | undefined {
+    return this.#host.strict ? undefined : `its code does not await ${source} ${STRICT_HINT}`;
+  }
+
   /** Why the workflow is held, if a part of its code sleeps before a step, and nothing awaits that part. */
   async findSleepingWork(): Promise<string | undefined> {
-    const name = this.#sleepers().length === 0 ? undefined : await this.#findUnawaitedStep(SLEEPS_AHEAD_MAX);
+    if (this.#host.strict || this.#sleepers().length === 0) return undefined;
+    const name = await this.#findUnawaitedStep(SLEEPS_AHEAD_MAX);
     if (name === undefined) return undefined;
     return `its code has ended without awaiting the part that sleeps before the step "${name}" ${STRICT_HINT}`;
   }
@@ -100,6 +129,7 @@ export class LenientEnd<C extends Command> {
    */
   async #findUnawaitedStep(sleeps: number): Promise<string | undefined> {
     const copy = await this.#host.copy();
+    if (copy === undefined) return undefined;
     const host = copy.#host;
     for (let left = sleeps; left > 0 && host.steps().length === 0; left--) {
       const sleepers = copy.#sleepers();
@@ -114,4 +144,8 @@ export class LenientEnd<C extends Command> {
     });
     return (await host.unhandled()).length > 0 ? steps[0]!.name : undefined;
   }
+}
+
+function isWait({ kind }: Command): boolean {
+  return !COMMANDS[kind].delaysEnd;
 }

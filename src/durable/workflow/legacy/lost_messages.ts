@@ -10,35 +10,80 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
-import type { Entrant } from "./entrant.ts";
+import { type Contest, Entrant, type EntrantWatcher } from "./entrant.ts";
 
 /** Why such a message is reported. */
 export const LOST_TO_RACE: string =
   "The message has gone to an async function that had lost a race, while another receive() " +
   "waits for it: give the receive() a timeout, or call the function once and race its promise again";
 
-/** The lost messages of one execution of the code. */
-export class LostMessages {
-  #suspects: { readonly message: AnyMessage; readonly losers: readonly Entrant[] }[] = [];
-  #found: string[] = [];
+/** An execution of the code. */
+export interface LostMessagesHost {
+  /** Whether the code is running. */
+  readonly isActive: boolean;
+  /** See {@linkcode EntrantWatcher.isCombining}. */
+  readonly isCombining: boolean;
+}
 
-  /** Notes a message that has done nothing but fulfil these promises, which had lost their races. */
-  suspect(message: AnyMessage, losers: readonly Entrant[]): void {
-    this.#suspects.push({ message, losers });
+/** A message that has done nothing but fulfil promises which had lost their races. */
+interface Suspect {
+  readonly message: AnyMessage;
+  readonly losers: readonly Entrant[];
+}
+
+/** The lost messages of one execution of the code. */
+export class LostMessages implements EntrantWatcher {
+  readonly #host: LostMessagesHost;
+  /** The message of this activation, until the code uses it. */
+  #unused: AnyMessage | undefined;
+  /** The promises that were fulfilled in this activation, after they had lost a race. */
+  #losers: Entrant[] | undefined;
+  #suspects: Suspect[] | undefined;
+  #found: string[] | undefined;
+
+  constructor(host: LostMessagesHost) {
+    this.#host = host;
   }
 
-  /** Judges the suspects by the `receive` calls that are waiting. */
-  judge(waiting: readonly Selector[]): void {
+  /** A promise enters a race. */
+  enter(promise: Promise<unknown>, race: Contest): void {
+    Entrant.enter(promise, race, this);
+  }
+
+  isCombining(): boolean {
+    return this.#host.isCombining;
+  }
+
+  lost(entrant: Entrant): void {
+    if (this.#host.isActive) (this.#losers ??= []).push(entrant);
+  }
+
+  /** The code gets a message. */
+  received(message: AnyMessage): void {
+    this.#unused = message;
+  }
+
+  /** The code has replied, or has asked for anything but another message. */
+  used(): void {
+    this.#unused = undefined;
+  }
+
+  /** After an activation: judges the suspects by the `receive` calls that are waiting. */
+  judge(pending: { waitingSelectors(): readonly Selector[] }): void {
+    if (this.#losers && this.#unused) (this.#suspects ??= []).push({ message: this.#unused, losers: this.#losers });
+    this.#unused = this.#losers = undefined;
+    if (!this.#suspects?.length) return;
+    const waiting = pending.waitingSelectors();
     this.#suspects = this.#suspects.filter(({ message, losers }) => {
       if (losers.some(({ hasLost }) => !hasLost)) return false;
       const isMissed = waiting.some((selector) => selects(selector, message));
-      if (isMissed) this.#found.push(message.type);
+      if (isMissed) (this.#found ??= []).push(message.type);
       return !isMissed;
     });
   }
 
   /** The types of the messages that were found to be lost since the last call. */
   take(): string[] {
-    return this.#found.splice(0);
+    return this.#found?.splice(0) ?? [];
   }
 }
