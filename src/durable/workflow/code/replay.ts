@@ -5,8 +5,7 @@
 
 import type { Clock } from "../../../clock.ts";
 import type { AnyMessage } from "../../../message.ts";
-import { VALUE_LENGTH_MAX, WAITS_MAX } from "../../common/limits.ts";
-import { streamOf } from "../../store/turn.ts";
+import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
 import { decodeValue, encodeValue, isEqual } from "../../value/values.ts";
 import { HeldError, MismatchError } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
@@ -19,16 +18,14 @@ import {
   hasUndo,
   type LateCall,
   lengthOfEntry,
-  type Outgoing,
   type Selector,
   type Settlement,
   type StepResult,
   type Stimulus,
-  type TicketReply,
 } from "../history/commands.ts";
-import { combined, type LabelChanges } from "../history/labels.ts";
+import type { LabelChanges } from "../history/labels.ts";
 import type { Rule } from "../history/lifecycle.ts";
-import { labelInBranch, numbered, shownName, waitLabel } from "../history/names.ts";
+import { labelInBranch, shownName, waitLabel } from "../history/names.ts";
 import { asRejection, isFailure, refusalOf, rejectionFrom } from "../history/refusal.ts";
 import { winnersIn } from "../history/seen.ts";
 import type { AnyCode } from "../history/versions.ts";
@@ -39,10 +36,12 @@ import type { Branch, Completed } from "./branch.ts";
 import { type CommandSink, contextFor, type StepBody } from "./context.ts";
 import { faultOfSleep, isEndless, prolongedWarning, restOf, swappedWarning } from "./deadlines.ts";
 import { Ending } from "./ending.ts";
-import { CopiedTargets, labelInFork } from "./fork_names.ts";
-import { Moments } from "./moments.ts";
+import { labelInFork } from "./fork_names.ts";
 import type { GroupCall } from "./group.ts";
 import type { Fate } from "./leftovers.ts";
+import { type MakeCommand, Matcher } from "./matcher.ts";
+import { Moments } from "./moments.ts";
+import { Notes } from "./notes.ts";
 import { overflowError, stuckPromise } from "./overflow.ts";
 import { type Pending, PendingCommands, type Step, type Wait } from "./pending.ts";
 import { CommandPromise } from "./races.ts";
@@ -83,16 +82,15 @@ export class Replay implements CommandSink {
   readonly steps: Map<string, Step> = new Map();
   /** The times and random values that the code gets. */
   readonly moments: Moments;
+  /** Its replies, labels and warnings. */
+  readonly notes: Notes = new Notes();
   readonly #options: ReplayOptions;
   readonly #activations: Activations;
   /** The history that leads to the current state, including what is not stored yet. */
   readonly #log: Entry[];
-  /** The commands in the history, in order. `#at` is the index of the next one expected. */
-  readonly #known: Command[];
-  #at = 0;
-  /** New commands and replies, which are not stored yet. */
+  readonly #matcher: Matcher;
+  /** New commands, which are not stored yet. */
   #fresh: Entry[] = [];
-  #replies: TicketReply[] = [];
   /** The characters of the new commands, and their number once they are too many. */
   #freshLength = 0;
   #overflow: number | undefined;
@@ -105,22 +103,12 @@ export class Replay implements CommandSink {
   #isRepeating = false;
   /** The outcomes for waits that were cancelled meanwhile, unless the history has one. */
   #unclosed: Map<string, Settlement> | undefined;
-  #warnings: Warning[] | undefined;
-  #labels: LabelChanges | undefined;
-  /** How often each name was used. */
-  readonly #counts: Map<string, number> = new Map();
-  /** The workflows that it has called. */
-  #called: Set<string> | undefined;
-  #copiedTargets: CopiedTargets | undefined;
   /** The winners of the stored races, once the code has finished a race. */
   #winners: ReadonlyMap<string, number> | undefined;
   readonly #pending: PendingCommands = new PendingCommands();
   #ending: Ending | undefined;
-  /** The step that each refusal came from, and the ticket of each received message. */
+  /** The step that each refusal came from. */
   #refused: WeakMap<object, string> | undefined;
-  #tickets: WeakMap<object, number | undefined> | undefined;
-  /** How often the code has called `sleep` or `receive`. */
-  #waitCount = 0;
   #hasSeenCancel = false;
   #failure: HeldError | undefined;
 
@@ -129,7 +117,7 @@ export class Replay implements CommandSink {
     this.moments = new Moments(options.storeTime, options.original);
     this.#activations = new Activations(options.clock, this, options.strict === true);
     this.#log = [...entries];
-    this.#known = entries.filter((entry) => "asked" in entry).map(({ asked }) => asked);
+    this.#matcher = new Matcher(entries);
   }
 
   /**
@@ -144,11 +132,10 @@ export class Replay implements CommandSink {
     await replay.#activate(() => replay.#activations.start(() => replay.#begin()));
     for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry, false);
     // These were stored with the entries.
-    replay.#replies = [];
     replay.takeWithdrawn();
     replay.takeLost();
     if (replay.#isRepeating) replay.#stopRepeating();
-    const missing = replay.#known[replay.#at];
+    const missing = replay.#matcher.expected;
     if (missing === undefined) return replay;
     replay.#failToAsk(missing.name);
     throw new MismatchError(replay.#failure!, replay);
@@ -159,7 +146,7 @@ export class Replay implements CommandSink {
     const outcomes = new Map(
       entries.flatMap((entry) => "settled" in entry ? [[entry.settled.name, entry.settled]] : []),
     );
-    return this.#known.slice(this.#at).every((command) => {
+    return this.#matcher.missing.every((command) => {
       const outcome = outcomes.get(command.name);
       if (!("id" in command) || ("to" in command && command.noUndo)) return true;
       return (outcome !== undefined && (command.noUndo || outcome.refusal !== undefined));
@@ -230,19 +217,7 @@ export class Replay implements CommandSink {
   release(): void {
     this.#releaseCommands();
     this.steps.clear();
-    this.#known.length = 0;
-  }
-
-  /** The replies given since the last call. */
-  takeReplies(): TicketReply[] {
-    return this.#replies.splice(0);
-  }
-
-  /** What the code has shown and tagged since the last call. The first call includes what it did in the replay. */
-  takeLabels(): LabelChanges | undefined {
-    const labels = this.#labels;
-    this.#labels = undefined;
-    return labels;
+    this.#matcher.releaseHistory();
   }
 
   /** The calls that the code has stopped waiting for since the last call of this. */
@@ -265,17 +240,9 @@ export class Replay implements CommandSink {
     return this.#activations.lostMessages?.take() ?? [];
   }
 
-  /** The warnings since the last call. Those of the stored history were reported when it was stored. */
-  takeWarnings(): readonly Warning[] | undefined {
-    const warnings = this.#warnings;
-    this.#warnings = undefined;
-    return warnings;
-  }
-
   /** Notes a warning, which is reported once the reaction of the code is stored. */
   warn(warning: Warning): void {
-    const warnings = this.#warnings ??= [];
-    if (warning.topic === undefined || warnings.every(({ topic }) => topic !== warning.topic)) warnings.push(warning);
+    this.notes.warn(warning);
   }
 
   /** The entry for a new outcome; undefined if it is that of a wait which has been cancelled meanwhile. */
@@ -311,7 +278,7 @@ export class Replay implements CommandSink {
   // ------------------------------------------------------------------------------------------------ calls of the code
 
   /** Matches a command against the history, or adds it. */
-  issue(kind: Command["kind"], label: string, make: (name: string) => Command, body?: StepBody): Promise<never> {
+  issue(kind: Command["kind"], label: string, make: MakeCommand, body?: StepBody): Promise<never> {
     if (!this.#activations.isActive) return Promise.reject(this.#misplace(`"${shownName(label)}"`));
     if (this.#freshLength > VALUE_LENGTH_MAX) this.#overflow = (this.#overflow ?? this.#giveUpFresh()) + 1;
     if (this.#failure !== undefined || this.#overflow !== undefined) return this.#stuck ??= stuckPromise();
@@ -325,8 +292,7 @@ export class Replay implements CommandSink {
       const name = delaysEnd ? fullLabel : shownName(fullLabel);
       return ending.refuse(branch, { kind, name, position: this.#unstoredEntries });
     }
-    const name = this.#unique(labelInFork(fullLabel, this.#options.key, this.#known[this.#at]));
-    if (kind === "call" && this.#isCalledAgain(name, make)) return never();
+    const name = this.#matcher.unique(labelInFork(fullLabel, this.#options.key, this.#matcher.expected));
     if (kind !== "receive") this.#activations.lostMessages?.used();
     const { promise, resolve, reject } = CommandPromise.pending(!delaysEnd);
     const pending: Pending = { promise, resolve, reject, kind, name, branch };
@@ -344,7 +310,7 @@ export class Replay implements CommandSink {
       return ending.refuse(parent, { kind: "step", name: `${label}()`, position: this.#unstoredEntries });
     }
     // It is numbered among the waits, so that a step may have the same label.
-    return ending.useBranches().group(call, shownName(this.#unique(waitLabel(label)))) as Promise<never>;
+    return ending.useBranches().group(call, shownName(this.#matcher.unique(waitLabel(label)))) as Promise<never>;
   }
 
   /** Runs a function that no cancel from outside reaches. */
@@ -356,18 +322,14 @@ export class Replay implements CommandSink {
   /** Answers a received message. Does nothing if its sender waits for no reply. */
   reply(message: object, result: StepResult): void {
     if (!this.#activations.isActive) throw this.#misplace("reply()");
-    if (!this.#tickets?.has(message)) {
-      throw new TypeError("Cannot reply: pass the very message that receive() returned");
-    }
+    this.notes.reply(message, result);
     this.#activations.lostMessages?.used();
-    const ticket = this.#tickets.get(message);
-    if (ticket !== undefined) this.#replies.push({ ticket, ...result });
   }
 
   /** Notes a call of `show` or `tag`. */
   label(call: string, changes: LabelChanges): void {
     if (!this.#activations.isActive) throw this.#misplace(call);
-    this.#labels = combined(this.#labels, changes);
+    this.notes.label(changes);
   }
 
   /** Ends the round. */
@@ -377,7 +339,7 @@ export class Replay implements CommandSink {
   }
 
   /** Lets the code wait for a command. Returns `false` if it has failed by asking for that. */
-  #add(pending: Pending, make: (name: string) => Command, body: StepBody | undefined): boolean {
+  #add(pending: Pending, make: MakeCommand, body: StepBody | undefined): boolean {
     const { kind, name } = pending;
     const command = this.#match(kind, name, make);
     if (command === undefined) return false;
@@ -417,64 +379,26 @@ export class Replay implements CommandSink {
 
   #releaseCommands(): void {
     this.#fresh.length = this.#log.length = 0;
-    this.#called = this.#ending = undefined;
-    for (const byName of [this.#counts, this.#pending.steps, this.#pending.waits]) byName.clear();
-  }
-
-  /** Fails code that calls a key twice. A `Rejection` would be swallowed by the very loop that retries the call. */
-  #isCalledAgain(name: string, make: (name: string) => Command): boolean {
-    const { to } = make(name) as Outgoing;
-    const target = streamOf(to.kind, to.key);
-    const isAgain = (this.#called ??= new Set()).has(target) && this.#known[this.#at] === undefined;
-    this.#called.add(target);
-    if (isAgain) this.#fail(`its code calls /${target} a second time, but a key runs once: give each call its own key`);
-    return isAgain;
-  }
-
-  /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */
-  #unique(name: string): string {
-    let count = this.#counts.get(name);
-    let unique = name;
-    if (count !== undefined) {
-      do unique = numbered(name, ++count); while (this.#counts.has(unique));
-      this.#counts.set(name, count);
-    }
-    this.#counts.set(unique, 1);
-    return unique;
+    this.#ending = undefined;
+    this.#matcher.releaseNames();
+    this.#pending.steps.clear();
+    this.#pending.waits.clear();
   }
 
   /** The next command of the history, or a new one. Returns nothing if the code has failed by asking for it. */
-  #match(kind: Command["kind"], name: string, make: (name: string) => Command): Command | undefined {
-    const known = this.#known[this.#at];
-    if (!COMMANDS[kind].delaysEnd && ++this.#waitCount > WAITS_MAX && known === undefined) {
-      return this.#fail(`its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`);
+  #match(kind: Command["kind"], name: string, make: MakeCommand): Command | undefined {
+    const isNew = this.#matcher.expected === undefined;
+    const command = this.#matcher.match(kind, name, make);
+    if (typeof command === "string") return this.#fail(command);
+    if (!isNew) {
+      if ("id" in command) this.#storedSteps++;
+      return command;
     }
-    if (known === undefined) {
-      const entry = { asked: this.#copiedTargets?.redirect(make(name)) ?? make(name) };
-      if (kind === "sleep" && this.#options.strict) {
-        const fault = faultOfSleep(entry.asked as Deadline, this.#options.storeTime());
-        if (fault !== undefined) return this.#fail(fault);
-      }
-      this.#append(entry);
-      return entry.asked;
-    }
-    if (known.name !== name || known.kind !== kind) {
-      return this.#fail(`its code asks for "${name}", where it asked for "${known.name}" before`);
-    }
-    if (known.kind === "receive" && !isEqual(known.match, (make(name) as Selector).match)) {
-      return this.#fail(`its code asks for "${name}" with another match than before`);
-    }
-    if ("to" in known && !sendsTheSame(known, make(name) as Outgoing)) {
-      return this.#fail(
-        `its code asks for "${name}" with ${kind === "tell" ? "another message" : "other input"} than before: ` +
-          "get values that vary, such as performance.now(), from a step, " +
-          "and give code that sends something else a new version",
-      );
-    }
-    if (known.copiedFrom !== undefined) (this.#copiedTargets ??= new CopiedTargets()).note(make(name), known);
-    this.#at++;
-    if ("id" in known) this.#storedSteps++;
-    return known;
+    const isChecked = kind === "sleep" && this.#options.strict;
+    const fault = isChecked ? faultOfSleep(command as Deadline, this.#options.storeTime()) : undefined;
+    if (fault !== undefined) return this.#fail(fault);
+    this.#append({ asked: command });
+    return command;
   }
 
   // --------------------------------------------------------------------------------------------------- running it
@@ -516,7 +440,7 @@ export class Replay implements CommandSink {
   /** Forgets what the stored history has been noted for, and closes the waits that it has left open. */
   #stopRepeating(): void {
     this.#isRepeating = false;
-    this.#warnings &&= this.#warnings.filter(({ isAboutCode }) => isAboutCode);
+    this.notes.forgetRepeated();
     this.takeLateCalls();
     for (const settled of this.#unclosed?.values() ?? []) this.#append({ settled });
     this.#unclosed = undefined;
@@ -557,7 +481,7 @@ export class Replay implements CommandSink {
     }
     const result = decodeValue(value);
     if (pending.kind === "receive" && result !== undefined) {
-      (this.#tickets ??= new WeakMap()).set(result as object, ticket);
+      this.notes.received(result as object, ticket);
       this.#activations.lostMessages?.received(result as AnyMessage);
       pending.branch?.addMessage((result as AnyMessage).type);
     }
@@ -572,7 +496,7 @@ export class Replay implements CommandSink {
     const { wanted, stored } = pending.timed!;
     const next = `${name}+`;
     const rest = restOf(wanted, stored);
-    const known = this.#known[this.#at];
+    const known = this.#matcher.expected;
     // The name alone could be that of a receive for a type that ends in "+".
     const wasProlonged = known?.name === next && isEqual((known as Selector).type, (wanted as Selector).type);
     if (!wasProlonged && (!isNew || rest === undefined)) return false;
@@ -631,9 +555,9 @@ export class Replay implements CommandSink {
 
   /** See `BranchesHost.undo`. Where the history has later commands, it decides: an undo may be new. */
   #undo({ name: undone, value }: Completed, branch: Branch, ended: () => void): boolean {
-    const [step, known] = [this.steps.get(undone)!, this.#known[this.#at]];
+    const [step, known] = [this.steps.get(undone)!, this.#matcher.expected];
     if (known === undefined ? step.undo === undefined : known.undoes !== undone) return false;
-    const name = this.#unique(known?.copiedFrom === undefined ? `undo ${undone}` : known.name);
+    const name = this.#matcher.unique(known?.copiedFrom === undefined ? `undo ${undone}` : known.name);
     const { promise } = CommandPromise.pending(false);
     const pending: Pending = { promise, resolve: ended, reject: ended, kind: "step", name, branch };
     return this.#add(pending, () => undoCommand(step, name), undoBody(step, value));
@@ -671,10 +595,4 @@ export class Replay implements CommandSink {
       },
     });
   }
-}
-
-/** Whether a command has the input or the message that was stored. In a fork, that may have the key of the original. */
-function sendsTheSame(stored: Command & Outgoing, { text }: Outgoing): boolean {
-  if (stored.text === text || stored.kind === "cancel" || stored.copiedFrom !== undefined) return true;
-  return isEqual(decodeValue(stored.text), decodeValue(text));
 }

@@ -445,7 +445,7 @@ export class Run implements StepRunnerOwner {
     if (replay.fates?.size) await dropUntried(replay, entries);
     const concluding = replay.conclude(outcomeOf(this.#summary) === undefined);
     const verdict = concluding instanceof Promise ? await concluding : concluding;
-    const labels = changed(this.#summary, replay.takeLabels());
+    const labels = changed(this.#summary, replay.notes.takeLabels());
     const excess = tooManyTags(labels);
     const failure = replay.failure ?? this.#codeError ?? tooLarge(entries) ?? excess;
     if (failure !== undefined) {
@@ -471,7 +471,7 @@ export class Run implements StepRunnerOwner {
       seen: replay.moments.takeUnstored(),
       paused: replay.paused,
       withCallback: replay.pausedWithCallback,
-      replies: replay.takeReplies(),
+      replies: replay.notes.takeReplies(),
       withdrawn: replay.takeWithdrawn(),
       rule: replay.rule,
       lateCalls: replay.takeLateCalls(),
@@ -486,7 +486,7 @@ export class Run implements StepRunnerOwner {
 
   /** Reports what the replay has noticed in the reaction that is now stored. */
   #report(replay: Replay): void {
-    for (const warning of replay.takeWarnings() ?? []) this.#host.warn(this.#key, warning);
+    for (const warning of replay.notes.takeWarnings() ?? []) this.#host.warn(this.#key, warning);
     for (const messageType of replay.takeLost()) {
       const error = new Error(LOST_TO_RACE);
       this.#host.emit(

@@ -1,0 +1,107 @@
+/**
+ * Names the commands that the code asks for, and matches them against those of the history, in order.
+ * @module
+ */
+
+import { WAITS_MAX } from "../../common/limits.ts";
+import { streamOf } from "../../store/turn.ts";
+import { decodeValue, isEqual } from "../../value/values.ts";
+import { type Command, COMMANDS, type Entry, type Outgoing, type Selector } from "../history/commands.ts";
+import { numbered } from "../history/names.ts";
+import { CopiedTargets } from "./fork_names.ts";
+
+/** Describes what the code wants now, given the name of the command. */
+export type MakeCommand = (name: string) => Command;
+
+/** The position of one execution of the code in its history. */
+export class Matcher {
+  /** The commands in the history. `#at` is the index of the next one expected. */
+  readonly #known: Command[];
+  #at = 0;
+  /** How often each name was used. */
+  readonly #counts: Map<string, number> = new Map();
+  /** The workflows that the code has called. */
+  #called: Set<string> | undefined;
+  #copiedTargets: CopiedTargets | undefined;
+  /** How often the code has called `sleep` or `receive`. */
+  #waitCount = 0;
+
+  constructor(entries: readonly Entry[]) {
+    this.#known = entries.filter((entry) => "asked" in entry).map(({ asked }) => asked);
+  }
+
+  /** The command that the code must ask for next; undefined once it has asked for all. */
+  get expected(): Command | undefined {
+    return this.#known[this.#at];
+  }
+
+  /** The commands of the history that the code has not asked for. */
+  get missing(): Command[] {
+    return this.#known.slice(this.#at);
+  }
+
+  /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */
+  unique(name: string): string {
+    let count = this.#counts.get(name);
+    let unique = name;
+    if (count !== undefined) {
+      do unique = numbered(name, ++count); while (this.#counts.has(unique));
+      this.#counts.set(name, count);
+    }
+    this.#counts.set(unique, 1);
+    return unique;
+  }
+
+  /** Returns the expected command, or a new one if none is expected, or else why the workflow is held. */
+  match(kind: Command["kind"], name: string, make: MakeCommand): Command | string {
+    const known = this.expected;
+    if (!COMMANDS[kind].delaysEnd && ++this.#waitCount > WAITS_MAX && known === undefined) {
+      return `its code calls sleep() and receive() more than ${WAITS_MAX} times: restart it with again()`;
+    }
+    if (kind === "call") {
+      const { to } = make(name) as Outgoing;
+      const target = streamOf(to.kind, to.key);
+      // A `Rejection` would be swallowed by the very loop that retries the call.
+      if ((this.#called ??= new Set()).has(target) && known === undefined) {
+        return `its code calls /${target} a second time, but a key runs once: give each call its own key`;
+      }
+      this.#called.add(target);
+    }
+    if (known === undefined) return this.#copiedTargets?.redirect(make(name)) ?? make(name);
+    const difference = differenceFrom(known, kind, name, make);
+    if (difference !== undefined) return difference;
+    if (known.copiedFrom !== undefined) (this.#copiedTargets ??= new CopiedTargets()).note(make(name), known);
+    this.#at++;
+    return known;
+  }
+
+  /** Frees the memory of the names. The code can ask for nothing more. */
+  releaseNames(): void {
+    this.#counts.clear();
+    this.#called = undefined;
+  }
+
+  /** Frees the memory of the history. */
+  releaseHistory(): void {
+    this.#known.length = 0;
+  }
+}
+
+function differenceFrom(known: Command, kind: Command["kind"], name: string, make: MakeCommand): string | undefined {
+  if (known.name !== name || known.kind !== kind) {
+    return `its code asks for "${name}", where it asked for "${known.name}" before`;
+  }
+  if (known.kind === "receive" && !isEqual(known.match, (make(name) as Selector).match)) {
+    return `its code asks for "${name}" with another match than before`;
+  }
+  if (!("to" in known) || sendsTheSame(known, make(name) as Outgoing)) return undefined;
+  return `its code asks for "${name}" with ${kind === "tell" ? "another message" : "other input"} than before: ` +
+    "get values that vary, such as performance.now(), from a step, " +
+    "and give code that sends something else a new version";
+}
+
+/** Whether a command has the input or the message that was stored. In a fork, that may have the key of the original. */
+function sendsTheSame(stored: Command & Outgoing, { text }: Outgoing): boolean {
+  if (stored.text === text || stored.kind === "cancel" || stored.copiedFrom !== undefined) return true;
+  return isEqual(decodeValue(stored.text), decodeValue(text));
+}

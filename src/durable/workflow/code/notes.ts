@@ -1,0 +1,67 @@
+/**
+ * What the code produces besides commands: replies, labels and warnings. They leave with the next commit.
+ * @module
+ */
+
+import type { Warning } from "../api/warning.ts";
+import type { StepResult, TicketReply } from "../history/commands.ts";
+import { combined, type LabelChanges } from "../history/labels.ts";
+
+/** The notes of one execution of the code. */
+export class Notes {
+  /** The ticket of each received message. */
+  #tickets: WeakMap<object, number | undefined> | undefined;
+  #replies: TicketReply[] | undefined;
+  #labels: LabelChanges | undefined;
+  #warnings: Warning[] | undefined;
+
+  /** The code gets a message. Its `ticket` is undefined if the sender waits for no reply. */
+  received(message: object, ticket: number | undefined): void {
+    (this.#tickets ??= new WeakMap()).set(message, ticket);
+  }
+
+  /** Answers a received message. Does nothing if its sender waits for no reply. */
+  reply(message: object, result: StepResult): void {
+    if (!this.#tickets?.has(message)) {
+      throw new TypeError("Cannot reply: pass the very message that receive() returned");
+    }
+    const ticket = this.#tickets.get(message);
+    if (ticket !== undefined) (this.#replies ??= []).push({ ticket, ...result });
+  }
+
+  /** Notes a call of `show` or `tag`. */
+  label(changes: LabelChanges): void {
+    this.#labels = combined(this.#labels, changes);
+  }
+
+  /** Notes a warning, unless it has one on the same topic. */
+  warn(warning: Warning): void {
+    const warnings = this.#warnings ??= [];
+    if (warning.topic === undefined || warnings.every(({ topic }) => topic !== warning.topic)) warnings.push(warning);
+  }
+
+  /** The code has gone through the stored history, whose replies were sent and whose warnings were reported. */
+  forgetRepeated(): void {
+    this.#replies = undefined;
+    this.#warnings &&= this.#warnings.filter(({ isAboutCode }) => isAboutCode);
+  }
+
+  /** The replies given since the last call. */
+  takeReplies(): TicketReply[] {
+    return this.#replies?.splice(0) ?? [];
+  }
+
+  /** What the code has shown and tagged since the last call. The first call includes what it did in the replay. */
+  takeLabels(): LabelChanges | undefined {
+    const labels = this.#labels;
+    this.#labels = undefined;
+    return labels;
+  }
+
+  /** The warnings since the last call. */
+  takeWarnings(): readonly Warning[] | undefined {
+    const warnings = this.#warnings;
+    this.#warnings = undefined;
+    return warnings;
+  }
+}
