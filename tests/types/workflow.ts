@@ -35,6 +35,11 @@ types("a workflow gives what its steps do", (entities: Entities) => {
       timeout: 1_000,
       undo: (receipt) => receipt?.length,
     });
+    await step("copy", ({ input }) => same<typeof input, string[]>(true), {
+      input: [address],
+      undo: (_, { input }) => same<typeof input, string[]>(true),
+    });
+    await step("no input", ({ input }) => same<typeof input, undefined>(true));
     await step("ask", ({ at }) => at(Counters, "visits").send({ type: "add", n: 1 }));
     await sleep(1_000);
     const click = await receive("click");

@@ -27,9 +27,10 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   },
   step: {
     call: "step()",
-    names: ["undo", "tries", "timeout", "backoff", "abortOnCancel"],
+    names: ["input", "undo", "tries", "timeout", "backoff", "abortOnCancel"],
     instead: {
       ...each(["retries", "retry", "maxRetries", "attempts", "maxAttempts"], () => "tries, which counts the first too"),
+      ...each(["args", "arguments"], () => "input"),
       ...each(["compensate", "rollback"], () => "undo"),
     },
   },

@@ -48,10 +48,10 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    *
    * @param name Its name in the store and the status. The second step of a name is `name#2`.
    */
-  readonly step: <R, T extends number = never, A extends boolean = false>(
+  readonly step: <R, T extends number = never, A extends boolean = false, S = undefined>(
     name: string,
-    run: ((ctx: StepContext) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
-    options?: StepOptions<NoInfer<R>, T, A>,
+    run: ((ctx: StepContext & { readonly input: NoInfer<S> }) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
+    options?: StepOptions<NoInfer<R>, T, A, S>,
   ) => Promise<R>;
   /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
@@ -258,8 +258,14 @@ export interface Receive<in out M extends AnyMessage> {
  * @typeParam R The result of the step.
  * @typeParam T The number of `tries`, if given.
  * @typeParam A The value of `abortOnCancel`.
+ * @typeParam S The `input`.
  */
-export interface StepOptions<R, T extends number = never, A extends boolean = false> {
+export interface StepOptions<R, T extends number = never, A extends boolean = false, S = undefined> {
+  /**
+   * A value that is copied at this call. Each try of the step and of its `undo` gets a fresh copy as `input`. Use it
+   * for whatever may change: the functions run later, and see variables as they are then.
+   */
+  readonly input?: S;
   /**
    * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
    * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
@@ -268,7 +274,10 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    * **It gets `undefined`**, even if its type does not say so, after such a rejection, and if the step was failing when
    * `race` or `map` gave up on it, when a strict workflow returned, or when its workflow or a `call` above timed out.
    */
-  readonly undo?: (result: [T, A] extends [never, false] ? R : R | undefined, ctx: StepContext) => unknown;
+  readonly undo?: (
+    result: [T, A] extends [never, false] ? R : R | undefined,
+    ctx: StepContext & { readonly input: NoInfer<S> },
+  ) => unknown;
   /**
    * The maximum number of tries. If all fail, the step's effect is unknown, so `undo` is called with `undefined`. The
    * step then throws a {@linkcode StepGivenUpError}. Failed tries count across restarts; one that a restart

@@ -40,6 +40,8 @@ export class Branch {
   /** The type of the latest message that it has received. */
   #message: string | undefined;
   #wastedMessage: string | undefined;
+  /** Whether its code has used a promise of the context, or its function has ended. */
+  #isAccounted = false;
 
   /** Creates a shield, unless there is a `prefix`. */
   constructor(owner: object, parent: Branch | undefined, prefix?: string) {
@@ -80,6 +82,11 @@ export class Branch {
     return this.#wastedMessage;
   }
 
+  /** Whether its function is still running, and has neither called nor awaited the context. */
+  get awaitsOnlyForeign(): boolean {
+    return !this.#isAccounted && this.#commands === undefined && this.#groups === undefined;
+  }
+
   /** Whether `race` or `map` runs it, or a branch around it. */
   get isInGroup(): boolean {
     return this.prefix !== "";
@@ -115,6 +122,11 @@ export class Branch {
     // Code that waits for the next message is done with the last one.
     const isInterrupted = ({ kind, branch }: Pending) => kind !== "receive" && branch!.isCancelled;
     if (this.#message !== undefined && this.commands.some(isInterrupted)) this.#wastedMessage = this.#message;
+  }
+
+  /** See {@linkcode Branch.awaitsOnlyForeign}. */
+  noteAccounted(): void {
+    this.#isAccounted = true;
   }
 
   addCommand(command: Pending): void {

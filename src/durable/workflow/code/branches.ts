@@ -47,6 +47,13 @@ function wastedMessageWarning(type: string, race: string): Warning {
   return { text, topic: `wasted ${type}` };
 }
 
+function foreignLoserWarning(race: string): Warning {
+  const text = `A function of "${race}" has lost while it waited for a promise that was made outside it, such as ` +
+    "that of an async function. That work is not cancelled, and goes on running steps and taking messages. " +
+    "Begin it within the function: race([() => helper(), () => sleep(ms)])";
+  return { text, topic: "foreign loser" };
+}
+
 /** Created by the first call of `race`, `map` or `shield`. */
 export class Branches implements GroupHost {
   readonly #host: BranchesHost;
@@ -134,8 +141,9 @@ export class Branches implements GroupHost {
   takeFinished(): Group[] {
     const finished = [...this.#woken].filter((group) => this.#groups.has(group) && !group.isBusy && !this.#undo(group));
     this.#woken.clear();
-    for (const { kind, name, parent, wastedMessages } of finished) {
+    for (const { kind, name, parent, wastedMessages, hasForeignLoser } of finished) {
       if (kind !== "race" || this.#host.isLate(parent)) continue;
+      if (hasForeignLoser) this.#host.warn(foreignLoserWarning(name));
       for (const type of wastedMessages) this.#host.warn(wastedMessageWarning(type, name));
     }
     return finished;

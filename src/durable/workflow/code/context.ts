@@ -61,7 +61,7 @@ export function contextFor(
     ...identity,
     step: (name, run, options) => {
       if (options !== undefined) warnOfUnknown(OPTIONS.step, options);
-      const { undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options ?? {};
+      const { input, undo, tries = Infinity, timeout = STEP_TIMEOUT_MS, backoff, abortOnCancel } = options ?? {};
       if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {
         throw new TypeError(`Cannot run the step "${name}": its second argument and its undo must be functions`);
       }
@@ -71,14 +71,9 @@ export function contextFor(
       if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
       refuseText("timeout", timeout);
       if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
-      return sink.issue("step", `${name}`, undo === undefined ? newStep : newUndoableStep, {
-        run,
-        undo: undo as StepBody["undo"],
-        tries,
-        timeout,
-        backoff,
-        abortOnCancel,
-      });
+      const body = { run, undo, tries, timeout, backoff, abortOnCancel } as StepBody;
+      const make = undo === undefined ? newStep : newUndoableStep;
+      return sink.issue("step", `${name}`, make, input === undefined ? body : withInput(body, input, name));
     },
     sleep: (delay) => {
       const deadline = deadlineIn(checkTime("the time to sleep", delay), sink);
@@ -129,6 +124,14 @@ export function contextFor(
     cancel: (kind, key, reason) => cancel(sink, kind, key, reason),
     again: (input) => sink.again(encodeValue(input, "the input")),
   };
+}
+
+/** Copies the input now, and gives each try of the step and of its undo a copy of that. */
+function withInput(body: StepBody, input: unknown, name: string): StepBody {
+  const { run, undo } = body;
+  const text = encode(input, `the input of "${name}"`);
+  const extend = (ctx: StepContext): StepContext => Object.assign(ctx, { input: decode(text) });
+  return { ...body, run: (ctx) => run(extend(ctx)), undo: undo && ((result, ctx) => undo(result, extend(ctx))) };
 }
 
 function raceOf(given: readonly (() => unknown)[]): GroupCall {

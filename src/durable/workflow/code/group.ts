@@ -79,6 +79,11 @@ export class Group {
     return [...this.#running].flatMap(({ wastedMessage }) => wastedMessage ?? []);
   }
 
+  /** Whether a loser waits for work that belongs to no branch, and that no cancel reaches. */
+  get hasForeignLoser(): boolean {
+    return this.#running.values().some(({ awaitsOnlyForeign }) => awaitsOnlyForeign);
+  }
+
   /** Begins its first branches, and returns what the code awaits. */
   start(): Promise<unknown> {
     this.#fill();
@@ -139,6 +144,7 @@ export class Group {
   }
 
   #branchEnded(branch: Branch, index: number, outcome: GroupOutcome): void {
+    branch.noteAccounted();
     if (!this.#host.accepts(this, outcome)) return;
     if (this.#outcome !== undefined) return "error" in outcome ? this.#host.discard(outcome.error) : undefined;
     if (this.kind === "race" && !this.#host.mayWin(this.name, index)) return;

@@ -6,17 +6,31 @@
  * @module
  */
 
+import type { Warning } from "../api/warning.ts";
 import type { Entry, Seen, Stimulus } from "../history/commands.ts";
 import { AT_START, reactionKey, type SeenByReaction } from "../history/seen.ts";
 
 /** The reads after which the time moves by one ms, so that code which spins until it does comes to an end. */
 const READS_PER_MS = 10_000;
 
+/** What a kind is told if {@linkcode Moments.hasOtherDraws}. */
+export const OTHER_DRAWS: Warning = {
+  text:
+    "The code calls Math.random() or crypto.randomUUID() more or less often than it did at the same place before. " +
+    "If a call was added or removed ahead of another, running workflows now get other values than they have used: " +
+    "restore the code, and give the new code a new version. Calls that were added or removed after all others do no harm",
+  topic: "other draws",
+  isAboutCode: true,
+};
+
 /** A moment in which the code has read something. */
 interface Moment {
   readonly key: string;
-  readonly seen: { now?: number; random?: number; uuids?: string[]; winners?: Record<string, number> };
+  readonly seen: { now?: number; random?: number; draws?: number; uuids?: string[]; winners?: Record<string, number> };
+  /** What it had read when the code was here before. */
+  readonly known: Seen;
   timeReads: number;
+  randomReads: number;
   uuidReads: number;
   nextRandom?: () => number;
 }
@@ -47,6 +61,14 @@ export class Moments {
     return this.#unstored !== undefined;
   }
 
+  /** Whether the code has drawn random values in this moment, as it did before, but another number of them. */
+  get hasOtherDraws(): boolean {
+    if (this.#current === undefined) return false;
+    const { known, randomReads, uuidReads } = this.#current;
+    const differ = (reads: number, before = 0): boolean => reads > 0 && before > 0 && reads !== before;
+    return differ(randomReads, known.draws) || differ(uuidReads, known.uuids?.length);
+  }
+
   /** Begins the reaction to a stimulus, or to the start. In a replay, `stored` is that stimulus, or the first entry. */
   begin(stimulus: Stimulus | undefined, stored: Entry | undefined): void {
     this.#stimulus = stimulus;
@@ -74,6 +96,8 @@ export class Moments {
   /** The next random number. The first one of a moment is drawn, and is the seed of the others. */
   random(draw: () => number): number {
     const moment = this.#moment();
+    moment.randomReads++;
+    if (moment.known.random === undefined) moment.seen.draws = moment.randomReads;
     if (moment.nextRandom !== undefined) return moment.nextRandom();
     if (moment.seen.random === undefined) {
       moment.seen.random = draw();
@@ -106,7 +130,7 @@ export class Moments {
     const key = this.#stimulus === undefined ? AT_START : reactionKey(this.#stimulus);
     const stored = this.#stimulus === undefined ? this.#stored?.seenAtStart : this.#stored?.seen;
     const known = (this.#original && this.#original.#added?.get(key)) ?? stored ?? {};
-    return this.#current = { key, seen: copyOf(known), timeReads: 0, uuidReads: 0 };
+    return this.#current = { key, seen: copyOf(known), known, timeReads: 0, randomReads: 0, uuidReads: 0 };
   }
 
   #changed({ key, seen }: Moment): void {

@@ -106,6 +106,7 @@ export class CommandPromise<T> extends Promise<T> {
     entering = undefined;
     // A combinator's handlers note their own calls, and it drops the result. A plain `then` saves 400 bytes a step.
     if (isCombined && this.#reactions === undefined) return super.then(fulfilled, rejected);
+    Branch.running?.noteAccounted();
     isDeriving = true;
     const chained = !isCombined && watcherOf()?.isStrict ? () => noteForeign(derived) : undefined;
     const derived = super.then(noting(fulfilled, chained), noting(rejected, chained)) as CommandPromise<A | B>;
@@ -127,8 +128,9 @@ export class CommandPromise<T> extends Promise<T> {
 
   #noteUse(): void {
     this.#uses++;
-    const branch = this.#reactions && Branch.running;
-    if (branch === undefined) return;
+    const branch = Branch.running;
+    branch?.noteAccounted();
+    if (branch === undefined || this.#reactions === undefined) return;
     if (!users.has(this)) users.set(this, []);
     users.get(this)!.push(branch);
   }

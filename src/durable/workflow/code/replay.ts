@@ -40,7 +40,7 @@ import { labelInFork } from "./fork_names.ts";
 import type { GroupCall } from "./group.ts";
 import type { Fate } from "./leftovers.ts";
 import { type MakeCommand, Matcher } from "./matcher.ts";
-import { Moments } from "./moments.ts";
+import { Moments, OTHER_DRAWS } from "./moments.ts";
 import { Notes } from "./notes.ts";
 import { overflowError, stuckPromise } from "./overflow.ts";
 import { type Pending, PendingCommands, type Step, type Wait } from "./pending.ts";
@@ -130,7 +130,12 @@ export class Replay implements CommandSink {
     replay.#isRepeating = entries.length > 0;
     replay.moments.begin(undefined, entries[0]);
     await replay.#activate(() => replay.#activations.start(() => replay.#begin()));
-    for (const entry of entries) if (!("asked" in entry)) await replay.#deliver(entry, false);
+    for (const entry of entries) {
+      if ("asked" in entry) continue;
+      replay.#checkDraws();
+      await replay.#deliver(entry, false);
+    }
+    replay.#checkDraws();
     // These were stored with the entries.
     replay.takeWithdrawn();
     replay.takeLost();
@@ -435,6 +440,10 @@ export class Replay implements CommandSink {
       if (error instanceof HeldError) return;
     }
     this.#options.misplaced(new HeldError(FOREIGN_AWAIT));
+  }
+
+  #checkDraws(): void {
+    if (this.moments.hasOtherDraws) this.warn(OTHER_DRAWS);
   }
 
   /** Forgets what the stored history has been noted for, and closes the waits that it has left open. */

@@ -159,6 +159,8 @@ export type Entry = ({ readonly asked: Command } | Stimulus) & {
 export interface Seen {
   readonly now?: number;
   readonly random?: number;
+  /** How often the code has called `Math.random`. */
+  readonly draws?: number;
   readonly uuids?: readonly string[];
   /** The races that were decided in that reaction, by name: the position of the function that ended first. */
   readonly winners?: Readonly<Record<string, number>>;

@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { Actor, ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
-import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
+import { Entities, MemoryStore, SqliteStore, workflow } from "../../../../src/durable/mod.ts";
 import { checkHistories, killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
 import { at, type Code, Jobs, live, newWorld, outcomeOf, test } from "./jobs.ts";
 
@@ -271,4 +271,39 @@ test("random bytes between steps are reported in a strict kind, but not those of
   assertEquals(await reportsOf((_, { step }) => (draw(), step("a", () => {})), true), [true]);
   assertEquals(await reportsOf((_, { step }) => (draw(), step("a", () => {})), false), []);
   assertEquals(await reportsOf((_, { step }) => step("a", draw), true), []);
+});
+
+test("a deployment that changes the number of draws at one place is reported, and no other is", async () => {
+  for (const draw of [() => Math.random(), () => crypto.randomUUID()]) {
+    for (const count of [1, 2, 3]) {
+      const drawing = (length: number): Code => async (_, { receive, step }) => {
+        await step("first", () => {});
+        Array.from({ length }, () => draw());
+        await receive("note");
+      };
+      const failures: UnobservedFailure[] = [];
+      const world = { ...worldOfToday(), failures };
+      await live(drawing(2), (job, clock) => job.start(1).then(() => clock.advance(10)), world);
+      await live(drawing(count), (job) => job.send({ type: "note", text: "" }).then(() => job.result()), world);
+      assertEquals(textsOf(failures).map((text) => text.includes("more or less often")), count === 2 ? [] : [true]);
+    }
+  }
+});
+
+Deno.test("a stored number of draws is still read", async () => {
+  for (const length of [2, 3]) {
+    const folder = await Deno.makeTempDir();
+    const failures: UnobservedFailure[] = [];
+    {
+      await using system = new ActorSystem({ clock: new ManualClock(), onUnobservedFailure: (f) => failures.push(f) });
+      await using store = await SqliteStore.open(`${folder}/store.db`);
+      await store.import((await Deno.open(new URL("fixtures/draws.jsonl", import.meta.url))).readable);
+      await using entities = await Entities.open(system, { store });
+      entities.host(Jobs, async (_, { receive }) => [Array.from({ length }, Math.random), await receive("note")]);
+      await entities.at(Jobs, "drawn").send({ type: "note", text: "" });
+      await entities.at(Jobs, "drawn").result();
+    }
+    await Deno.remove(folder, { recursive: true });
+    assertEquals(failures.length, length - 2);
+  }
 });

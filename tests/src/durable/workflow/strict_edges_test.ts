@@ -96,3 +96,22 @@ test("code that depends on state outside its function is held with an error that
     assertStringIncludes((await job.status()).error!, "at module level");
   }, { options });
 });
+
+test("a race reports a loser that waits for a helper from outside it, and no other loser", async () => {
+  const losers: [reports: number, make: (ctx: Parameters<Code>[1]) => () => unknown][] = [
+    [1, ({ receive }) => ((helper) => () => helper)((async () => await receive("note"))())],
+    [0, ({ receive }) => async () => await receive("note")],
+    [0, ({ receive }) => ((wait) => () => wait)(receive("note"))],
+    [0, ({ step }) => ((work) => () => work)(step("slow", () => Promise.reject(new Error("Down")), { tries: 3 }))],
+    [0, ({ map, sleep }) => () => map([1], () => sleep(DAY))],
+  ];
+  for (const [reports, make] of losers) {
+    const failures: UnobservedFailure[] = [];
+    const code: Code = async (_, ctx) => {
+      await ctx.race([() => 1, () => 2]);
+      await ctx.race([make(ctx), () => ctx.sleep(1)]);
+    };
+    await live(code, (job, clock) => job.start(1).then(() => clock.advance(100)), { options, failures });
+    assertEquals(failures.filter(({ error }) => `${error}`.includes("made outside it")).length, reports, `${make}`);
+  }
+});
