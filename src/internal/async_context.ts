@@ -17,14 +17,27 @@ interface Contexts {
 }
 
 /** As much of an `AsyncResource` as is used here: a captured context. */
-export interface AsyncScope {
+interface AsyncScope {
   runInAsyncScope<T, R>(callback: (argument: T) => R, self: undefined, argument: T): R;
+}
+
+/** As much of an `AsyncLocalStorage` as is used here. */
+interface Storage {
+  run<R>(value: object, callback: () => R): R;
+  enterWith(value: object): void;
+  getStore(): object | undefined;
 }
 
 /** As much of `node:async_hooks` as is used here. */
 interface AsyncHooks {
-  readonly AsyncLocalStorage: new () => { enterWith(cell: Cell): void; getStore(): Cell | undefined };
+  readonly AsyncLocalStorage: new () => Storage;
   readonly AsyncResource: new (type: string) => AsyncScope;
+}
+
+/** The primitives on which Node.js builds `AsyncLocalStorage`. It calls a context a frame. */
+interface NodeFrames {
+  current(): object | undefined;
+  set(frame: object | undefined): void;
 }
 
 /** The primitives on which Deno builds `AsyncLocalStorage`. A context is an object with a key for each variable. */
@@ -86,11 +99,60 @@ function worksAsExpected(core: DenoCore): boolean {
   }
 }
 
-/** Each actor keeps a captured context, because `AsyncLocalStorage.run` takes 50 times as long as entering that. */
-function contextsOfNode(): Contexts | undefined {
+function contextsOfAsyncHooks(): Contexts | undefined {
   const hooks = platform.process?.getBuiltinModule?.("node:async_hooks");
   if (hooks === undefined) return undefined;
   const storage = new hooks.AsyncLocalStorage();
+  const frames = framesOf(hooks, storage);
+  return frames === undefined ? contextsOfScopes(hooks, storage) : contextsOfFrames(frames, storage);
+}
+
+/**
+ * On Node.js, a switch through an `AsyncResource` adds a tenth to an ask. The primitives below it are the static
+ * methods of the frame that it has captured. They are not public, so they are returned only if they pass a check.
+ */
+function framesOf(hooks: AsyncHooks, storage: Storage): NodeFrames | undefined {
+  const probe = {};
+  try {
+    return storage.run(probe, () => {
+      const scope = new hooks.AsyncResource("Cinema");
+      const fields = Object.getOwnPropertySymbols(scope).map((key) => Reflect.get(scope, key));
+      const frame = fields.find((field) => field?.constructor?.current?.() === field && field !== undefined);
+      if (frame === undefined) return undefined;
+      const { current, set }: NodeFrames = frame.constructor;
+      set(undefined);
+      const isEmpty = storage.getStore() === undefined;
+      set(frame);
+      return isEmpty && current() === frame && storage.getStore() === probe ? { current, set } : undefined;
+    });
+  } catch {
+    return undefined;
+  }
+}
+
+function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Contexts {
+  function enterNewFrame(cell: Cell): void {
+    set(undefined);
+    storage.enterWith(cell);
+    cell.asyncContext = current();
+  }
+  return {
+    run(cell, callback, argument) {
+      const outer = current();
+      if (cell !== undefined && cell.asyncContext === undefined) enterNewFrame(cell);
+      else set(cell?.asyncContext);
+      try {
+        callback(argument);
+      } finally {
+        set(outer);
+      }
+    },
+    owner: () => storage.getStore() as Cell | undefined,
+  };
+}
+
+/** Uses only public calls. Each actor keeps a captured context, which is quicker to enter than a new one. */
+function contextsOfScopes(hooks: AsyncHooks, storage: Storage): Contexts {
   const capture = (): AsyncScope => new hooks.AsyncResource("Cinema");
   const captureWith = (cell: Cell): AsyncScope => {
     storage.enterWith(cell);
@@ -102,17 +164,17 @@ function contextsOfNode(): Contexts | undefined {
     root.runInAsyncScope(capture, undefined, undefined).runInAsyncScope(captureWith, undefined, cell);
   return {
     run(cell, callback, argument) {
-      const scope = cell === undefined ? root : cell.asyncScope ??= scopeFor(cell);
+      const scope = cell === undefined ? root : (cell.asyncContext ??= scopeFor(cell)) as AsyncScope;
       scope.runInAsyncScope(callback, undefined, argument);
     },
-    owner: () => storage.getStore(),
+    owner: () => storage.getStore() as Cell | undefined,
   };
 }
 
 /** For platforms that have no async contexts, such as browsers. */
 const NO_CONTEXTS: Contexts = { run: (_, callback, argument) => callback(argument), owner: () => undefined };
 
-const contexts: Contexts = contextsOfDeno() ?? contextsOfNode() ?? NO_CONTEXTS;
+const contexts: Contexts = contextsOfDeno() ?? contextsOfAsyncHooks() ?? NO_CONTEXTS;
 
 /** Calls `callback` in the async context of an actor. */
 export const runAs: <T>(cell: Cell, callback: (argument: T) => void, argument: T) => void = contexts.run;

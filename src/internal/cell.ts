@@ -14,7 +14,6 @@ import { decide, type Directive, type RestartHistory, SupervisorStrategy } from 
 import type { DeadLetterReason } from "../events.ts";
 import type { StopReason, Terminated } from "../watch.ts";
 import { closedErrorOf, failDeadAsks, failOpenAsks } from "./ask.ts";
-import type { AsyncScope } from "./async_context.ts";
 import { Children } from "./children.ts";
 import type { Failure } from "./control_lane.ts";
 import { type Described, IS_RESENT_TO, LABEL } from "./described.ts";
@@ -73,7 +72,7 @@ export class Cell {
   /** See {@linkcode olderSibling}. */
   youngerSibling: Cell | undefined;
   /** Its async context, on platforms where that is kept. */
-  asyncScope: AsyncScope | undefined;
+  asyncContext: object | undefined;
   readonly #serial: number;
   #className = "Actor";
   // Made when they are first needed, so that an idle actor stays small.
@@ -406,6 +405,6 @@ export class Cell {
       this.#watches =
       this.#handlerWait =
         undefined;
-    this.#closed = this.#onClosed = this.asyncScope = undefined;
+    this.#closed = this.#onClosed = this.asyncContext = undefined;
   }
 }
