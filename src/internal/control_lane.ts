@@ -110,7 +110,7 @@ export class ControlLane {
     return this.stop;
   }
 
-  /** What comes first, with `queued` turns still waiting. */
+  /** What comes first, with `queued` messages still waiting. */
   next(queued: number): ControlRequest | undefined {
     const failure = this.takeFailure();
     if (failure !== undefined) return { kind: "recover", failure };

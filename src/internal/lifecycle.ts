@@ -5,12 +5,14 @@
  */
 
 import { Actor } from "../actor.ts";
+import { CinemaError } from "../errors.ts";
 import type { StopReason } from "../watch.ts";
 import { failOpenAsks } from "./ask.ts";
 import type { Cell } from "./cell.ts";
 import { type ControlRequest, type Failure, isFailure, type StopRequest, type Suspension } from "./control_lane.ts";
 import { Delay } from "./delay.ts";
-import { AFTER_TURN } from "./described.ts";
+import { AFTER_TURN, IS_RESENT_TO } from "./described.ts";
+import { originOfAbort } from "./drops.ts";
 import type { LocalEnvelope } from "./envelope.ts";
 import { IdleTimer } from "./idle_timer.ts";
 import { Incarnation } from "./incarnation.ts";
@@ -24,21 +26,14 @@ export function runControl(cell: Cell): Progress | undefined {
   for (;;) {
     loop.isInterrupted = false;
     if (loop.stop?.drain && cell.handlerWait.isOver) loop.stop.drain = false;
-    const request = loop.control?.next(leftToDrain(cell));
+    // Between two incarnations no instance exists that could drain the mailbox.
+    const request = loop.control?.next(loop.incarnation === undefined ? 0 : cell.queued);
     if (request === undefined && loop.incarnation!.hasStarted) return undefined;
     const progress = request === undefined ? start(cell, loop.incarnation!) : runRequest(cell, request);
     if (progress === undefined) continue;
     loop.isInterrupted = true;
     return progress;
   }
-}
-
-/** The turns that a drain must still run: the queued messages, and the start of an actor that has a hook to call. */
-function leftToDrain({ loop: { incarnation }, queued }: Cell): number {
-  // Between two incarnations no instance exists that could drain the mailbox.
-  if (incarnation === undefined) return 0;
-  const { actor, hasBegun } = incarnation;
-  return !hasBegun && ("started" in actor || "stopped" in actor) ? queued + 1 : queued;
 }
 
 function runRequest(cell: Cell, request: ControlRequest): Progress | undefined {
@@ -195,11 +190,32 @@ function forgetIncarnation(cell: Cell): void {
 
 function end(cell: Cell, stop: StopRequest): Progress {
   if (!cell.runtime.scheduler.spend()) return "exhausted";
+  reportSkippedHooks(cell);
   // Waits a microtask, so that the last asker gets its reply before a watcher is notified.
   const ending = endIncarnation(cell) ?? (cell.isWatched ? Promise.resolve() : undefined);
   if (ending !== undefined) return ending.then(() => endCell(cell, stop));
   endCell(cell, stop);
   return "ended";
+}
+
+/**
+ * A drain starts an actor only to handle its queue: `started` may take long, or need a system that is still open. But
+ * the hooks may be all that the actor was spawned for, so skipping them is a loss.
+ */
+function reportSkippedHooks(cell: Cell): void {
+  const { incarnation } = cell.loop;
+  if (incarnation === undefined || incarnation.hasBegun || originOfAbort(cell) !== "drain") return;
+  // A host starts such an actor for its messages alone.
+  if (cell.options[IS_RESENT_TO]) return;
+  const hooks = ["started", "stopped"].filter((hook) => hook in incarnation.actor);
+  if (hooks.length === 0) return;
+  const error = new CinemaError(
+    `A drain ended the actor before it had started, so ${hooks.join(" and ")} did not run. ` +
+      "A drain starts an actor only if a message is queued for it, so send it one if the hooks must run",
+  );
+  // Its own stack would only show the way to this line.
+  error.stack = `${error}`;
+  cell.reportIfUnobserved({ error, isKnown: false });
 }
 
 function endCell(cell: Cell, stop: StopRequest): void {

@@ -242,20 +242,20 @@ Deno.test("a drain passes its time-out neither with handlers that never wait: wh
   assertEquals(deadLetters(events), Array(100 - worked / 10).fill(["stopped", work]));
 });
 
-Deno.test("a drain runs the started hook of an actor that has only just been spawned", async () => {
+Deno.test("a drain does not start an actor with an empty queue, and reports that", async () => {
   await using stage = new Stage();
   const done: number[] = [];
   const job = (n: number) => async (ctx: Context<Do>) => {
     await ctx.sleep(10);
     done.push(n);
   };
-  const boss = await stage.spawn("boss");
-  for (const n of [1, 2, 3]) boss.doSend(act((ctx) => void ctx.spawnChild(() => new Scripted({ started: job(n) }))));
-  stage.system.spawn(() => new Scripted({ started: job(4) }));
+  stage.system.spawn(() => new Scripted({ started: job(1) }), { name: "asked" }).trySend(act(() => {}));
+  stage.system.spawn(() => new Scripted({ started: job(2) }), { name: "idle" });
   const ended = stage.system.shutdown({ drain: true });
   await stage.clock.advance(1_000);
   await ended;
-  assertEquals([done.toSorted(), stage.unobserved], [[1, 2, 3, 4], []]);
+  assertEquals([done, stage.unobserved.map(({ addr, isFatal }) => [addr.id, isFatal])], [[1], [["/idle", false]]]);
+  assertMatch(`${stage.unobserved[0]!.error}`, /so started and stopped did not run/);
 });
 
 /** The reports of dropped tells, as texts. */
@@ -294,17 +294,20 @@ Deno.test("an aborted tell is reported, unless the program has asked for a stop 
   }
 });
 
-Deno.test("a drain right after the spawn runs stopped, even if the actor has no started", async () => {
-  let closed = 0;
+Deno.test("a drain right after the spawn reports only the hooks that the actor has", async () => {
+  await using stage = new Stage();
+  class Plain extends Actor {}
   class Log extends Actor {
     override stopped(): void {
-      closed++;
+      stage.log.push("stopped");
     }
   }
-  const system = new ActorSystem();
-  system.spawn(() => new Log());
-  await system.shutdown({ drain: true });
-  assertEquals(closed, 1);
+  const addrs = [stage.system.spawn(() => new Plain()), stage.system.spawn(() => new Log(), { name: "log" })];
+  await Promise.all(addrs.map((addr) => stage.system.stop(addr, { drain: true })));
+  await stage.system.stop(stage.system.spawn(() => new Log()));
+  await stage.clock.settle();
+  assertEquals([stage.take(), stage.unobserved.map(({ addr }) => addr.id)], [[], ["/log"]]);
+  assertMatch(`${stage.unobserved[0]!.error}`, /so stopped did not run/);
 });
 
 Deno.test("a drain that abandons a handler reports that it has skipped stopped", async () => {

@@ -198,14 +198,14 @@ Deno.test("drain handles everything that is queued, then ends; what is sent from
   assertEquals(stage.take(), ["+a", "1", "2", "3", "-a"]);
 });
 
-Deno.test("drain starts an actor that has not started yet, whether or not anything is queued", async () => {
+Deno.test("drain starts an actor that has not started yet, if anything is queued", async () => {
   await using stage = new Stage();
   const [empty, full] = ["empty", "full"].map((name) =>
     stage.system.spawn(() => new Scripted({ started: () => stage.log.push(name) }))
   );
   const reply = full!.send(act(() => "handled"));
   await Promise.all([empty!, full!].map((addr) => stage.system.stop(addr, { drain: true })));
-  assertEquals([await reply, stage.take()], ["handled", ["empty", "full"]]);
+  assertEquals([await reply, stage.take()], ["handled", ["full"]]);
 });
 
 Deno.test("a stop without drain overrules one with drain, and not the other way round", async () => {
