@@ -204,8 +204,8 @@ export interface ActorSystemOptions {
    * durable actors that have no caller come here unless `entities.events` has a reader.
    *
    * Unless the events have a subscriber, it is also called with `isFatal: false` for what no caller can see: dropped
-   * tells, summed up in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; and a rejected promise
-   * that a handler has started and nobody awaits.
+   * tells, summed up in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; hooks that a drain has
+   * skipped; and a rejected promise that a handler has started and nobody awaits.
    *
    * @default {`console.error`: the first failure with its causes and stack, and then only counts of its repeats}
    */
@@ -216,6 +216,18 @@ export interface ActorSystemOptions {
    * @default {"last-first"}
    */
   readonly stopOrder?: StopOrder;
+  /**
+   * Whether the process also survives the unhandled rejections that cannot be traced to an actor, until the system has
+   * shut down. They go to `onUnobservedFailure` with `isFatal: false` and an address whose id is `"(unknown)"`, even if
+   * the events have a subscriber.
+   *
+   * Set it in a service, above all on Bun, which cannot trace a rejection that `Promise.all`, `then` or a built-in API
+   * passes on. It covers the program's own rejections too, because they look the same. On Deno these include a failed
+   * top-level `await`, so declare the system with `await using`, which shuts it down first.
+   *
+   * @default {false}
+   */
+  readonly surviveUnhandledRejections?: boolean;
 }
 
 /**

@@ -13,6 +13,7 @@ import { Children } from "./internal/children.ts";
 import type { Cell } from "./internal/cell.ts";
 import { Deadlines } from "./internal/deadlines.ts";
 import { currentInstrument } from "./internal/instrument.ts";
+import { surviveRejections } from "./internal/rejections.ts";
 import { Reports } from "./internal/reports.ts";
 import type { Runtime } from "./internal/runtime.ts";
 import { Scheduler } from "./internal/scheduler.ts";
@@ -60,6 +61,7 @@ export class ActorSystem implements AsyncDisposable {
   readonly clock: Clock;
   readonly #runtime: Runtime;
   readonly #stopOrder: StopOrder;
+  readonly #stopSurviving: (() => void) | undefined;
   #shutdown: Promise<void> | undefined;
 
   static {
@@ -96,6 +98,7 @@ export class ActorSystem implements AsyncDisposable {
       living: 0,
       nextSerial: () => ++serial,
     };
+    if (options?.surviveUnhandledRejections) this.#stopSurviving = surviveRejections(this.#runtime.reports);
   }
 
   /**
@@ -228,6 +231,7 @@ export class ActorSystem implements AsyncDisposable {
     timer?.cancel();
     deadlines.close();
     events.close();
+    this.#stopSurviving?.();
     reports.close();
   }
 

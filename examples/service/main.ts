@@ -17,7 +17,7 @@ const { HOST = "127.0.0.1", PORT = "8080", DATABASE_URL, SEEDS, OBSERVER_TOKEN }
 
 // At the end of this file, all of these are closed in the opposite order.
 await using connections = new AsyncDisposableStack();
-await using system = new ActorSystem();
+await using system = new ActorSystem({ surviveUnhandledRejections: true });
 logEvents(system.events);
 await using store = DATABASE_URL ? await openPostgres(DATABASE_URL) : await SqliteStore.open("data/wallets.db");
 await using node = SEEDS ? await joinCluster(SEEDS.split(",")) : undefined;

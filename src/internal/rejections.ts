@@ -3,10 +3,12 @@
  *
  * A rejection that a part of the library claims is hidden from the program. Of the others, one that an actor has
  * started is reported as that actor's failure: the program's listeners still get it, but it does not end the process.
+ * One that cannot be traced to an actor may be the program's own, so it is left to the runtime unless a system opts in.
  * @module
  */
 
 import { contextOwner } from "./async_context.ts";
+import { isFromCallback, type Reports } from "./reports.ts";
 
 /** Returns true to suppress an unhandled rejection. May be called more than once for the same rejection. */
 type Claim = (promise: Promise<unknown>, reason: unknown) => boolean;
@@ -26,7 +28,10 @@ const platform = globalThis as unknown as { process?: Process };
 
 const interceptors: { readonly claim: Claim; readonly handled: Handled }[] = [];
 
-/** The promises that were reported as failures of an actor. */
+/** The reports of the open systems that take the rejections of no known actor. The oldest gets them. */
+const survivors: Set<Reports> = new Set();
+
+/** The promises that were reported as failures. */
 const reported: WeakSet<Promise<unknown>> = new WeakSet();
 
 /** The reasons of claimed promises. When a promise is handled late, `process` names it without its reason. */
@@ -40,6 +45,12 @@ export function interceptRejections(claim: Claim, handled: Handled): void {
   if (process?.versions?.node === undefined) onWeb();
   else if (process.versions.bun === undefined) onNode(process);
   else onBun(process);
+}
+
+/** Lets `reports` take the rejections of no known actor, until the returned function is called. */
+export function surviveRejections(reports: Reports): () => void {
+  survivors.add(reports);
+  return () => void survivors.delete(reports);
 }
 
 function isClaimed(promise: Promise<unknown>, reason: unknown): boolean {
@@ -56,12 +67,20 @@ function handledLate(promise: Promise<unknown>): boolean {
 }
 
 /**
- * Reports a rejection that an actor has started, and returns whether one has. Runtimes restore its context for this.
+ * Reports a rejection to its actor, or else to a system that has opted in. Returns false if there is neither.
+ *
+ * Runtimes restore the context in which the promise was rejected. That is not the actor's if a callback from elsewhere
+ * has rejected it, such as that of a shared connection. Bun has none at all if no JavaScript code was on the stack, as
+ * when `Promise.all` or `then` passes a rejection on, and it has no promise hooks that could make up for that.
  */
-function reportToActor(promise: Promise<unknown>, reason: unknown): boolean {
+function report(promise: Promise<unknown>, error: unknown): boolean {
+  if (reported.has(promise)) return true;
   const cell = contextOwner();
-  if (cell === undefined) return false;
-  if (!reported.has(promise) && !cell.wasToldToEnd(reason)) cell.survive({ error: reason, isKnown: false });
+  if (cell === undefined) {
+    const [survivor] = survivors;
+    if (survivor === undefined || isFromCallback(promise)) return false;
+    survivor.failedUntraced(error);
+  } else if (!cell.wasToldToEnd(error)) cell.survive({ error, isKnown: false });
   reported.add(promise);
   return true;
 }
@@ -78,7 +97,7 @@ function onWeb(): void {
     if (isClaimed(promise, reason)) {
       event.preventDefault();
       event.stopImmediatePropagation();
-    } else if (reportToActor(promise, reason)) {
+    } else if (report(promise, reason)) {
       // Deno calls the listeners of `process` only if the default is not prevented.
       if (!isListenedFor("unhandledRejection") && !isListenedFor("uncaughtException")) event.preventDefault();
     }
@@ -97,7 +116,7 @@ function onNode(process: Process): void {
     if (name !== "unhandledRejection") return emit.call(this, name, ...args);
     const [reason, promise] = args as [unknown, Promise<unknown>];
     if (isClaimed(promise, reason)) return true;
-    const isReported = reportToActor(promise, reason);
+    const isReported = report(promise, reason);
     return emit.call(this, name, ...args) || (isReported && !isListenedFor("uncaughtException"));
   };
 }
@@ -108,7 +127,7 @@ function onNode(process: Process): void {
  */
 function onBun(process: Process): void {
   const isTaken: Claim = (promise, reason) =>
-    isClaimed(promise, reason) || (reportToActor(promise, reason) && !isListenedFor("uncaughtException"));
+    isClaimed(promise, reason) || (report(promise, reason) && !isListenedFor("uncaughtException"));
   function listener(reason: unknown, promise: Promise<unknown>): void {
     if (isTaken(promise, reason)) return;
     const listeners = process.listeners("unhandledRejection");

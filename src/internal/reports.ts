@@ -12,6 +12,7 @@ import type { UnobservedFailure } from "../options.ts";
 import { runOutside } from "./async_context.ts";
 import { callAtExit, callNow } from "./at_exit.ts";
 import { FailureLog } from "./failure_log.ts";
+import { UNKNOWN_ACTOR } from "./unknown_actor.ts";
 import { virtualTimes } from "./virtual_time.ts";
 
 /** A tell that was not handled. */
@@ -30,6 +31,13 @@ interface Tally {
   first: Drop | undefined;
   count: number;
   reportedAt: number;
+}
+
+const callbackResults: WeakSet<Promise<unknown>> = new WeakSet();
+
+/** Whether `onUnobservedFailure` has returned this promise. To report its rejection there could go on without end. */
+export function isFromCallback(promise: Promise<unknown>): boolean {
+  return callbackResults.has(promise);
 }
 
 /** Passes failures to a callback or to the console, and sums up dropped tells. */
@@ -55,7 +63,20 @@ export class Reports {
   failed(failure: UnobservedFailure): void {
     const report = this.#onFailure ?? (() => this.#openLog().add(failure));
     // In an actor's context, a rejection of the callback would be reported again, without end.
-    runOutside(() => queueRealMicrotask(() => report(failure)));
+    runOutside(() =>
+      queueRealMicrotask(() => {
+        const result: unknown = report(failure);
+        if (result instanceof Promise) callbackResults.add(result);
+      })
+    );
+  }
+
+  /**
+   * Reports an unhandled rejection of no known actor. The callback itself may have left it behind, and may do so again,
+   * so the event loop gets a turn first.
+   */
+  failedUntraced(error: unknown): void {
+    this.#clock.yield().then(() => this.failed({ addr: UNKNOWN_ACTOR, reason: "failed", error, isFatal: false }));
   }
 
   /**

@@ -160,7 +160,11 @@ for (const runtime of isShort ? [NODE] : ALL) {
     assertEquals(await here.run("rejections.ts late"), "0 reported");
     await assertRejects(() => here.run("rejections.ts bug"), Error, "A bug of the program");
     assertEquals(await here.run("rejections.ts forgotten"), "2 reported");
+    assertEquals(await here.run("rejections.ts survive"), "8 reported");
     if (isShort) return;
+    for (const how of ["ownPassedOn", "surviveUntilShutdown", "surviveBrokenCallback"]) {
+      await assertRejects(() => here.run(`rejections.ts ${how}`), Error, "Passed on");
+    }
     for (const event of ["unhandledRejection", "uncaughtException"]) {
       assertEquals(await here.run(`rejections.ts ${event}`), "heard\nheard\n2 reported");
     }

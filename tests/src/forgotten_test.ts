@@ -2,7 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
-import { type Context, HandlerAbandonedError } from "../../mod.ts";
+import { ActorSystem, type Context, HandlerAbandonedError } from "../../mod.ts";
 import { act, boom, type Do, Stage } from "../support/scripted.ts";
 
 /** The reports so far. A runtime looks for unhandled rejections between two macrotasks. */
@@ -61,6 +61,26 @@ Deno.test("the listeners of the program still get a forgotten rejection", async 
     process.off("unhandledRejection", onProcess);
   }
   assertEquals(heard, ["event Error: boom", "process Error: boom"]);
+});
+
+Deno.test("the oldest system that has opted in reports a rejection of no actor, even if its events are read", async () => {
+  await using stage = new Stage();
+  const heard: string[] = [];
+  const open = (name: string) =>
+    new ActorSystem({
+      surviveUnhandledRejections: true,
+      onUnobservedFailure: ({ addr, isFatal, error }) => heard.push(`${name} ${addr.id} ${isFatal} ${error}`),
+    });
+  await using older = open("older");
+  await using _newer = open("newer");
+  older.events.getReader();
+  Promise.reject(new Error("one"));
+  (await stage.spawn("a")).trySend(act(forgetters["a synchronous handler"]!));
+  assertEquals(await reports(stage), ["/a false Error: boom"]);
+  await older.shutdown();
+  Promise.reject(new Error("two"));
+  assertEquals(await reports(stage), []);
+  assertEquals(heard, ["older (unknown) false Error: one", "newer (unknown) false Error: two"]);
 });
 
 Deno.test("what an actor enters into an AsyncLocalStorage reaches no other actor", async () => {
