@@ -33,7 +33,7 @@ import type { NameLookups } from "./name_lookups.ts";
  * without encoding.
  *
  * A name that came in a message or a reply from another node can be used at once: `send`, `doSend` and `ctx.watch`
- * wait until this node has fetched it. `trySend` cannot wait for that, and returns `"closed"`.
+ * wait until this node has fetched it, and the node holds a message of `trySend` meanwhile.
  *
  * With `ctx.watch`, the notice arrives when the actor that held the name at the time of the call ends, or its node goes
  * down (`"node-down"`). Watching again after another actor has taken the name gives a notice for that one too. The
@@ -82,6 +82,8 @@ export interface UnknownNames {
   readonly lookups: NameLookups;
   /** The timeout of an ask that sets none. */
   readonly askTimeoutMs: number;
+  /** Whether a living member is known to have registered the name in a version that has not been fetched yet. */
+  readonly isAnnounced: (name: string) => boolean;
 }
 
 /** How an address chooses among the actors of a group. */
@@ -174,7 +176,14 @@ export class FollowingAddr implements Loaded {
 
   trySend(msg: AnyMessage): TrySendResult {
     const ref = this.#refFor(msg);
-    return ref instanceof Error ? resultOf(ref) : ref.trySend(msg);
+    if (!(ref instanceof Error)) return ref.trySend(msg);
+    // A sender may rely on "closed" for a name that nobody has, so only a name that is known to exist is waited for.
+    const names = this.#home.unknownNames;
+    if (!this.#mayLookUp(ref, undefined) || !names!.isAnnounced(this.name)) return resultOf(ref);
+    if (this.#encode(msg) === undefined) return "refused";
+    if (!names!.lookups.hasRoomForTry(this.name)) return "full";
+    this.doSend(msg);
+    return "sent";
   }
 
   writable(): WritableStream<AnyMessage> {
@@ -201,14 +210,15 @@ export class FollowingAddr implements Loaded {
    * Looks the name up, and then calls `send` with its address, if it exists, and with the rest of the timeout. The call
    * is synchronous with the arrival of the name, so that no later message can overtake this one.
    */
-  #afterLookup<T>(
+  async #afterLookup<T>(
     message: AnyMessage,
     options: SendOptions,
     send: (found: ActorRef<AnyMessage> | undefined, rest: KeyedSendOptions) => Promise<T>,
   ): Promise<T> {
     const { timeout: timeoutMs = Infinity, signal } = options;
     const encoded = this.#encode(message);
-    return new Promise((resolve) => {
+    // The `await` brings a rejection back into the sender's async context, so that a forgotten ask finds its actor.
+    return await new Promise((resolve) => {
       const resume = (waitedMs: number) => {
         const named = this.#pool?.() ?? this as unknown as ActorRef<AnyMessage>;
         const found = this.#locate() === undefined ? undefined : named;

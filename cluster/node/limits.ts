@@ -87,6 +87,9 @@ export const HELD_MAX = 10_000;
 /** The same in bytes, exceeded by at most one message. */
 export const HELD_BYTES_MAX = 16_777_216;
 
+/** Messages of `trySend` that may wait for one name: as many as a new connection takes for one actor. */
+export const HELD_TRIES_MAX = 32;
+
 /** Interval at which a member is asked for its names again, as long as it has not answered. */
 export const ROLL_CALL_RETRY_MS = 1_000;
 

@@ -66,7 +66,8 @@ export class Locator implements ClusterHome {
       isAlive: ({ node, uid }) => parts.core.fateOf(node, uid) === "alive",
     });
     this.watches = new ActorWatches({ lookup: (name, key) => this.lookup(name, key), hosts }, targets);
-    this.unknownNames = parts;
+    const { lookups, askTimeoutMs } = parts;
+    this.unknownNames = { lookups, askTimeoutMs, isAnnounced: (name) => targets.isAnnounced(name) };
   }
 
   /** Takes note of an event of the core, after which a name may lead elsewhere. */

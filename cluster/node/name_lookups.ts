@@ -9,7 +9,7 @@
 
 import { type ClockTimer, onAbort, queueRealMicrotask } from "../../src/spi.ts";
 import type { Wanted } from "../directory/fetches.ts";
-import { HELD_BYTES_MAX, HELD_MAX, HELD_MAX_MS, ROLL_CALL_MAX_MS } from "./limits.ts";
+import { HELD_BYTES_MAX, HELD_MAX, HELD_MAX_MS, HELD_TRIES_MAX, ROLL_CALL_MAX_MS } from "./limits.ts";
 import { RollCall, type RollCallOptions } from "./roll_call.ts";
 
 /** What lookups need of their node. */
@@ -75,10 +75,18 @@ export class NameLookups {
     return !this.#isClosed && this.#options.members().length > 0;
   }
 
+  /** Whether a `trySend` to this name can be held. It gets as much room as with a connection that is being made. */
+  hasRoomForTry(name: string): boolean {
+    return !this.#isFull && (this.#byName.get(name)?.size ?? 0) < HELD_TRIES_MAX;
+  }
+
+  get #isFull(): boolean {
+    return this.#messages.size >= HELD_MAX || this.#bytes >= HELD_BYTES_MAX;
+  }
+
   /** Holds a message until the missing names have been fetched. If too many are held already, it resumes at once. */
   hold(name: string, { bytes, timeoutMs, signal, resume }: HeldMessage): void {
-    const isFull = this.#messages.size >= HELD_MAX || this.#bytes >= HELD_BYTES_MAX;
-    if (isFull) return resume(0);
+    if (this.#isFull) return resume(0);
     const { clock, ahead, isKnown } = this.#options;
     const heldAt = clock.now();
     const missing = ahead();

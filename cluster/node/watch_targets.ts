@@ -29,7 +29,7 @@ export interface WatchTargetsOptions {
   readonly ahead: () => readonly Wanted[];
   readonly isKnown: (wanted: Wanted) => boolean;
   /** Whether the run of the node that made a registration is alive. */
-  readonly isAlive: (location: Location) => boolean;
+  readonly isAlive: (location: Pick<Location, "node" | "uid">) => boolean;
 }
 
 /** A watch whose target is not found yet. */
@@ -87,6 +87,12 @@ export class WatchTargets {
   /** Notes that an entry of the name or group `name` was removed from the directory. */
   gone(name: string, location: Location, reason: string): void {
     this.#searches.get(name)?.forEach(({ removed }) => removed.push({ location, reason }));
+  }
+
+  /** Whether a living member has a registration of the name that this node has heard of, but not fetched. */
+  isAnnounced(name: string): boolean {
+    const { handovers, isKnown, isAlive } = this.#options;
+    return handovers.of(name).some((one) => one.reason === "" && !isKnown(wantedFor(one)) && isAlive(one));
   }
 
   #begin(name: string, key: string): Search {

@@ -1,11 +1,12 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { Actor, type ActorRef, type Context, type Message, type Terminated } from "../../../mod.ts";
+import { Actor, type ActorRef, ActorSystem, type Context, type Message, type Terminated } from "../../../mod.ts";
 import { ClusterClient, type ClusterNode, NoActorError } from "../../../cluster/mod.ts";
-import { HELD_MAX, HELD_MAX_MS, MESH_MAX } from "../../../cluster/node/limits.ts";
+import { HELD_MAX, HELD_MAX_MS, HELD_TRIES_MAX, MESH_MAX } from "../../../cluster/node/limits.ts";
 import { json, protocol } from "../../../remote/mod.ts";
 import { Cluster } from "../../support/cluster_nodes.ts";
 import { DeskProtocol, type Note } from "../../support/desk.ts";
 import { isLong } from "../../support/long.ts";
+import { Scripted } from "../../support/scripted.ts";
 
 const ECHO = { type: "echo", text: "here" } as const;
 
@@ -67,6 +68,23 @@ Deno.test("a name that overtakes its gossip takes asks, tells and streams, in th
   await runAt(b!, a!, () => cluster.at(a!, "streamed").writable().getWriter().write({ type: "note", n: 5 }));
   await cluster.clock.settle();
   assertEquals(cluster.notes, [1, 2, 3, 4, 5]);
+});
+
+Deno.test("trySend to a name that overtakes its gossip is held, within a bound; to no name it is closed", async () => {
+  await using cluster = new Cluster();
+  const [a, b] = await start(cluster, "a", "b");
+  for (const name of ["fresh", "gone"]) b!.register(name, cluster.desk(), DeskProtocol);
+  b!.unregisterActor("gone");
+  const numbers = Array.from({ length: HELD_TRIES_MAX }, (_, n) => n);
+  await runAt(b!, a!, () => {
+    assertEquals(a!.lookupActor("fresh"), undefined);
+    const tryAt = (name: string, n: number) => cluster.at(a!, name).trySend({ type: "note", n });
+    assertEquals([tryAt("nobody", 0), tryAt("gone", 0), tryAt("fresh", NaN)], ["closed", "closed", "refused"]);
+    for (const n of numbers) assertEquals(tryAt("fresh", n), "sent");
+    assertEquals(tryAt("fresh", -1), "full");
+  });
+  await cluster.clock.settle();
+  assertEquals(cluster.notes, numbers);
 });
 
 Deno.test("a name can also come in a reply, or by way of other nodes", async () => {
@@ -141,6 +159,27 @@ Deno.test("a name that nobody has fails at once, even while a member hangs", asy
   const [a] = await start(cluster, "a", "b", "c");
   cluster.hosts.hang("c", ["a", "b"]);
   await assertRejects(() => cluster.at(a!, "nobody").send(ECHO), NoActorError);
+});
+
+Deno.test("a forgotten ask that has waited for its name in vain is reported as its actor's failure", async () => {
+  await using cluster = new Cluster();
+  const lost = cluster.at(await behindHungMember(cluster), "lost");
+  const reports: string[] = [];
+  await using system = new ActorSystem({
+    clock: cluster.clock,
+    onUnobservedFailure: ({ addr, error }) => reports.push(`${addr.id} ${(error as Error).name}`),
+  });
+  system.spawn(() => new Scripted({ started: () => void lost.send(ECHO) }), { name: "careless" });
+  await cluster.until(() => reports.length > 0);
+  assertEquals(reports, ["/careless NoActorError"]);
+});
+
+Deno.test("a held trySend whose name cannot be fetched is a dead letter", async () => {
+  await using cluster = new Cluster();
+  const lost = cluster.at(await behindHungMember(cluster), "lost");
+  assertEquals(lost.trySend({ type: "note", n: 1 }), "sent");
+  await cluster.clock.advance(HELD_MAX_MS);
+  assertEquals(cluster.events.get("a")!.filter(({ kind }) => kind === "dead-letter").length, 1);
 });
 
 Deno.test("a message waits for missing names no longer than its timeout, its signal, or 3 s", async () => {
