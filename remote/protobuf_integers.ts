@@ -13,6 +13,7 @@ interface ReflectedType {
 
 interface ReflectedField {
   readonly name: string;
+  readonly fullName: string;
   readonly type: string;
   /** Only a map has one. */
   readonly keyType?: string;
@@ -59,7 +60,8 @@ interface FieldCheck {
 
 /**
  * Returns a function that throws a `RangeError` if an integer field of a value does not fit its type. Returns undefined
- * if the codec is not a reflection type. Fractions pass: protobufjs drops them, and programs rely on that.
+ * if the codec is not a reflection type. A fraction only gets a warning: protobufjs drops it, and programs rely on
+ * that.
  */
 export function integerCheckOf(codec: unknown): ((value: unknown) => void) | undefined {
   if (!isReflected(codec)) return undefined;
@@ -105,21 +107,34 @@ function fieldCheck(field: ReflectedField): Check | undefined {
   field.resolve();
   const { type, resolvedType, keyType, repeated } = field;
   const scalarType = resolvedType === null ? type : "int32"; // An enum is an int32.
-  const check = isReflected(resolvedType) ? messageCheck(resolvedType) : integerCheck(scalarType);
-  if (keyType !== undefined) return mapCheck(keyType, check);
+  const check = isReflected(resolvedType) ? messageCheck(resolvedType) : integerCheck(scalarType, field);
+  if (keyType !== undefined) return mapCheck(field, check);
   return repeated && check !== undefined ? listCheck(check) : check;
 }
 
-function integerCheck(type: string): Check | undefined {
+function integerCheck(type: string, field: ReflectedField): Check | undefined {
   const range = RANGES.get(type);
   if (range === undefined) return undefined;
   const { min, end } = range;
   return (value) => {
     if (typeof value !== "number" && typeof value !== "bigint") return undefined;
     const whole = typeof value === "number" ? Math.trunc(value) : value;
-    if (whole >= min && whole < end) return undefined;
-    return ` is ${value}, but ${type} holds only ${BigInt(min)} to ${BigInt(end) - 1n}`;
+    const fits = whole >= min && whole < end;
+    if (!fits) return ` is ${value}, but ${type} holds only ${BigInt(min)} to ${BigInt(end) - 1n}`;
+    if (whole !== value) warnOfFraction(field, value);
+    return undefined;
   };
+}
+
+const warnedOf: WeakSet<ReflectedField> = new WeakSet();
+
+function warnOfFraction(field: ReflectedField, value: number | bigint): void {
+  if (warnedOf.has(field)) return;
+  warnedOf.add(field);
+  console.warn(
+    `The protobuf field ${field.fullName.slice(1)} holds integers, so ${value} loses its fraction. ` +
+      "Round such values before you send them, or make the field a double",
+  );
 }
 
 function listCheck(check: Check): Check {
@@ -133,9 +148,10 @@ function listCheck(check: Check): Check {
   };
 }
 
-function mapCheck(keyType: string, checkValue: Check | undefined): Check | undefined {
+function mapCheck(field: ReflectedField, checkValue: Check | undefined): Check | undefined {
+  const keyType = field.keyType!;
   // A key of 64 bits is text that no number could hold.
-  const checkKey = keyType.endsWith("32") ? integerCheck(keyType) : undefined;
+  const checkKey = keyType.endsWith("32") ? integerCheck(keyType, field) : undefined;
   if (checkKey === undefined && checkValue === undefined) return undefined;
   return (map) => {
     for (const [key, value] of Object.entries(map ?? {})) {

@@ -46,8 +46,24 @@ Deno.test("the error names the field, wherever it is, in a message or a reply", 
   }
 });
 
-Deno.test("fractions, Longs, absent fields and NaN in a double are carried as before", { permissions: "none" }, () => {
-  assertEquals(codecsOf("int32 n = 1;").carry({ n: 1.5 }).n, 1);
+Deno.test("a fraction is dropped, with one warning for each field", { permissions: "none" }, () => {
+  const { carry } = codecsOf("int32 n = 1; repeated int64 list = 2; double real = 3;");
+  const { warn } = console;
+  const warnings: string[] = [];
+  console.warn = (text) => warnings.push(text);
+  try {
+    assertEquals([1, -0, 1.5, 2.5].map((n) => carry({ n, real: 0.5 }).n), [1, 0, 1, 2]);
+    carry({ list: [1n, 3.25] });
+  } finally {
+    console.warn = warn;
+  }
+  assertEquals(warnings.map((text) => /field (\S+) .* so (\S+)/.exec(text)!.slice(1).join()), [
+    "M.n,1.5",
+    "M.list,3.25",
+  ]);
+});
+
+Deno.test("Longs, absent fields and NaN in a double are carried as before", { permissions: "none" }, () => {
   assertEquals(codecsOf("double n = 1;").carry({ n: NaN }).n, NaN);
   const { carry } = codecsOf("int64 n = 1; M next = 2; repeated int32 list = 3; map<int32, int32> map = 4;");
   assertEquals(`${carry({ n: carry({ n: 2 ** 40 }).n, next: null }).n}`, `${2 ** 40}`);
