@@ -10,15 +10,18 @@ import type { Cell } from "./cell.ts";
 
 /** Switches between async contexts. */
 interface Contexts {
-  /** Calls `callback` in the context of `cell`, or in that of no actor, and then restores the caller's context. */
-  run<T>(cell: Cell | undefined, callback: (argument: T) => void, argument: T): void;
+  /**
+   * Calls a method in the context of `cell`, or in that of no actor, and then restores the caller's context. It gets no
+   * arguments, because passing one through an `AsyncResource` adds a twentieth to an ask on Bun.
+   */
+  run<T>(cell: Cell | undefined, method: (this: T) => void, self: T): void;
   /** The actor whose context is the current one. */
   owner(): Cell | undefined;
 }
 
 /** As much of an `AsyncResource` as is used here: a captured context. */
 interface AsyncScope {
-  runInAsyncScope<T, R>(callback: (argument: T) => R, self: undefined, argument: T): R;
+  runInAsyncScope<T, R>(method: (this: T) => R, self: T): R;
 }
 
 /** As much of an `AsyncLocalStorage` as is used here. */
@@ -64,11 +67,11 @@ function contextsOfDeno(): Contexts | undefined {
   // Another copy of this library uses the same keys, and must not take this one's actors for its own.
   const cinemaCopy = {};
   return {
-    run(cell, callback, argument) {
+    run(cell, method, self) {
       const outer = getAsyncContext();
       setAsyncContext(cell === undefined ? undefined : { cinemaActor: cell, cinemaCopy });
       try {
-        callback(argument);
+        method.call(self);
       } finally {
         setAsyncContext(outer);
       }
@@ -137,12 +140,12 @@ function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Conte
     cell.asyncContext = current();
   }
   return {
-    run(cell, callback, argument) {
+    run(cell, method, self) {
       const outer = current();
       if (cell !== undefined && cell.asyncContext === undefined) enterNewFrame(cell);
       else set(cell?.asyncContext);
       try {
-        callback(argument);
+        method.call(self);
       } finally {
         set(outer);
       }
@@ -154,30 +157,30 @@ function contextsOfFrames({ current, set }: NodeFrames, storage: Storage): Conte
 /** Uses only public calls. Each actor keeps a captured context, which is quicker to enter than a new one. */
 function contextsOfScopes(hooks: AsyncHooks, storage: Storage): Contexts {
   const capture = (): AsyncScope => new hooks.AsyncResource("Cinema");
-  const captureWith = (cell: Cell): AsyncScope => {
-    storage.enterWith(cell);
+  function captureAs(this: Cell): AsyncScope {
+    storage.enterWith(this);
     return capture();
-  };
+  }
   const root = capture();
   // Without context frames, `enterWith` changes the scope that it runs in, so it gets a copy of the root.
   const scopeFor = (cell: Cell): AsyncScope =>
-    root.runInAsyncScope(capture, undefined, undefined).runInAsyncScope(captureWith, undefined, cell);
+    root.runInAsyncScope(capture, undefined).runInAsyncScope(captureAs, cell);
   return {
-    run(cell, callback, argument) {
+    run(cell, method, self) {
       const scope = cell === undefined ? root : (cell.asyncContext ??= scopeFor(cell)) as AsyncScope;
-      scope.runInAsyncScope(callback, undefined, argument);
+      scope.runInAsyncScope(method, self);
     },
     owner: () => storage.getStore() as Cell | undefined,
   };
 }
 
 /** For platforms that have no async contexts, such as browsers. */
-const NO_CONTEXTS: Contexts = { run: (_, callback, argument) => callback(argument), owner: () => undefined };
+const NO_CONTEXTS: Contexts = { run: (_, method, self) => method.call(self), owner: () => undefined };
 
 const contexts: Contexts = contextsOfDeno() ?? contextsOfAsyncHooks() ?? NO_CONTEXTS;
 
-/** Calls `callback` in the async context of an actor. */
-export const runAs: <T>(cell: Cell, callback: (argument: T) => void, argument: T) => void = contexts.run;
+/** Calls a method of `self` in the async context of an actor. */
+export const runAs: <T>(cell: Cell, method: (this: T) => void, self: T) => void = contexts.run;
 
 /** Calls `callback` in an async context that belongs to no actor and no request. */
 export function runOutside(callback: () => void): void {

@@ -3,7 +3,7 @@
  * lets `lifecycle.ts` deal with starts, failures, stops and restarts.
  *
  * A sender calls `arrived`, which queues the loop in the scheduler. The scheduler calls `resume`, and from there:
- * `#runInContext` enters the actor's async context, `runUntilBlocked` arranges the next wake-up after `#runTurns` has
+ * `#runInContext` enters the actor's async context, `#runUntilBlocked` arranges the next wake-up after `#runTurns` has
  * looped over the mailbox, and `#runTurn` calls one handler and answers its ask.
  * @module
  */
@@ -197,9 +197,14 @@ export class RunLoop implements Resumable, Waiting {
   #runInContext(): void {
     const cell = this.#cell;
     if (cell.terminated !== undefined) return;
-    if (cell.runtime.instrument !== undefined) runAs(cell, runDetached, cell);
-    else if (cell.queued > 0 || this.#mayCallHook) runAs(cell, runUntilBlocked, this);
-    else this.runUntilBlocked();
+    if (cell.runtime.instrument !== undefined) runAs(cell, this.#runDetached, this);
+    else if (cell.queued > 0 || this.#mayCallHook) runAs(cell, this.#runUntilBlocked, this);
+    else this.#runUntilBlocked();
+  }
+
+  /** Leaves the active trace, because this microtask may belong to the sender that woke another actor. */
+  #runDetached(): void {
+    this.#cell.runtime.instrument!.detached(() => this.#runUntilBlocked());
   }
 
   /**
@@ -210,7 +215,7 @@ export class RunLoop implements Resumable, Waiting {
   }
 
   /** Runs turns until the loop cannot continue, then arranges its wake-up. After "waiting", `#endTurn` continues it. */
-  runUntilBlocked(): void {
+  #runUntilBlocked(): void {
     try {
       const progress = this.#runTurns();
       if (progress === "idle") this.#park();
@@ -467,17 +472,7 @@ export class RunLoop implements Resumable, Waiting {
     if (this.idle !== undefined) this.idle.ranAfter(turn);
     // The callbacks of a promise are in the actor's context already, and entering it again would slow short handlers.
     const { terminated, runtime } = this.#cell;
-    if (isFromPromise && terminated === undefined && runtime.instrument === undefined) this.runUntilBlocked();
+    if (isFromPromise && terminated === undefined && runtime.instrument === undefined) this.#runUntilBlocked();
     else this.#runInContext();
   }
-}
-
-// Module-level callbacks for `runAs`, to avoid a closure per call.
-function runUntilBlocked(loop: RunLoop): void {
-  loop.runUntilBlocked();
-}
-
-/** Leaves the active trace, because this microtask may belong to the sender that woke another actor. */
-function runDetached({ loop, runtime }: Cell): void {
-  runtime.instrument!.detached(() => loop.runUntilBlocked());
 }
