@@ -69,7 +69,7 @@ function contextsOfDeno(): Contexts | undefined {
   return {
     run(cell, method, self) {
       const outer = getAsyncContext();
-      setAsyncContext(cell === undefined ? undefined : { cinemaActor: cell, cinemaCopy });
+      setAsyncContext(cell === undefined ? undefined : cell.asyncContext ??= { cinemaActor: cell, cinemaCopy });
       try {
         method.call(self);
       } finally {

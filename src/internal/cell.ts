@@ -71,7 +71,7 @@ export class Cell {
   olderSibling: Cell | undefined;
   /** See {@linkcode olderSibling}. */
   youngerSibling: Cell | undefined;
-  /** Its async context, on platforms where that is kept. */
+  /** Its async context, once its code has run. */
   asyncContext: object | undefined;
   readonly #serial: number;
   #className = "Actor";
