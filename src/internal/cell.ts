@@ -80,6 +80,7 @@ export class Cell {
   #children: Children | undefined;
   #watches: Watches | undefined;
   #handlerWait: HandlerWait | undefined;
+  #hasWaited = false;
   #closed: PromiseWithResolvers<Terminated> | undefined;
   #onClosed: OnClosed | Set<OnClosed> | undefined;
 
@@ -210,6 +211,13 @@ export class Cell {
   /** How it waits for handlers and hooks. */
   get handlerWait(): HandlerWait {
     return this.#handlerWait ??= new HandlerWait(this.runtime.timers, this.loop);
+  }
+
+  /** A wait has ended. Many actors wait only once, while they start, so what the first has needed is not kept. */
+  waitEnded(): void {
+    if (this.#hasWaited) return;
+    this.#hasWaited = true;
+    if (this.#handlerWait?.isBlank) this.#handlerWait = undefined;
   }
 
   /** Resolves when it has ended. */

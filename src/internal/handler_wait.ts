@@ -54,6 +54,11 @@ export class HandlerWait {
     return this.#busySince >= 0;
   }
 
+  /** Whether a new one would do the same. */
+  get isBlank(): boolean {
+    return !this.isBusy && this.#until === Infinity && this.#eachMs === Infinity;
+  }
+
   /** Whether the limit has passed. Synchronous turns set no timer, so the loop must check this. */
   get isOver(): boolean {
     return this.#until < Infinity && this.#clock.now() >= this.#until;

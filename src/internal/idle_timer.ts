@@ -41,7 +41,8 @@ export class IdleTimer {
   }
 
   #arm(ms: number): void {
-    this.#timer = this.#cell.runtime.timers.schedule(ms, () => this.#check());
+    // A closure would take twice the memory.
+    this.#timer = this.#cell.runtime.timers.schedule(ms, this.#check.bind(this));
   }
 
   #check(): void {

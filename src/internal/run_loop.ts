@@ -466,6 +466,7 @@ export class RunLoop implements Resumable, Waiting {
 
   #endTurn(turn: OpenTurn, isFromPromise: boolean): void {
     this.#openTurn = undefined;
+    this.#cell.waitEnded();
     if (turn.timer !== undefined) turn.timer.cancel();
     if (turn.isLate) turn.incarnation.forgetLateHandler();
     if (turn.then !== undefined) return turn.then();

@@ -19,7 +19,7 @@ import { InitialState } from "../durable/actor/initial_state.ts";
 import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
 import { declaredBy } from "../durable/collection/collection.ts";
-import { KnownRows } from "../durable/collection/known_rows.ts";
+import { RowCaches } from "../durable/collection/row_caches.ts";
 import { RowRun } from "../durable/collection/row_run.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";
 import { copyForSender, decode, encode } from "../durable/value/storable.ts";
@@ -139,7 +139,7 @@ export function given<M extends AnyMessage, S extends object>(
   }
   callHook(durable, "started");
   const declared = declaredBy(durable) ?? { names: [], run: undefined };
-  const cache = new Map(declared.names.map((name) => [name, new KnownRows(0)]));
+  const cache = new RowCaches(declared.names);
   const newRun = (): RowRun => declared.run = new RowRun(cache, { version: 0, migrateRow: (_, { text }) => text });
   // What the test does to the collections between two messages counts as a turn of its own.
   let between = newRun();

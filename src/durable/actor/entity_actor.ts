@@ -69,8 +69,11 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #rows: ActorRows | undefined;
   #timers: Timers | undefined;
   #answered: AnsweredKeys | undefined;
-  /** The id of the last tell that it took from each shard, unless a turn has failed to be stored since. */
-  #lastTells: Map<string | undefined, string> | undefined;
+  /**
+   * The id of the last tell that it took from each shard, or from the only one of a store that is not shared; unless a
+   * turn has failed to be stored since.
+   */
+  #lastTells: Map<string | undefined, string> | string | undefined;
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
   #backlog: Backlog | undefined;
@@ -114,7 +117,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (this.#isOutdated) return this.#recoverFor(received);
     if (this.#rows?.isFull) return this.#dropRowsFor(received, this.#rows);
     const row = received instanceof Delivery && received.origin.kind !== "key" ? received.origin : undefined;
-    if (row?.kind === "tell" && row.after !== undefined && row.after !== this.#lastTells?.get(row.id.shard)) {
+    if (row?.kind === "tell" && row.after !== undefined && row.after !== this.#lastTellFrom(row.id.shard)) {
       return SEND_AGAIN;
     }
     if (row === undefined && this.#backlog?.isDeferring) return this.#defer(received, this.#backlog);
@@ -288,12 +291,18 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       throw this.#recoveryError(new HeldBy("the stored message", cause), delivery);
     }
     const id = idOf(origin.id);
-    (this.#lastTells ??= new Map()).set(origin.id.shard, id);
+    if (origin.id.shard === undefined) this.#lastTells = id;
+    else if (this.#lastTells instanceof Map) this.#lastTells.set(origin.id.shard, id);
+    else this.#lastTells = new Map([[origin.id.shard, id]]);
     // Catches a duplicate whose first turn is not stored yet. The store rejects later ones: their row is gone.
     if (this.#handling?.has(id)) return this.#replyWhenStored(undefined, NOTHING, delivery);
     return message === undefined || origin.isGivenUp
       ? this.#discard(delivery)
       : this.#handle(message, origin, delivery);
+  }
+
+  #lastTellFrom(shard: string | undefined): string | undefined {
+    return this.#lastTells instanceof Map ? this.#lastTells.get(shard) : this.#lastTells;
   }
 
   /** Deletes the row of a timer or a tell without handling it. */
@@ -477,7 +486,9 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       if (storing !== undefined) "cause" in outcome ? storing.failed(outcome.cause) : storing.replied();
       this.#ahead--;
       this.#rows?.settle();
-      if (handling !== undefined) this.#handling!.delete(handling);
+      if (handling !== undefined && this.#handling?.delete(handling) && this.#handling.size === 0) {
+        this.#handling = undefined;
+      }
       if (outcome.kind !== "stored") {
         this.#isStale = true;
         return this.#notStored(late, outcome, turn, received);

@@ -7,6 +7,7 @@ import { ACTOR_CACHE_LENGTH_MAX } from "../common/limits.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
+import { RowCaches } from "./row_caches.ts";
 import type { Droppable } from "./row_budget.ts";
 import { type Miss, type RowCodec, RowRun } from "./row_run.ts";
 
@@ -34,7 +35,7 @@ export class ActorRows implements Droppable {
   readonly #host: RowHost;
   readonly #kind: RowKind;
   readonly #stream: string;
-  readonly #cache: Map<string, KnownRows> = new Map();
+  readonly #cache: RowCaches;
   /** The characters that the budget counts for them. */
   #length = 0;
   #loading: Loading | undefined;
@@ -44,7 +45,8 @@ export class ActorRows implements Droppable {
     this.#host = host;
     this.#kind = kind;
     this.#stream = stream;
-    for (const name of kind.collections) this.#cache.set(name, new KnownRows(sizeIn(stored, name)));
+    this.#cache = new RowCaches(kind.collections);
+    for (const { name, size } of stored) if (this.#cache.has(name)) this.#cache.set(name, new KnownRows(size));
   }
 
   /** Whether they must be dropped before the next message. A test store keeps none, so that tests see every rerun. */
@@ -71,9 +73,9 @@ export class ActorRows implements Droppable {
       // Rows can be read while commits are in flight, because the cache wins. A count cannot.
       if (gate.hasTurnsOf(this.#stream)) await gate.idle();
       const stored = await store.collections(this.#stream);
-      for (const [name, known] of this.#cache) known.size = sizeIn(stored, name);
+      for (const [name, known] of this.#cache.made()) known.size = sizeIn(stored, name);
     }
-    await this.loading.load(miss, this.#cache.get(miss.name)!);
+    await this.loading.load(miss, this.#cache.get(miss.name));
     this.#count();
   }
 
@@ -92,7 +94,7 @@ export class ActorRows implements Droppable {
 
   /** Keeps only the sizes. */
   drop(): void {
-    for (const [name, { size }] of this.#cache) this.#cache.set(name, new KnownRows(size));
+    for (const [name, { size }] of this.#cache.made()) this.#cache.set(name, new KnownRows(size));
     this.#host.rowBudget.keep(this);
     this.#count();
   }
@@ -100,7 +102,7 @@ export class ActorRows implements Droppable {
   #count(): void {
     const before = this.#length;
     this.#length = 0;
-    for (const { length } of this.#cache.values()) this.#length += length;
+    for (const [, { length }] of this.#cache.made()) this.#length += length;
     this.#host.rowBudget.resized(this.#length - before);
   }
 }

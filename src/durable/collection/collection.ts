@@ -51,7 +51,7 @@ export interface RangeOptions<K> {
 
 /** The collections of one instance of an actor. */
 export interface Declared {
-  readonly names: string[];
+  names: readonly string[];
   /** Set while they can be used. */
   run: RowRun | undefined;
 }
@@ -125,7 +125,8 @@ export class Collection<K extends CollectionKey, V> {
     if (this.#declared.names.includes(name)) {
       throw new TypeError(`Cannot declare the collection "${name}" twice: keep it in one field of its actor`);
     }
-    this.#declared.names.push(this.#name = name);
+    // Unlike `push`, this reserves no room in each of many actors.
+    this.#declared.names = this.#declared.names.concat(this.#name = name);
     declared.set(actor, this.#declared);
   }
 

@@ -11,6 +11,7 @@ import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
 import { encode } from "../value/storable.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
+import type { RowCaches } from "./row_caches.ts";
 
 /** What a run has asked for that only the store knows. */
 export interface Miss {
@@ -86,15 +87,14 @@ export class RowRun {
   length = 0;
   /** Whether the handler has changed a collection; known after `finish`. */
   hasChanged = false;
-  readonly #cache: Map<string, KnownRows>;
+  readonly #cache: RowCaches;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
   #reads = 0;
   #written = 0;
   #stops = 0;
 
-  /** `cache` has an entry for each declared collection. */
-  constructor(cache: Map<string, KnownRows>, codec: RowCodec) {
+  constructor(cache: RowCaches, codec: RowCodec) {
     this.#cache = cache;
     this.#codec = codec;
   }
@@ -170,7 +170,7 @@ export class RowRun {
 
   /** Ends a run that deletes its actor. */
   finishDeleted(): void {
-    for (const name of this.#cache.keys()) this.#cache.set(name, new KnownRows(0));
+    for (const [name] of this.#cache.made()) this.#cache.set(name, new KnownRows(0));
   }
 
   /**
@@ -234,7 +234,7 @@ export class RowRun {
 
   #draftOf(name: string): Draft {
     let draft = this.#drafts.get(name);
-    if (draft === undefined) this.#drafts.set(name, draft = new Draft(this.#cache.get(name)!, false));
+    if (draft === undefined) this.#drafts.set(name, draft = new Draft(this.#cache.get(name), false));
     return draft;
   }
 
