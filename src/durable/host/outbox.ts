@@ -100,7 +100,7 @@ export class Outbox {
   }
 
   /** Takes tells that were stored just now. */
-  add(rows: readonly TellRow[]): void {
+  add(rows: Iterable<TellRow>): void {
     if (this.#isClosed) return;
     for (const row of rows) {
       // It must not overtake earlier ones that are still in the store.

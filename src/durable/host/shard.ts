@@ -281,7 +281,7 @@ export class Shard implements EntityHost {
     const { stream, tells, timers, run } = turn;
     this.#changes.stored(this, turn);
     if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
-    if (tells !== undefined) this.tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
+    if (tells !== undefined) this.tells.add(tells.values().map((tell, n) => placeTell(tell, position, n)));
     timers?.forEach((timer) => timer && this.timers.add(stream, timer));
   }
 

@@ -52,14 +52,22 @@ export class Batch {
   length = 0;
   /** By stream. */
   readonly actors: Map<string, Writes> = new Map();
-  readonly tells: TellRow[] = [];
   readonly handled: TellId[] = [];
   /** Answers to remove, of any actors. */
   readonly spent: AnsweredId[] = [];
+  readonly #tells: { readonly position: number; readonly tells: NonNullable<Turn["tells"]> }[] = [];
 
   /** Creates an empty commit for a shard that is at `before`. */
   constructor(before: number) {
     this.before = before;
+  }
+
+  /** The tells to store. Their rows are made one at a time, because a workflow may send 100,000 at once. */
+  get tells(): Iterable<TellRow> {
+    if (this.#tells.length === 0) return [];
+    return this.#tells.values().flatMap(({ position, tells }) =>
+      tells.values().map((tell, n) => placeTell(tell, position, n))
+    );
   }
 
   /** Adds a turn, and returns its position. */
@@ -67,9 +75,7 @@ export class Batch {
     const position = this.before + ++this.turns;
     this.length += turn.length;
     const { stream, state, snapshot, events, answered, spent, timers, tells, handled } = turn;
-    if (tells !== undefined) {
-      for (const [n, tell] of tells.entries()) this.tells.push(placeTell(tell, position, n));
-    }
+    if (tells !== undefined) this.#tells.push({ position, tells });
     if (handled !== undefined) this.handled.push(handled);
     const writes = this.#writesOf(stream);
     if (turn.isDeleted) {

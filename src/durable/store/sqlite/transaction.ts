@@ -12,6 +12,9 @@ import { NUMBERS, type Statement } from "./statements.ts";
 /** More than a full batch has. A workflow that calls 100,000 children at once has a million. */
 const PARTS_PER_PIECE = 65_536;
 
+/** The characters from which a value is not copied into the text. An event may have 16 million. */
+const LONG_PART_LENGTH = 2_097_152;
+
 /** Encodes a transaction for `Requests.write`. `\0` is safe as a separator, because JSON escapes it. */
 export class Transaction {
   readonly #parts: (string | number)[] = [];
@@ -23,10 +26,10 @@ export class Transaction {
     return this.#parts.join("\0");
   }
 
-  /** The text of any transaction, in pieces if it has very many statements. */
+  /** The text of any transaction, in pieces if it has very many statements or a very long value. */
   get steps(): string | readonly Uint8Array[] {
-    const { text } = this;
-    return this.#pieces === undefined ? text : [...this.#pieces, new TextEncoder().encode(text)];
+    if (this.#pieces === undefined && !this.#parts.some(isLong)) return this.text;
+    return [...this.#pieces ?? [], bytesOf(this.#parts)];
   }
 
   add(name: Statement, ...parameters: readonly (string | number)[]): this {
@@ -50,11 +53,29 @@ export class Transaction {
 
   #add(number: string, parameters: readonly (string | number)[]): this {
     if (this.#parts.length > PARTS_PER_PIECE) {
-      (this.#pieces ??= []).push(new TextEncoder().encode(this.#parts.splice(0).join("\0")));
+      (this.#pieces ??= []).push(bytesOf(this.#parts.splice(0)));
     }
     this.#parts.push(number, parameters.length, ...parameters);
     return this;
   }
+}
+
+function isLong(part: string | number): boolean {
+  return typeof part === "string" && part.length >= LONG_PART_LENGTH;
+}
+
+/** The parts as UTF-8, with `\0` between them. */
+function bytesOf(parts: readonly (string | number)[]): Uint8Array {
+  const encoder = new TextEncoder();
+  if (!parts.some(isLong)) return encoder.encode(parts.join("\0"));
+  const encoded = parts.map((part) => encoder.encode(`${part}`));
+  const bytes = new Uint8Array(encoded.reduce((length, part) => length + part.length + 1, -1));
+  let at = 0;
+  for (const part of encoded) {
+    bytes.set(part, at);
+    at += part.length + 1;
+  }
+  return bytes;
 }
 
 /** Adds the writes of a commit for one actor. */
