@@ -36,6 +36,11 @@ export function failUnheard(promise: Promise<unknown>, error: unknown, home: Unh
   else homes.delete(error); // It may have come through an actor that had asked another one.
 }
 
+/** Covers every promise that rejects with `error`, as {@linkcode failUnheard} does for an actor. */
+export function coverUnheard(error: unknown, home: UnheardHome): void {
+  if (isObject(error) && homes.get(error) !== null) homes.set(error, home);
+}
+
 /** Marks `reason` as an abort reason, so that unhandled rejections with it are ignored. */
 export function giveUpQuietly(reason: object): void {
   homes.set(reason, null);

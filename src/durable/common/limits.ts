@@ -412,6 +412,15 @@ export const QUEUE_SHOWN_MAX = 20;
 export const STEPS_MAX = 100;
 
 /**
+ * Retries of one workflow, besides `maxSteps`, that wait for a permit or for the store: what one commit takes. The
+ * others wait in a line, where they need next to no memory.
+ */
+export const AWAKE_RETRIES_MAX = 1_000;
+
+/** Recent errors and stacks of steps that are remembered, so that equal ones share their memory. */
+export const SHARED_TEXTS_MAX = 256;
+
+/**
  * Ms without a heartbeat after which a node's shards can be taken over. It exceeds the pauses of a busy process, which
  * would otherwise lose its actors.
  */

@@ -17,7 +17,7 @@ import { type AsyncVariable, newAsyncVariable } from "../../host/try_scope.ts";
 import { causesOf } from "../api/errors.ts";
 import { LostMessages } from "../legacy/lost_messages.ts";
 import { BARE_RACE } from "./bare_races.ts";
-import { combinators, isCombining, type RaceWatcher } from "./races.ts";
+import { combinators, type RaceWatcher } from "./races.ts";
 import { type Reader, readOnlyWarning, strictTimeAndChance, timeAndChance } from "./time_and_chance.ts";
 
 /** Bun reports unhandled rejections only after a whole batch of macrotasks. */
@@ -104,11 +104,6 @@ export class Activations implements RaceWatcher {
   /** See {@linkcode RaceWatcher.racedForeign}. */
   racedForeign(): void {
     if (Activations.#readerOf() === this.#reader) this.#reader.warn(BARE_RACE);
-  }
-
-  /** Whether a combinator of `Promise` is being called. */
-  get isCombining(): boolean {
-    return isCombining();
   }
 
   /** Whether {@linkcode Activations.newlyUnhandled} can find anything. */

@@ -209,7 +209,7 @@ export class Ending {
 
   /** See {@linkcode Unhandled.judgeNew}. */
   judgeNewErrors(): Promise<void> {
-    const isIdle = this.#verdict === undefined && this.#host.pending.steps.size === 0;
+    const isIdle = this.#verdict === undefined && this.#host.pending.stepCount === 0;
     return this.#useUnhandled().judgeNew(isIdle);
   }
 
@@ -251,8 +251,9 @@ export class Ending {
 
   /** The pending commands that no shield covers. */
   #lateCommands(): Pending[] {
-    const { size, steps, waits } = this.#host.pending;
-    return size === 0 ? [] : [...steps.values(), ...waits.values()].filter(({ branch }) => this.isLate(branch));
+    const { pending } = this.#host;
+    if (pending.size === 0) return [];
+    return [...pending.steps(), ...pending.waits.values()].filter(({ branch }) => this.isLate(branch));
   }
 
   /** The code has returned, or has called `again`. */
@@ -303,7 +304,7 @@ export class Ending {
       pending,
       strict,
       warn,
-      steps: () => [...pending.steps.values()].filter(({ branch }) => this.isLate(branch) && this.lenientFor(branch)),
+      steps: () => pending.steps().filter(({ branch }) => this.isLate(branch) && this.lenientFor(branch)),
       abandon: (command, error) => this.#useLeftovers().drop(command, error, "all"),
       newError: (reason) => activations.give(new CancelledError(reason)),
       unhandled: async () => (await activations.unhandled()).filter((error) => !this.#leftovers?.hasCaused(error)),

@@ -133,7 +133,7 @@ export class Leftovers {
     const { kind, name } = command;
     if (command.error !== undefined) return;
     const step = this.#host.steps.get(name);
-    if (step !== undefined && kind !== "call" && !step.abortOnCancel) return void this.fates.set(name, LEFT);
+    if (step !== undefined && kind !== "call" && !step.policy.abortOnCancel) return void this.fates.set(name, LEFT);
     // Code that waits for a message is idle.
     this.lose(command, this.errorAtReturn(kind === "receive" ? undefined : shownName(name)), "none");
   }

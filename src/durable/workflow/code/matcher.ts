@@ -7,7 +7,7 @@ import { WAITS_MAX } from "../../common/limits.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decodeValue, isEqual } from "../../value/values.ts";
 import { type Command, COMMANDS, type Entry, type Outgoing, type Selector } from "../history/commands.ts";
-import { numbered } from "../history/names.ts";
+import { labelOf, numbered, numberOf } from "../history/names.ts";
 import { CopiedTargets } from "./fork_names.ts";
 
 /** Describes what the code wants now, given the name of the command. */
@@ -18,7 +18,7 @@ export class Matcher {
   /** The commands in the history. `#at` is the index of the next one expected. */
   readonly #known: Command[];
   #at = 0;
-  /** How often each name was used. */
+  /** How often each name was used. The numbered names that follow from a count are not listed. */
   readonly #counts: Map<string, number> = new Map();
   /** The workflows that the code has called. */
   #called: Set<string> | undefined;
@@ -42,14 +42,21 @@ export class Matcher {
 
   /** Numbers repeated names (`name#2`). Names may come from data, such as two order lines for one article. */
   unique(name: string): string {
-    let count = this.#counts.get(name);
+    let count = this.#counts.get(name) ?? (this.#wasNumbered(name) ? 1 : 0);
     let unique = name;
-    if (count !== undefined) {
-      do unique = numbered(name, ++count); while (this.#counts.has(unique));
-      this.#counts.set(name, count);
-    }
-    this.#counts.set(unique, 1);
+    if (count++ > 0) { while (this.#counts.has(unique = numbered(name, count))) count++; }
+    // The history has the same text, and both can share its memory.
+    const known = this.expected?.name;
+    this.#counts.set(name === known ? known : name, count);
     return unique;
+  }
+
+  /** Whether a repeated label has got this name. */
+  #wasNumbered(name: string): boolean {
+    const label = labelOf(name);
+    if (label === name) return false;
+    const number = numberOf(name);
+    return number >= 2 && number <= (this.#counts.get(label) ?? 0) && name === numbered(label, number);
   }
 
   /** Returns the expected command, or a new one if none is expected, or else why the workflow is held. */

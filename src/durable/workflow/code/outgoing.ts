@@ -54,12 +54,12 @@ function issue(
   verb: Outgoing["kind"],
   kind: Kind,
   key: string,
-  fields: Pick<Outgoing, "text" | "timeout" | "toWorkflow">,
+  { text, timeout, toWorkflow }: Pick<Outgoing, "text" | "timeout" | "toWorkflow">,
   undo?: StepBody["undo"],
 ): Promise<never> {
   const make = (name: string): Outgoing => {
     const noUndo = undo === undefined || undefined;
-    return { kind: verb, name, id: randomUuid(), noUndo, to: { kind: kind.name, key }, ...fields };
+    return { kind: verb, name, id: randomUuid(), noUndo, to: { kind: kind.name, key }, text, timeout, toWorkflow };
   };
   return sink.issue(verb, `${verb} ${targetOf(verb, kind, key)}`, make, { ...SENT_BY_JOURNAL, undo });
 }

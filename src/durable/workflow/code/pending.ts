@@ -3,23 +3,41 @@
  * @module
  */
 
-import { type Command, COMMANDS, type Deadline, type Selector } from "../history/commands.ts";
+import type { Command, Deadline, Selector } from "../history/commands.ts";
 import type { Branch } from "./branch.ts";
 import type { StepBody } from "./context.ts";
 import type { CommandPromise } from "./races.ts";
 
+/** The options of a step that are not its own function. Steps in a row share them if they are equal. */
+type Policy = Omit<StepBody, "run" | "undo">;
+
 /** A step that the code has requested. Of an outgoing command, this process runs only the undo. */
-export interface Step extends StepBody {
+export class Step {
   readonly command: Extract<Command, { id: string }>;
   /** How many steps the code requested before this one. */
   readonly order: number;
+  readonly run: StepBody["run"];
+  readonly undo: StepBody["undo"];
+  readonly policy: Policy;
+
+  constructor({ command, order, run, undo, policy }: Step) {
+    this.command = command;
+    this.order = order;
+    this.run = run;
+    this.undo = undo;
+    this.policy = policy;
+  }
 }
 
 /** A `sleep` or a `receive`. */
 export type Wait = Exclude<Command, { id: string }>;
 
 /** A command whose promise the code has. */
-export type Pending = ReturnType<typeof CommandPromise.pending> & {
+export interface Pending {
+  /** Only a wait needs to keep it. */
+  readonly promise?: CommandPromise<unknown>;
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (reason: unknown) => void;
   readonly kind: Command["kind"];
   readonly name: string;
   /** Undefined outside of `race`, `map` and `shield`. */
@@ -30,42 +48,115 @@ export type Pending = ReturnType<typeof CommandPromise.pending> & {
   selector?: Selector;
   /** For a wait with a deadline: how long the code wants it, and how long the history has it. */
   timed?: { readonly wanted: Wait; readonly stored: Deadline };
-};
+}
+
+function released(): void {}
+
+/** A step whose promise the code has. It is one object in one map, because there may be 150,000 of them. */
+class PendingStep extends Step implements Pending {
+  resolve: Pending["resolve"];
+  reject: Pending["reject"];
+  readonly branch: Branch | undefined;
+
+  constructor(step: Step, { resolve, reject, branch }: Pending) {
+    super(step);
+    this.resolve = resolve;
+    this.reject = reject;
+    this.branch = branch;
+  }
+
+  get kind(): Command["kind"] {
+    return this.command.kind;
+  }
+
+  get name(): string {
+    return this.command.name;
+  }
+}
+
+function isPending(step: Step | undefined): step is PendingStep {
+  return step instanceof PendingStep && step.resolve !== released;
+}
+
+function isSamePolicy(a: Policy, b: Policy): boolean {
+  return a.tries === b.tries && a.timeout === b.timeout && a.backoff === b.backoff &&
+    a.abortOnCancel === b.abortOnCancel;
+}
 
 /** The commands that the code waits for. */
 export class PendingCommands {
-  /** By name. All commands that delay the end count as steps. */
-  readonly steps: Map<string, Pending> = new Map();
   readonly waits: Map<string, Pending> = new Map();
+  readonly #steps: Map<string, Step>;
+  #stepCount = 0;
+  #policy: Policy | undefined;
+
+  /** `steps` gets all steps by name, and keeps them when they are no longer pending. */
+  constructor(steps: Map<string, Step>) {
+    this.#steps = steps;
+  }
 
   get size(): number {
-    return this.steps.size + this.waits.size;
+    return this.#stepCount + this.waits.size;
+  }
+
+  /** How many of them are steps. All commands that delay the end count as steps. */
+  get stepCount(): number {
+    return this.#stepCount;
+  }
+
+  /** Lists those steps. */
+  steps(): Pending[] {
+    return this.#stepCount === 0 ? [] : this.#steps.values().filter(isPending).toArray();
   }
 
   get(name: string): Pending | undefined {
-    return this.steps.get(name) ?? this.waits.get(name);
+    const step = this.#steps.get(name);
+    return isPending(step) ? step : this.waits.get(name);
   }
 
   /** The `receive` calls that have lost a race. */
   lostReceives(): Pending[] {
-    return this.waits.size === 0 ? [] : this.#receives().filter(({ promise }) => promise.hasLost);
+    return this.waits.size === 0 ? [] : this.#receives().filter(({ promise }) => promise!.hasLost);
   }
 
   /** What the other `receive` calls take. */
   waitingSelectors(): Selector[] {
-    return this.#receives().filter(({ promise }) => !promise.hasLost).map(({ selector }) => selector!);
+    return this.#receives().filter(({ promise }) => !promise!.hasLost).map(({ selector }) => selector!);
   }
 
   #receives(): Pending[] {
     return [...this.waits.values()].filter(({ kind }) => kind === "receive");
   }
 
-  add(command: Pending): void {
-    (COMMANDS[command.kind].delaysEnd ? this.steps : this.waits).set(command.name, command);
-    command.branch?.addCommand(command);
+  addWait(wait: Pending): void {
+    this.waits.set(wait.name, wait);
+    wait.branch?.addCommand(wait);
+  }
+
+  addStep(pending: Pending, command: Step["command"], body: StepBody): void {
+    const { run, undo, tries, timeout, backoff, abortOnCancel } = body;
+    const isSame = this.#policy !== undefined && isSamePolicy(this.#policy, body);
+    const policy = this.#policy = isSame ? this.#policy! : { tries, timeout, backoff, abortOnCancel };
+    const step = new PendingStep({ command, order: this.#steps.size, run, undo, policy }, pending);
+    this.#steps.set(command.name, step);
+    this.#stepCount++;
+    step.branch?.addCommand(step);
   }
 
   remove(command: Pending): void {
-    if (this.steps.delete(command.name) || this.waits.delete(command.name)) command.branch?.removeCommand(command);
+    const step = this.#steps.get(command.name);
+    if (isPending(step)) {
+      // The promise would keep its result alive.
+      this.#steps.set(step.name, new Step(step));
+      this.#stepCount--;
+    } else if (!this.waits.delete(command.name)) return;
+    command.branch?.removeCommand(command);
+  }
+
+  /** Removes all. A step that is still running then no longer keeps the code alive that has waited for it. */
+  clear(): void {
+    for (const step of this.#steps.values()) if (isPending(step)) step.resolve = step.reject = released;
+    this.#stepCount = 0;
+    this.waits.clear();
   }
 }

@@ -9,6 +9,7 @@
  */
 
 import type { Exchangeable } from "../../../internal/exchange.ts";
+import { Entrant } from "../legacy/entrant.ts";
 import type { LostMessages } from "../legacy/lost_messages.ts";
 import { noteForeign, noteMade, whenForeign } from "./bare_races.ts";
 import { Branch } from "./branch.ts";
@@ -145,17 +146,13 @@ export interface RaceWatcher {
   readonly lostMessages: LostMessages | undefined;
 }
 
-/** Whether a combinator is being called. */
-export function isCombining(): boolean {
-  return combining !== undefined;
-}
-
 /**
  * Wrappers that let the combinators of `Promise` return a promise that can lose in turn. Nothing else leads from their
  * promises to their result. The platform still does the work, in the same microtasks.
  */
 export function combinators(active: typeof watcherOf): Exchangeable[] {
   watcherOf = active;
+  Entrant.isCombining = () => combining !== undefined;
 
   /** As much of a promise class as the combinators use. */
   class Race {
@@ -166,11 +163,11 @@ export function combinators(active: typeof watcherOf): Exchangeable[] {
       return combining = promise;
     }
 
-    static resolve(value: unknown): Promise<unknown> {
-      const promise = Promise.resolve(value);
-      if (watcherOf()!.isStrict) noteEntry(value, combining!);
-      else if (promise === value) watcherOf()!.lostMessages!.enter(promise, combining!);
-      return entering = promise;
+    static resolve(value: unknown): object {
+      const promise = entering = Promise.resolve(value);
+      const { isStrict, lostMessages } = watcherOf()!;
+      if (isStrict) noteEntry(value, combining!);
+      return !isStrict && promise === value ? lostMessages!.enter(promise, combining!) : promise;
     }
   }
 

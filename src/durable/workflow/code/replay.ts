@@ -105,7 +105,7 @@ export class Replay implements CommandSink {
   #unclosed: Map<string, Settlement> | undefined;
   /** The winners of the stored races, once the code has finished a race. */
   #winners: ReadonlyMap<string, number> | undefined;
-  readonly #pending: PendingCommands = new PendingCommands();
+  readonly #pending: PendingCommands = new PendingCommands(this.steps);
   #ending: Ending | undefined;
   /** The step that each refusal came from. */
   #refused: WeakMap<object, string> | undefined;
@@ -202,7 +202,7 @@ export class Replay implements CommandSink {
 
   /** Those of them that have lost a race, and on which the code has called `then`. */
   get pausedWithCallback(): string[] {
-    return this.#pending.lostReceives().filter(({ promise }) => promise.hasCallback).map(({ name }) => name);
+    return this.#pending.lostReceives().filter(({ promise }) => promise!.hasCallback).map(({ name }) => name);
   }
 
   /** Moves the commands issued since the last call to `entries`. */
@@ -254,7 +254,7 @@ export class Replay implements CommandSink {
   entryFor(outcome: Settlement): Stimulus | undefined {
     if (this.#ending?.leftovers?.isClosed(outcome.name)) return undefined;
     this.#unstoredEntries++;
-    const isLost = outcome.refusal !== undefined && this.#pending.steps.get(outcome.name)?.error !== undefined;
+    const isLost = outcome.refusal !== undefined && this.#pending.get(outcome.name)?.error !== undefined;
     return { settled: isLost ? { ...outcome, isLost } : outcome };
   }
 
@@ -349,13 +349,12 @@ export class Replay implements CommandSink {
     const command = this.#match(kind, name, make);
     if (command === undefined) return false;
     if ("id" in command) {
-      const { run, undo, tries, timeout, backoff, abortOnCancel } = body!;
-      this.steps.set(name, { command, order: this.steps.size, run, undo, tries, timeout, backoff, abortOnCancel });
-    } else if (!isEndless(command)) {
-      pending.timed = { wanted: make(name) as Wait, stored: command };
+      this.#pending.addStep(pending, command, body!);
+      return true;
     }
+    if (!isEndless(command)) pending.timed = { wanted: make(name) as Wait, stored: command };
     if (command.kind === "receive") pending.selector = command;
-    this.#pending.add(pending);
+    this.#pending.addWait(pending);
     return true;
   }
 
@@ -386,8 +385,7 @@ export class Replay implements CommandSink {
     this.#fresh.length = this.#log.length = 0;
     this.#ending = undefined;
     this.#matcher.releaseNames();
-    this.#pending.steps.clear();
-    this.#pending.waits.clear();
+    this.#pending.clear();
   }
 
   /** The next command of the history, or a new one. Returns nothing if the code has failed by asking for it. */
@@ -512,7 +510,7 @@ export class Replay implements CommandSink {
     if (!wasProlonged) this.warn(prolongedWarning(name, this.#options.strict));
     const command = this.#match(wanted.kind, next, () => ({ ...wanted, name: next, ...rest })) as Deadline | undefined;
     const total = command?.ms === undefined ? command ?? stored : { ms: (stored.ms ?? 0) + command.ms };
-    this.#pending.add({ ...pending, name: next, timed: { wanted, stored: total } });
+    this.#pending.addWait({ ...pending, name: next, timed: { wanted, stored: total } });
     return true;
   }
 
@@ -567,8 +565,7 @@ export class Replay implements CommandSink {
     const [step, known] = [this.steps.get(undone)!, this.#matcher.expected];
     if (known === undefined ? step.undo === undefined : known.undoes !== undone) return false;
     const name = this.#matcher.unique(known?.copiedFrom === undefined ? `undo ${undone}` : known.name);
-    const { promise } = CommandPromise.pending(false);
-    const pending: Pending = { promise, resolve: ended, reject: ended, kind: "step", name, branch };
+    const pending: Pending = { resolve: ended, reject: ended, kind: "step", name, branch };
     return this.#add(pending, () => undoCommand(step, name), undoBody(step, value));
   }
 

@@ -17,7 +17,7 @@ export function undoCommand({ command }: Step, name: string): Command {
 }
 
 /** Runs the undo of a step whose result was `value`. */
-export function undoBody({ command: { name }, undo, timeout, backoff }: Step, value: string | undefined): StepBody {
+export function undoBody({ command: { name }, undo, policy }: Step, value: string | undefined): StepBody {
   const run: StepBody["run"] = async (ctx) => {
     if (undo === undefined) throw removedUndoError(name);
     try {
@@ -28,7 +28,7 @@ export function undoBody({ command: { name }, undo, timeout, backoff }: Step, va
       throw new HeldError(`"${name}" cannot be undone`, rejection);
     }
   };
-  return { run, undo: undefined, tries: Infinity, timeout, backoff };
+  return { run, undo: undefined, tries: Infinity, timeout: policy.timeout, backoff: policy.backoff };
 }
 
 /** Why a workflow is held whose undo has begun, and is no longer in the code. */

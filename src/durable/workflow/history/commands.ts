@@ -69,6 +69,11 @@ export type Command =
     readonly undoes?: string | undefined;
   };
 
+/** Whether a command is complete once it is stored. It has no undo, so no step runner needs its outcome. */
+export function isOneWay({ kind }: Pick<Command, "kind">): boolean {
+  return kind === "start" || kind === "tell" || kind === "cancel";
+}
+
 /** Whether it is a wait of 0 ms, with which the code looks for a message that is there already. */
 export function isPoll(command: Command): boolean {
   return !("id" in command) && command.ms === 0 && command.ago === undefined;

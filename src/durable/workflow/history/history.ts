@@ -5,7 +5,9 @@
 
 import type { AnyMessage } from "../../../message.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
+import { INDEXED_COMMANDS_MIN } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
+import { type Backoffs, setBackoff } from "./backoffs.ts";
 import {
   type Arrival,
   COMMANDS,
@@ -22,8 +24,9 @@ import type { Tags } from "./labels.ts";
 import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import { attachSeen, type SeenByReaction } from "./seen.ts";
+import { shared } from "./shared_texts.ts";
 import { type TaskLog, withFailure } from "./task_log.ts";
-import { failureOf, type StepFailure, stepOfKey, taskKey, type Tries } from "./tries.ts";
+import { failureOf, firstFailure, type StepFailure, taskKey, type Tries } from "./tries.ts";
 import type { Version } from "./versions.ts";
 import { type Address, type Watcher, watcherId } from "./watcher.ts";
 
@@ -108,7 +111,7 @@ export class History {
   declare tries: Record<string, Tries> | undefined;
   declare failure: StepFailure | undefined;
   /** The `retryAt` of the steps that have one, by {@linkcode taskKey}. */
-  declare backoffs: Record<string, number> | undefined;
+  declare backoffs: Backoffs | undefined;
   /** In a wide fan-out, how many of the steps may have begun. The later ones certainly have not. */
   declare admitted: number | undefined;
   /** How many tickets were given to senders that wait for a reply. */
@@ -300,12 +303,14 @@ export class History {
   tried({ name, isUndo, tries, now }: { name: string; isUndo: boolean; tries: Tries; now?: number }): void {
     this.isExtended = true;
     const key = taskKey(name, isUndo);
-    (this.tries ??= {})[key] = tries;
-    const log = withFailure(this.log?.[key], tries, now);
+    const { stack, ...kept } = tries;
+    if (kept.error !== undefined) kept.error = shared(kept.error, this.tries?.[key]?.error);
+    (this.tries ??= {})[key] = kept;
+    const log = withFailure(this.log?.[key], { ...kept, stack }, now);
     if (log !== undefined) (this.log ??= {})[key] = log;
     this.failure = failureOf(name, tries) ?? this.failure;
-    if (tries.retryAt !== undefined && !isUndo) (this.backoffs ??= {})[taskKey(name, false)] = tries.retryAt;
-    else delete this.backoffs?.[taskKey(name, false)];
+    const retryAt = isUndo ? undefined : tries.retryAt;
+    if ((retryAt ?? this.backoffs) !== undefined) setBackoff(this.backoffs ??= {}, taskKey(name, false), retryAt);
   }
   showed({ shown }: { shown?: string | undefined }): void {
     this.isExtended = true;
@@ -440,6 +445,7 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
   const at = now && Math.floor(now);
   const givenUp = history.givenUp.length === 0 ? undefined : new Set(history.givenUp);
   for (const entry of entries) {
+    if (entries.length >= INDEXED_COMMANDS_MIN) shareTexts(history, entry);
     history.entries.push(stamped(entry, at));
     if ("asked" in entry) {
       const { kind, name } = entry.asked;
@@ -464,6 +470,20 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
     }
   }
   if (givenUp !== undefined) history.givenUp = [...givenUp];
+}
+
+/** Lets an entry of a wide fan-out use the equal texts of earlier ones. After a load each would have its own. */
+function shareTexts({ entries, open }: History, entry: Entry): void {
+  if ("settled" in entry) {
+    const name = findOpen(open, entry.settled.name)?.name;
+    if (name !== undefined) Object.assign(entry.settled, { name });
+    return;
+  }
+  const last = entries.at(-1);
+  const text = last !== undefined && "asked" in last && "to" in last.asked ? last.asked.text : undefined;
+  if ("asked" in entry && "to" in entry.asked && text !== undefined && entry.asked.text === text) {
+    Object.assign(entry.asked, { text });
+  }
 }
 
 /** The fields are listed, because spreading them is much slower. */
@@ -491,12 +511,8 @@ function forgetTries(history: History, name: string): void {
   if (tries === undefined) return;
   delete tries[taskKey(name, false)];
   delete tries[taskKey(name, true)];
-  delete history.backoffs?.[taskKey(name, false)];
-  if (failure?.step !== name) return;
-  history.failure = undefined;
-  for (const key in tries) {
-    if (tries[key]!.error !== undefined) return void (history.failure = failureOf(stepOfKey(key), tries[key]!));
-  }
+  if (history.backoffs !== undefined) setBackoff(history.backoffs, taskKey(name, false), undefined);
+  if (failure?.step === name) history.failure = firstFailure(tries);
 }
 
 /** Ends the workflow if its code has returned and no step is pending. After a rejection its `Run` ends it. */

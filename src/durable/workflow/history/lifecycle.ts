@@ -19,6 +19,7 @@ import type { EventOf } from "../../actor/durable_actor.ts";
 import type { Extension } from "../../actor/hosted_kind.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
 import { CLOCK_SKEW_MS } from "../../common/limits.ts";
+import { countBackoffs, earliestBackoff } from "./backoffs.ts";
 import type { StepResult } from "./commands.ts";
 import type { EarlyCancel, History, Hold, QueueState, Source } from "./history.ts";
 import { overdue } from "./inbox.ts";
@@ -516,8 +517,7 @@ export function wakeAt(history: HistoryView): number {
   let at = Infinity;
   if (!isListening(history)) return at;
   for (const { dueAt = Infinity } of withWaits(history.open)) at = Math.min(at, dueAt);
-  if (history.backoffs === undefined) return at;
-  return Object.values(history.backoffs).reduce((first, retryAt) => Math.min(first, retryAt), at);
+  return Math.min(at, earliestBackoff(history.backoffs));
 }
 
 function needsRun(history: HistoryView): boolean {
@@ -526,7 +526,7 @@ function needsRun(history: HistoryView): boolean {
   // The next deployment may fix code that is held.
   if (phaseOf(history) !== "running" || holdOf(history) !== undefined) return true;
   if (heard < entries.length || arrivals?.length || open.length === 0) return true;
-  return hasWork(open, calls, backoffs === undefined ? 0 : Object.keys(backoffs).length);
+  return hasWork(open, calls, countBackoffs(backoffs));
 }
 
 function keepsAnythingEarly(history: HistoryView): boolean {

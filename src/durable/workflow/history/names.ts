@@ -35,6 +35,11 @@ export function labelOf(name: string): string {
   return hasNumber ? name.slice(0, at) : name;
 }
 
+/** The number of a name that has one. */
+export function numberOf(name: string): number {
+  return Number(name.slice(name.lastIndexOf(NUMBER_MARK) + NUMBER_MARK.length));
+}
+
 /** The stored name for one that a user has given. The first use of a label has no number, but users may say `pay#1`. */
 export function storedName(given: string): string {
   const label = labelOf(given);

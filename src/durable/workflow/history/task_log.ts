@@ -5,6 +5,7 @@
 
 import { FAILURES_KEPT_MAX } from "../../common/limits.ts";
 import type { HistoryFailure } from "../api/timeline.ts";
+import { sharedStack } from "./shared_texts.ts";
 import type { Tries } from "./tries.ts";
 
 /** The log of a step that has failed, or of an undo. */
@@ -25,6 +26,7 @@ export function withFailure(log: TaskLog | undefined, tries: Tries, at: number |
   const last = earlier.at(-1);
   if (error === undefined || attempt === last?.attempt) return log;
   const isSame = last?.error === error;
-  const failure = { error, stack: isSame ? last.stack : tries.stack, attempt, at } as HistoryFailure;
+  const stack = isSame ? last.stack : tries.stack && sharedStack(tries.stack, error);
+  const failure = { error, stack, attempt, at } as HistoryFailure;
   return { failures: [...isSame ? earlier.slice(0, -1) : earlier, failure].slice(-FAILURES_KEPT_MAX) };
 }

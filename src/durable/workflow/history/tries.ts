@@ -11,7 +11,7 @@ export interface Tries {
   readonly failures?: number | undefined;
   /** Why the last one failed. */
   readonly error?: string | undefined;
-  /** The stack of that error, unless the try before has had the same one. */
+  /** The stack of that error, unless the try before has had the same one. A history keeps it only in its log. */
   readonly stack?: string | undefined;
   /** How often a process has resumed it after another had died. */
   readonly restarts?: number | undefined;
@@ -51,11 +51,25 @@ export function taskKey(name: string, isUndo: boolean): string {
 }
 
 /** The name of the step in such a key. */
-export function stepOfKey(key: string): string {
+function stepOfKey(key: string): string {
   return key.slice(key.indexOf(" ") + 1);
 }
 
 /** The latest failure among these tries, if one has failed. */
 export function failureOf(step: string, { error, failures, retryAt }: Tries): StepFailure | undefined {
   return error === undefined ? undefined : { step, error, tries: failures!, retryAt };
+}
+
+/** For each `History.tries` that was searched: its keys in reverse order, without the first that have been deleted. */
+const keysLeft: WeakMap<object, string[]> = new WeakMap();
+
+/** The failure of the first task that has one. To list the keys for each step of a wide fan-out would be quadratic. */
+export function firstFailure(all: Readonly<Record<string, Tries>>): StepFailure | undefined {
+  const isFailing = (key: string) => all[key]?.error !== undefined;
+  let keys = keysLeft.get(all) ?? [];
+  while (keys.length > 0 && !(keys.at(-1)! in all)) keys.pop();
+  // Keys that were added since come after these.
+  if (keys.findLast(isFailing) === undefined) keysLeft.set(all, keys = Object.keys(all).reverse());
+  const key = keys.findLast(isFailing);
+  return key === undefined ? undefined : failureOf(stepOfKey(key), all[key]!);
 }

@@ -26,7 +26,7 @@ import {
 import { isOpen } from "../history/open.ts";
 import { statusKindOf } from "../history/status.ts";
 import { type Summary, summaryOf } from "../history/summary.ts";
-import type { StepFailure } from "../history/tries.ts";
+import { taskKey } from "../history/tries.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
 import type { Index } from "../index/backfill.ts";
 import { runRowOf } from "../index/run_row.ts";
@@ -291,16 +291,16 @@ export class Journal extends DurableActor<JournalMessage, History> {
     return this.look();
   }
 
-  noteTries({ name, isUndo, tries, spent }: Request.NoteTries, ctx: TurnContext): StepFailure | undefined {
+  noteTries({ name, isUndo, tries, spent }: Request.NoteTries, ctx: TurnContext): Request.Noted {
     const turn = this.#turn(ctx, "run");
     const { history } = turn;
     // The step or its undo may have been skipped meanwhile.
     const isUndoPending = isUndo && phaseOf(history) === "undoing" && history.undone.at(-1) !== name;
-    if (isUndoPending || (isOpen(history.open, name) && isUnderWay(history))) {
-      turn.persist({ type: "tried", name, isUndo, tries, now: turn.now });
-      ctx.forgetAnswers(spent);
-    }
-    return history.failure;
+    const isPending = isUndoPending || (isOpen(history.open, name) && isUnderWay(history));
+    if (!isPending) return { failure: history.failure, tries: undefined };
+    turn.persist({ type: "tried", name, isUndo, tries, now: turn.now });
+    ctx.forgetAnswers(spent);
+    return { failure: history.failure, tries: history.tries?.[taskKey(name, isUndo)] };
   }
 
   admit({ count }: Request.Admit, ctx: TurnContext): void {

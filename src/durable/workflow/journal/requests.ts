@@ -33,7 +33,7 @@ export interface Beginning {
   readonly heard: number;
   readonly givenUp: readonly string[];
   readonly undone: readonly string[];
-  readonly tries: Readonly<Record<string, Tries>> | undefined;
+  readonly tries: Record<string, Tries> | undefined;
   readonly admitted: number | undefined;
 }
 
@@ -265,8 +265,16 @@ export interface Label extends Message<Summary> {
 export interface DropCode extends Message {
   readonly type: "dropCode";
 }
-/** Replaces what is known of the tries of a step or an undo. The reply is the latest failure. */
-export interface NoteTries extends Message<StepFailure | undefined> {
+/** The reply to {@linkcode NoteTries}. */
+export interface Noted {
+  /** The latest failure of the workflow. */
+  readonly failure: StepFailure | undefined;
+  /** The tries as the history keeps them; undefined if it has ignored them. */
+  readonly tries: Tries | undefined;
+}
+
+/** Replaces what is known of the tries of a step or an undo. */
+export interface NoteTries extends Message<Noted> {
   readonly type: "noteTries";
   readonly name: string;
   readonly isUndo: boolean;

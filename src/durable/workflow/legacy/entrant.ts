@@ -4,8 +4,6 @@
  * @module
  */
 
-import { ignore } from "../../../internal/ignore.ts";
-
 /** A call of a combinator of `Promise`. */
 export interface Contest {
   /** Whether its result is known, or is not needed any more. */
@@ -14,55 +12,78 @@ export interface Contest {
 
 /** The execution in which a promise enters a race. */
 export interface EntrantWatcher {
-  /** Whether a combinator is being called. What that does with a promise is not a use. */
-  isCombining(): boolean;
   /** The promise was fulfilled after its race was over. */
   lost(entrant: Entrant): void;
 }
 
-/** A plain promise in a race. It gets a prototype that notices its later uses. */
+type Handler = (value: unknown) => unknown;
+
+/** Notes the result of the promise that is its `this`, and passes it on to the handler of a race. */
+type Relay = (this: object, handler: Handler, value: unknown) => void;
+
+/** As much of a promise as a combinator uses. */
+export interface Thenable {
+  then(fulfilled: Handler, rejected: Handler): unknown;
+}
+
+/**
+ * A plain promise in a race. It gets a prototype that notices its later uses. A wide fan-out has 150,000 of them, so
+ * this object is made only once something happens to the promise, and it shares the race's own call of `then`.
+ */
 export class Entrant {
+  /** Whether a combinator is being called. What that does with a promise is not a use. */
+  static isCombining: () => boolean;
+
   static readonly #byPromise: WeakMap<object, Entrant> = new WeakMap();
+  static readonly #relays: WeakMap<Contest, Relay> = new WeakMap();
   static readonly #prototype: object = Object.create(Promise.prototype, {
     constructor: {
       get(this: object): unknown {
-        const entrant = Entrant.#byPromise.get(this);
-        if (entrant !== undefined && !entrant.#watcher.isCombining()) entrant.#isUsed = true;
+        if (!Entrant.isCombining()) Entrant.#of(this).#isUsed = true;
         return Promise;
       },
     },
   });
 
-  readonly #watcher: EntrantWatcher;
-  /** The latest race that it is in. */
-  #race: Contest;
+  /** The latest race that it is in, unless that is its first. */
+  #race: Contest | undefined;
   /** Whether it is used outside of a race, or has counted in one. */
   #isUsed = false;
   #isFulfilled = false;
-
-  private constructor(race: Contest, watcher: EntrantWatcher) {
-    this.#watcher = watcher;
-    this.#race = race;
-  }
 
   /** Whether nobody has used its result yet. */
   get hasLost(): boolean {
     return !this.#isUsed;
   }
 
-  /** Notes that a promise enters a race. */
-  static enter(promise: Promise<unknown>, race: Contest, watcher: EntrantWatcher): void {
-    const known = Entrant.#byPromise.get(promise);
-    if (known !== undefined) {
+  /** Notes that a promise enters a race, and returns what the race gets in its place. */
+  static enter(promise: Promise<unknown>, race: Contest, watcher: EntrantWatcher): Thenable {
+    const prototype: unknown = Object.getPrototypeOf(promise);
+    if (prototype === Entrant.#prototype) {
+      const known = Entrant.#of(promise);
       known.#race = race;
       known.#isUsed ||= known.#isFulfilled;
-    } else if (Object.getPrototypeOf(promise) === Promise.prototype) {
-      const entrant = new Entrant(race, watcher);
-      promise.then(() => {
-        entrant.#isFulfilled = true;
-        if (entrant.#race.isOver) watcher.lost(entrant);
-      }, ignore("The race handles it"));
-      if (Reflect.setPrototypeOf(promise, Entrant.#prototype)) Entrant.#byPromise.set(promise, entrant);
     }
+    if (prototype !== Promise.prototype) return promise;
+    Reflect.setPrototypeOf(promise, Entrant.#prototype);
+    const relay = Entrant.#relays.get(race) ?? Entrant.#newRelay(race, watcher);
+    return { then: (fulfilled, rejected) => promise.then(relay.bind(promise, fulfilled), rejected) };
+  }
+
+  static #of(promise: object): Entrant {
+    let entrant = Entrant.#byPromise.get(promise);
+    if (entrant === undefined) Entrant.#byPromise.set(promise, entrant = new Entrant());
+    return entrant;
+  }
+
+  static #newRelay(race: Contest, watcher: EntrantWatcher): Relay {
+    function relay(this: object, handler: Handler, value: unknown): void {
+      const entrant = Entrant.#of(this);
+      entrant.#isFulfilled = true;
+      if ((entrant.#race ?? race).isOver) watcher.lost(entrant);
+      handler(value);
+    }
+    Entrant.#relays.set(race, relay);
+    return relay;
   }
 }

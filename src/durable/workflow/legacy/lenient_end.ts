@@ -23,7 +23,7 @@ const SLEEPS_AHEAD_MAX = 3;
 interface Command {
   readonly kind: StoredCommand["kind"];
   readonly name: string;
-  readonly promise: { readonly isUsed: boolean; readonly hasLost: boolean };
+  readonly promise?: { readonly isUsed: boolean; readonly hasLost: boolean };
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -120,7 +120,7 @@ export class LenientEnd<C extends Command> {
 
   /** The dropped sleeps after which the code may have more to do. */
   #sleepers(): C[] {
-    return this.dropped.filter(({ kind, promise }) => kind === "sleep" && promise.isUsed && !promise.hasLost);
+    return this.dropped.filter(({ kind, promise }) => kind === "sleep" && promise!.isUsed && !promise!.hasLost);
   }
 
   /**

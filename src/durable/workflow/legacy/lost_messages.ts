@@ -10,7 +10,7 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { Selector } from "../history/commands.ts";
 import { selects } from "../history/inbox.ts";
-import { type Contest, Entrant, type EntrantWatcher } from "./entrant.ts";
+import { type Contest, Entrant, type EntrantWatcher, type Thenable } from "./entrant.ts";
 
 /** Why such a message is reported. */
 export const LOST_TO_RACE: string =
@@ -21,8 +21,6 @@ export const LOST_TO_RACE: string =
 export interface LostMessagesHost {
   /** Whether the code is running. */
   readonly isActive: boolean;
-  /** See {@linkcode EntrantWatcher.isCombining}. */
-  readonly isCombining: boolean;
 }
 
 /** A message that has done nothing but fulfil promises which had lost their races. */
@@ -45,13 +43,9 @@ export class LostMessages implements EntrantWatcher {
     this.#host = host;
   }
 
-  /** A promise enters a race. */
-  enter(promise: Promise<unknown>, race: Contest): void {
-    Entrant.enter(promise, race, this);
-  }
-
-  isCombining(): boolean {
-    return this.#host.isCombining;
+  /** A promise enters a race. Returns what the race gets in its place. */
+  enter(promise: Promise<unknown>, race: Contest): Thenable {
+    return Entrant.enter(promise, race, this);
   }
 
   lost(entrant: Entrant): void {

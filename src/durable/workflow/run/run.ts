@@ -32,7 +32,8 @@ import {
   undoesInOrder,
 } from "../history/lifecycle.ts";
 import { RUNNING, type Summary } from "../history/summary.ts";
-import type { Beginning, JournalMessage, NoteTries, Progress, Verdict } from "../journal/requests.ts";
+import type { Tries } from "../history/tries.ts";
+import type { Beginning, JournalMessage, Noted, NoteTries, Progress, Verdict } from "../journal/requests.ts";
 import { LOST_TO_RACE } from "../legacy/lost_messages.ts";
 import { type Ended, StepRunner, type StepRunnerHost, type StepRunnerOwner } from "../steps/step_runner.ts";
 import { Try } from "../steps/try.ts";
@@ -220,9 +221,10 @@ export class Run implements StepRunnerOwner {
   }
 
   /** See {@linkcode StepRunnerOwner.note}. */
-  async note(message: NoteTries): Promise<void> {
-    const failure = await this.record<Summary["failure"]>(message);
+  async note(message: NoteTries): Promise<Tries | undefined> {
+    const { failure, tries } = await this.record<Noted>(message);
     this.#summary = { ...this.#summary, failure };
+    return tries;
   }
 
   /** Loops until the workflow is over, or only waits for a timer or a message. */
@@ -506,6 +508,8 @@ export class Run implements StepRunnerOwner {
     if (queued !== undefined) await queued;
     try {
       for (const stimulus of this.#undelivered.splice(0)) {
+        // The process that takes over may replay the same long history meanwhile.
+        if (this.isStopped) return;
         await replay.deliver(stimulus);
         replay.takeFresh(entries);
       }

@@ -9,7 +9,7 @@ import type { Handling } from "../../../internal/instrument.ts";
 import { Queue } from "../../../internal/queue.ts";
 import type { Semaphore } from "../../../internal/semaphore.ts";
 import type { DurableEvent } from "../../common/events.ts";
-import { REPORTED_TRIES_MIN } from "../../common/limits.ts";
+import { AWAKE_RETRIES_MAX, REPORTED_TRIES_MIN } from "../../common/limits.ts";
 import type { Routes } from "../../host/routes.ts";
 import type { Shard } from "../../host/shard.ts";
 import { bookRetry } from "../../queue/client.ts";
@@ -23,21 +23,22 @@ import { never } from "../code/replay.ts";
 import { removedUndoError } from "../code/undo_step.ts";
 import {
   type Entry,
+  isOneWay,
   lengthOfOutcome,
   NOT_BEGUN,
   pageEnd,
   type Settlement,
   type StepResult,
-  undoIdOf,
 } from "../history/commands.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { storedName } from "../history/names.ts";
 import { taskKey, type Tries } from "../history/tries.ts";
 import type { Beginning, JournalMessage, NoteTries } from "../journal/requests.ts";
 import type { OutputHome } from "../output/writer.ts";
+import { Pauses } from "./pauses.ts";
 import type { WorkflowProcess } from "./process.ts";
 import { PendingSkips, refuseAmbiguous } from "./skips.ts";
-import { Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { Task, type TaskHost } from "./task.ts";
 
 /** What the steps of all workflows of a kind share in this process. */
 export interface StepPlan {
@@ -68,8 +69,8 @@ export interface StepRunnerOwner {
   readonly isBlocked: boolean;
   /** Sends a message to the journal, and resolves once it is stored. Never rejects. */
   record(message: JournalMessage): Promise<unknown>;
-  /** Like `record`, for a message that changes the summary. */
-  note(message: NoteTries): Promise<unknown>;
+  /** Like `record`, for a message that changes the summary. Resolves with the tries that the history keeps. */
+  note(message: NoteTries): Promise<Tries | undefined>;
   /** A step has an outcome, was undone, is held, or has made room for another. */
   stepChanged(): void;
 }
@@ -95,6 +96,14 @@ export interface Ended {
   readonly kept: readonly AnsweredId[];
 }
 
+/** What the tries of a step have led to. */
+interface Tried {
+  /** Undefined if the step was given up. */
+  readonly result: Omit<Settlement, "name"> | undefined;
+  readonly tries: Tries | undefined;
+  readonly kept: AnsweredId[];
+}
+
 /**
  * Works on the steps of one workflow. At most `maxSteps` of them compete for the permits of their kind, so that a wide
  * fan-out leaves room for other workflows. The journal knows which are still in line, so that a cancel drops them, also
@@ -117,12 +126,14 @@ export class StepRunner implements TaskHost {
   /** See `History.admitted`. Steps wait until a change of it is stored. */
   #admitted: number | undefined;
   #admitting: Promise<unknown> | undefined;
+  /** Whether the last change waits for an earlier one. It will then store the latest count. */
+  #isAdmitQueued = false;
   #needs: StepNeeds = NEEDS_ALL;
   /** The steps that the code has requested, by name. */
   #steps: ReadonlyMap<string, Step> | undefined;
   /** Names of steps that are in the history, and may have to begin. */
   readonly #line: Queue<string> = new Queue();
-  /** Stored outcomes, by name. */
+  /** Stored outcomes, by name. Those of one-way commands are left out. */
   #settled: Map<string, Settlement> | undefined;
   #undone: Set<string> | undefined;
   /** The steps that run the undo of a loser. */
@@ -134,8 +145,8 @@ export class StepRunner implements TaskHost {
   readonly #tasks: Map<string, Task | undefined> = new Map();
   /** The steps whose first try is running, waits for a permit, or has an outcome that is not stored. */
   readonly #active: Set<string> = new Set();
-  /** The steps that wait for the end of a stored back-off. */
-  #asleep: Set<Task> | undefined;
+  /** How many steps wait for the end of a stored back-off. */
+  #asleep = 0;
   /**
    * The steps without an outcome that undoing waits for: those that have `abortOnCancel` and have begun, those whose
    * retries were ended, and the undos of losers. By name, because each replay makes new `Step` objects.
@@ -144,6 +155,7 @@ export class StepRunner implements TaskHost {
   #ended: Ended[] = [];
   /** Why steps are held, by name. */
   #heldSteps: Map<string, HeldError> | undefined;
+  #pauses: Pauses | undefined;
   #skips: PendingSkips | undefined;
   /** What tasks wait for while they are blocked. */
   #unblocked: PromiseWithResolvers<void> | undefined;
@@ -171,9 +183,9 @@ export class StepRunner implements TaskHost {
 
   /** Whether all that is left are steps whose stored back-off ends later, so that the journal's timer can take over. */
   get isAsleep(): boolean {
-    if (this.#asleep?.size !== this.#tasks.size || this.#line.length > 0) return false;
+    if (this.#asleep === 0 || this.#asleep !== this.#tasks.size || this.#line.length > 0) return false;
     const now = this.now();
-    return this.#asleep.values().every(({ tries }) => tries.retryAt! > now);
+    return this.#tasks.values().every((task) => task!.tries.retryAt! > now);
   }
 
   /** Whether any step or undo has begun whose outcome is not stored. */
@@ -231,11 +243,12 @@ export class StepRunner implements TaskHost {
         (this.#undone ??= new Set()).add(entry.asked.undoes);
       }
       if (!("settled" in entry)) continue;
-      (this.#settled ??= new Map()).set(entry.settled.name, entry.settled);
-      if (this.#toUndo === undefined) continue;
-      // The step was still running when undoing began.
       const step = steps.get(entry.settled.name);
-      if (step === undefined || !this.#needsUndo(step)) continue;
+      if (step === undefined || !isOneWay(step.command)) {
+        (this.#settled ??= new Map()).set(entry.settled.name, entry.settled);
+      }
+      // The step was still running when undoing began.
+      if (this.#toUndo === undefined || step === undefined || !this.#needsUndo(step)) continue;
       this.#toUndo.splice(this.#toUndo.findLastIndex(({ order }) => order < step.order) + 1, 0, step);
     }
   }
@@ -261,6 +274,7 @@ export class StepRunner implements TaskHost {
       }
       task.stop(reason);
     }
+    this.#pauses?.clear();
     this.#skips?.reject(streamOf(this.#host.plan.name, this.#key), reason);
   }
 
@@ -347,6 +361,10 @@ export class StepRunner implements TaskHost {
     return this.#host.deadlines;
   }
 
+  get pauses(): Pauses {
+    return this.#pauses ??= new Pauses(this.clock, this.#host.plan.maxSteps + AWAKE_RETRIES_MAX);
+  }
+
   get outputHome(): OutputHome {
     const { shard, clock, plan } = this.#host;
     return { shard, clock, stream: streamOf(plan.name, this.#key) };
@@ -370,7 +388,7 @@ export class StepRunner implements TaskHost {
     return this.#isBlocked ? (this.#unblocked ??= Promise.withResolvers()).promise : this.#admitting;
   }
 
-  note({ step: name, isUndo, tries }: Task, spent: readonly AnsweredId[]): Promise<unknown> {
+  note({ step: name, isUndo }: Task, tries: Tries, spent: readonly AnsweredId[]): Promise<Tries | undefined> {
     return this.#owner.note({ type: "noteTries", name, isUndo, tries, spent });
   }
 
@@ -399,9 +417,9 @@ export class StepRunner implements TaskHost {
   }
 
   sleeps(task: Task, isAsleep: boolean): void {
-    if (!isAsleep || task.isUndo) return void this.#asleep?.delete(task);
-    (this.#asleep ??= new Set()).add(task);
-    this.#owner.stepChanged();
+    if (task.isUndo) return;
+    this.#asleep += isAsleep ? 1 : -1;
+    if (isAsleep) this.#owner.stepChanged();
   }
 
   holds({ step }: Task, error: HeldError): void {
@@ -409,6 +427,10 @@ export class StepRunner implements TaskHost {
     this.#active.delete(step);
     this.#host.emit({ kind: "held", workflow: this.#host.plan.name, key: this.#key, step, error });
     this.#owner.stepChanged();
+  }
+
+  ended({ work, tries, kept }: Task, result: StepResult | undefined): void {
+    this.#conclude(work, { result, tries, kept: [...kept] });
   }
 
   /** A held step stops the others, but not their undoing. */
@@ -428,7 +450,12 @@ export class StepRunner implements TaskHost {
   #admit(count: number | undefined): void {
     if (count === this.#admitted || (count ?? Infinity) < (this.#admitted ?? 0)) return;
     this.#admitted = count;
-    const record = () => this.#owner.record({ type: "admit", count });
+    if (this.#isAdmitQueued) return;
+    this.#isAdmitQueued = true;
+    const record = () => {
+      this.#isAdmitQueued = false;
+      return this.#owner.record({ type: "admit", count: this.#admitted });
+    };
     const admitting = this.#admitting = (this.#admitting?.then(record) ?? record()).then(() => {
       if (this.#admitting === admitting) this.#admitting = undefined;
     });
@@ -483,35 +510,32 @@ export class StepRunner implements TaskHost {
     return true;
   }
 
-  /** Runs a step until it has a result, or is out of tries. */
-  async #doStep(step: Step): Promise<void> {
-    const { command: { name, id }, order, run, tries: triesMax, timeout, backoff, abortOnCancel } = step;
-    const isAborted = () => abortOnCancel && this.#isCancelled(name);
-    const kept: AnsweredId[] = [];
-    const isResumed = order < this.#resumedSteps;
-    let tries = this.#storedTries(name, false);
-    let result: Omit<Settlement, "name"> | undefined;
+  /** Starts the tries of a step, unless they are over. */
+  #doStep(step: Step): void {
+    const { command: { name }, order, policy: { abortOnCancel } } = step;
+    const tries = this.#storedTries(name, false);
+    // Its task takes them over.
+    if (tries !== undefined) delete this.#stored!.tries![taskKey(name, false)];
     // A step that an earlier run gave up may need no task, but it is pending until its outcome is stored.
     this.#tasks.set(name, undefined);
-    const isGivenUp = this.#stored!.givenUp?.has(name) ?? false;
     if (abortOnCancel || this.#undoSteps?.has(name)) (this.#abortable ??= new Set()).add(name);
-    if (!isGivenUp && !isAborted() && tries?.refusal === undefined) {
-      const task = this.#start({
-        step: name,
-        isUndo: false,
-        idempotencyKey: id,
-        run,
-        triesMax,
-        timeout,
-        backoff,
-        tries,
-        isResumed,
-      });
-      this.#endRetries(task);
-      result = await task.ended;
-      tries = task.tries;
-      for (const one of task.kept) kept.push(one);
+    if (this.#stored!.givenUp?.has(name) || this.#isAborted(step) || tries?.refusal !== undefined) {
+      this.#conclude(step, { result: undefined, tries, kept: [] });
+      return;
     }
+    const task = new Task(this, step, { tries, isResumed: order < this.#resumedSteps });
+    this.#tasks.set(name, task);
+    this.#endRetries(task);
+  }
+
+  #isAborted({ command, policy }: Step): boolean {
+    return Boolean(policy.abortOnCancel) && this.#isCancelled(command.name);
+  }
+
+  /** Makes the outcome of a step whose tries are over. Without a result, that includes its undo. */
+  async #conclude(step: Step, { result, tries, kept }: Tried): Promise<void> {
+    const { name } = step.command;
+    const isGivenUp = this.#stored?.givenUp?.has(name) ?? false;
     if (result?.refusal !== undefined && tries?.saved !== undefined && this.#hasUndo(step)) {
       // What it did before it saved has had an effect.
       tries = { ...tries, refusal: result.refusal };
@@ -524,11 +548,12 @@ export class StepRunner implements TaskHost {
       const isUndoSkipped = this.#hasUndo(step)
         ? await this.#runUndo(step, { saved: tries?.saved, hasNoResult: true }, isGivenUp, kept)
         : undefined;
-      const count = Math.min(triesMax, this.#retriesOf(name) === "all" ? Infinity : tries?.failures ?? 1);
-      const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
+      const count = Math.min(step.policy.tries, this.#retriesOf(name) === "all" ? Infinity : tries?.failures ?? 1);
+      const text = this.#isAborted(step) ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
       result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true }, isUndoSkipped };
     }
     this.#abortable?.delete(name);
+    this.#pauses?.endTurn(name);
     this.#ended.push({ outcome: { name, ...result }, kept });
     this.#owner.stepChanged();
   }
@@ -553,6 +578,7 @@ export class StepRunner implements TaskHost {
     await this.#owner.record({ type: "undo", name, isSkipped, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
+    this.#pauses?.endTurn(name);
     this.#isUndoing = false;
     this.#owner.stepChanged();
   }
@@ -564,33 +590,21 @@ export class StepRunner implements TaskHost {
     isResumed: boolean,
     kept: AnsweredId[],
   ): Promise<true | undefined> {
-    const { command: { name, id }, undo, timeout, backoff } = step;
+    const { command: { name }, undo } = step;
     // It is not one of the steps that a cancel drops.
     this.#active.delete(name);
-    const task = this.#start({
-      step: name,
-      isUndo: true,
-      hasNoResult,
-      idempotencyKey: undoIdOf(id),
-      run: (ctx) => undo === undefined ? Promise.reject(removedUndoError(name)) : undo(decodeValue(value), ctx),
-      triesMax: Infinity,
-      timeout,
-      backoff,
-      tries: this.#storedTries(name, true) ?? { saved },
-      isResumed,
-    });
-    const result: Omit<Settlement, "name"> | undefined = await task.ended;
+    const { promise, resolve: ended } = Promise.withResolvers<Omit<Settlement, "name"> | undefined>();
+    const run: Step["run"] = (ctx) =>
+      undo === undefined ? Promise.reject(removedUndoError(name)) : undo(decodeValue(value), ctx);
+    const tries = this.#storedTries(name, true) ?? { saved };
+    const task = new Task(this, step, { undo: { run, hasNoResult, ended }, tries, isResumed });
+    this.#tasks.set(name, task);
+    const result = await promise;
     for (const one of task.kept) kept.push(one);
     return result?.isSkipped;
   }
 
   #storedTries(name: string, isUndo: boolean): Tries | undefined {
     return this.#stored!.tries?.[taskKey(name, isUndo)];
-  }
-
-  #start(options: TaskOptions): Task {
-    const task = new Task(this, options);
-    this.#tasks.set(options.step, task);
-    return task;
   }
 }

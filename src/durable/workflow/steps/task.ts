@@ -7,8 +7,9 @@ import type { ClockTimer } from "../../../clock.ts";
 import { backoffMs } from "../../../internal/backoff.ts";
 import type { Deadlines } from "../../../internal/deadlines.ts";
 import type { Handling } from "../../../internal/instrument.ts";
+import { queueInRootContext } from "../../../internal/root_context.ts";
 import type { Semaphore } from "../../../internal/semaphore.ts";
-import { failUnheard } from "../../../internal/unheard.ts";
+import { coverUnheard } from "../../../internal/unheard.ts";
 import {
   BACKOFF_LOADED_MS,
   BACKOFF_UNSTORED_MS,
@@ -18,14 +19,16 @@ import {
   RESTARTS_TRUSTED,
   RETRY,
   RETRY_SLACK_MS,
-  STEP_TIMEOUT_MS,
 } from "../../common/limits.ts";
 import type { AnsweredId } from "../../store/turn.ts";
-import type { StepContext, StepOptions } from "../api/code.ts";
+import type { StepContext } from "../api/code.ts";
 import { describe, HeldError, stackOf } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
-import type { StepResult } from "../history/commands.ts";
+import type { Step } from "../code/pending.ts";
+import { type StepResult, undoIdOf } from "../history/commands.ts";
 import type { Tries } from "../history/tries.ts";
+import type { Pauses, Pausing } from "./pauses.ts";
+import { Stragglers } from "./stragglers.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";
 import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result.ts";
 
@@ -33,6 +36,8 @@ import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result
 export interface TaskHost extends TryHost {
   /** Lets one task at a time run of those that may have killed a process. */
   readonly quarantine: Semaphore;
+  /** Where tasks wait for their next try. */
+  readonly pauses: Pauses;
   /** The time of the store, in ms since 1970. */
   now(): number;
   /** Whether each retry must be booked with the queue of the kind. */
@@ -41,8 +46,8 @@ export interface TaskHost extends TryHost {
   bookRetry(): Promise<number>;
   /** Returns nothing if a try may begin now. Otherwise resolves when it is worth asking again. */
   blocked(): Promise<unknown> | undefined;
-  /** Stores what is known of the tries of a task. Never rejects. */
-  note(task: Task, spent: readonly AnsweredId[]): Promise<unknown>;
+  /** Stores what is known of the tries of a task. Resolves with what the history keeps of that, and never rejects. */
+  note(task: Task, tries: Tries, spent: readonly AnsweredId[]): Promise<Tries | undefined>;
   /** Reports the start of a try to telemetry. */
   trying(task: Task, attempt: number): Handling | undefined;
   /** Times how long an error may stay unhandled. */
@@ -59,71 +64,102 @@ export interface TaskHost extends TryHost {
   sleeps(task: Task, isAsleep: boolean): void;
   /** Reports that the task has stopped until it is settled manually. */
   holds(task: Task, error: HeldError): void;
+  /** Reports the outcome of a step; there is none if it was given up. Never called after `Task.stop`. */
+  ended(task: Task, result: StepResult | undefined): void;
 }
 
-/** What is to be done. */
-export interface TaskOptions {
-  readonly step: string;
-  readonly isUndo: boolean;
-  /** Marks the undo of a step that has no result. */
-  readonly hasNoResult?: true | undefined;
-  readonly idempotencyKey: string;
+/** The undo of a step. It is tried until it succeeds. */
+export interface Undo {
   readonly run: (ctx: StepContext) => unknown;
-  readonly triesMax: number;
-  /** Ms after which a try is given up. */
-  readonly timeout: number;
-  readonly backoff: StepOptions<unknown>["backoff"];
+  /** Whether the step has no result. */
+  readonly hasNoResult: true | undefined;
+  /** Takes the place of {@linkcode TaskHost.ended}. */
+  readonly ended: (result: StepResult | undefined) => void;
+}
+
+/** Where a task begins. */
+export interface TaskOptions {
+  /** What it runs in place of the step. */
+  readonly undo?: Undo;
   /** What is stored of earlier tries. */
   readonly tries: Tries | undefined;
   /** Whether an earlier run may have tried it. */
   readonly isResumed: boolean;
 }
 
+/** Where a task stands. With the last three it is over. */
+type Phase =
+  /** A try is running, the first has yet to begin, or the task is held. No other try follows a `"last try"`. */
+  | "trying"
+  | "last try"
+  /** A try has failed, and the next has not begun. */
+  | "between tries"
+  /** The same, in the hands of `Pauses`. In a stored back-off it dozes, and then lets its workflow be unloaded. */
+  | "pausing"
+  | "dozing"
+  | "asleep"
+  /** It was given up while it paused, and ends when it has its turn. */
+  | "giving up"
+  | "given up"
+  | "over";
+
+/** What a task needs only from the end of one pause to the next. */
+interface Awake {
+  try?: Try | undefined;
+  running?: Promise<unknown> | undefined;
+  /** What it waits for before its try, or the end of its quarantine. */
+  timer?: ClockTimer | undefined;
+  isInQuarantine?: boolean;
+}
+
 const NO_TRIES: Tries = {};
 
-/** The tries of one step or undo in this process. */
-export class Task implements TryOwner {
-  readonly step: string;
-  readonly isUndo: boolean;
-  readonly idempotencyKey: string;
-  /** Resolves with the outcome, or with `undefined` if the task is given up. Never settles after `stop`. */
-  readonly ended: Promise<StepResult | undefined>;
-  readonly #end: (result: StepResult | undefined) => void;
+/**
+ * The tries of one step or undo in this process. While it pauses between two of them, these fields are all that it
+ * keeps: no function is suspended, because 150,000 tasks may pause at once.
+ */
+export class Task implements TryOwner, Pausing {
+  readonly work: Step;
+  dueAt = 0;
+  order = 0;
   readonly #host: TaskHost;
-  readonly #options: TaskOptions;
+  readonly #undo: Undo | undefined;
+  /** Where an earlier run may have left it. */
+  readonly #resumed: "in a try" | "in a back-off" | undefined;
+  #phase: Phase;
+  #hasBegun = false;
   #tries: Tries;
   #kept: Map<string, AnsweredId> | undefined;
-  #try: Try | undefined;
-  /** The try that `giveUp` has aborted. */
-  #lastTry: Try | undefined;
-  #running: Promise<unknown> | undefined;
-  /** What it waits for between tries, or the end of its quarantine. */
-  #timer: ClockTimer | undefined;
-  #isInQuarantine = false;
-  #hasBegun = false;
-  #isOver = false;
-  #isGivenUp = false;
-  #triesMax: number;
-  /** Whether a try has failed, and the next has not begun. */
-  #isBetweenTries: boolean;
-  /** The time limits of aborted tries whose code is still running. The outcome waits for them. */
-  #lingering: Set<ClockTimer> | undefined;
-  #outcome: { readonly result: StepResult | undefined } | undefined;
+  #awake: Awake | undefined;
+  #stragglers: Stragglers | undefined;
 
   /** Starts as soon as the host lets it. */
-  constructor(host: TaskHost, options: TaskOptions) {
+  constructor(host: TaskHost, work: Step, { undo, tries = NO_TRIES, isResumed }: TaskOptions) {
     this.#host = host;
-    this.#options = options;
-    this.step = options.step;
-    this.isUndo = options.isUndo;
-    this.idempotencyKey = options.idempotencyKey;
-    this.#tries = options.tries ?? NO_TRIES;
-    this.#triesMax = options.triesMax;
-    this.#isBetweenTries = this.#failures > 0;
-    const { promise, resolve } = Promise.withResolvers<StepResult | undefined>();
-    this.ended = promise;
-    this.#end = resolve;
-    this.#run();
+    this.work = work;
+    this.#undo = undo;
+    this.#tries = tries;
+    if (isResumed) this.#resumed = tries.retryAt === undefined ? "in a try" : "in a back-off";
+    this.#phase = this.#failures > 0 ? "between tries" : "trying";
+    const { crashes = 0, restarts = 0, retryAt } = tries;
+    if (crashes >= CRASHES_MAX) host.holds(this, crashError(this.step, restarts + 1));
+    else if (this.#failures >= this.#triesMax) this.#finish(undefined);
+    else if (retryAt !== undefined) this.#pauseUntil(retryAt);
+    else this.#run();
+  }
+
+  /** The name of the step. */
+  get step(): string {
+    return this.work.command.name;
+  }
+
+  get isUndo(): boolean {
+    return this.#undo !== undefined;
+  }
+
+  get idempotencyKey(): string {
+    const { id } = this.work.command;
+    return this.isUndo ? undoIdOf(id) : id;
   }
 
   /** What is known of its tries. */
@@ -143,22 +179,22 @@ export class Task implements TryOwner {
 
   /** Whether it certainly has had no effect. */
   get isUntried(): boolean {
-    return !this.#hasBegun && !this.#options.isResumed;
+    return !this.#hasBegun && this.#resumed === undefined;
   }
 
   /** Resolves when the current try has ended; undefined if there is none. */
   get running(): Promise<unknown> | undefined {
-    return this.#try && this.#running;
+    return this.#awake?.try && this.#awake.running;
   }
 
   /** Whether it has ended or was stopped. */
   get isOver(): boolean {
-    return this.#isOver;
+    return this.#phase === "over" || this.#phase === "given up" || this.#phase === "giving up";
   }
 
   /** Completes the task without its code. Returns `false` if it has already ended. */
   settle(result: StepResult): boolean {
-    if (this.#isOver) return false;
+    if (this.isOver) return false;
     this.stop(new Error("The step was settled by hand"));
     this.#end(result);
     return true;
@@ -166,44 +202,81 @@ export class Task implements TryOwner {
 
   /** Aborts the current try, and ends the task as if that had been the last. A result that it still returns counts. */
   giveUp(reason: Error): void {
-    if (this.#isOver) return;
-    this.#abort(reason);
-    this.#lastTry = this.#try;
-    if (this.#try !== undefined) this.#linger(this.#try);
+    if (this.isOver) return;
+    const isPausing = this.#isPausing;
+    const wasTimed = this.#abort(reason);
+    if (isPausing) {
+      // A cancel gives up all tasks that pause, and each of them has something to store.
+      this.#phase = "giving up";
+      if (wasTimed) this.#host.pauses.awaitTurn(this);
+      return;
+    }
+    const attempt = this.#awake?.try;
+    if (attempt !== undefined) this.#linger(attempt);
+    if (attempt !== undefined) this.#useStragglers().last = attempt;
     this.#finish(undefined);
   }
 
   /** Makes the current try the last. Between tries, gives the task up. */
   endRetries(): void {
-    if (this.#isBetweenTries) this.giveUp(new Error("The workflow no longer retries this step"));
-    else this.#triesMax = Math.min(this.#triesMax, this.#failures + 1);
+    if (this.#phase === "trying") this.#phase = "last try";
+    else if (this.#phase !== "last try") this.giveUp(new Error("The workflow no longer retries this step"));
   }
 
   /** Stops the task. */
   stop(reason: Error): void {
     this.#abort(reason);
-    this.#lingering?.forEach((timer) => timer.cancel());
-    this.#lingering = undefined;
+    if (this.#phase === "giving up") this.#phase = "over";
+    this.#stragglers?.stop();
   }
 
-  #abort(reason: Error): void {
-    this.#isOver = true;
-    this.#host.sleeps(this, false);
-    this.#try?.abort(reason);
-    this.#timer?.cancel();
+  /** Returns whether it has cut a pause short. */
+  #abort(reason: Error): boolean {
+    const wasPausing = this.#isPausing;
+    if (this.#phase === "asleep") this.#host.sleeps(this, false);
+    if (!this.isOver) this.#phase = "over";
+    this.#awake?.try?.abort(reason);
+    this.#awake?.timer?.cancel();
     this.#leaveQuarantine();
+    return wasPausing && this.#host.pauses.cancel(this);
+  }
+
+  /** See {@linkcode Pausing.pauseEnded}. */
+  pauseEnded(): void {
+    if (this.#phase === "dozing") {
+      this.#host.sleeps(this, true);
+      return this.#pause(this.#tries.retryAt! - this.#host.now(), "asleep");
+    }
+    if (this.#phase === "asleep") this.#host.sleeps(this, false);
+    this.#phase = "pausing";
+    this.#host.pauses.awaitTurn(this);
+  }
+
+  /** See {@linkcode Pausing.takeTurn}. */
+  takeTurn(): void {
+    if (this.#phase === "giving up") return this.#finish(undefined);
+    if (this.isOver) return this.#host.pauses.endTurn(this.step);
+    this.#phase = "between tries";
+    this.#run();
   }
 
   /** Stores changes to what is known of its tries. */
   note(changes: Tries, spent: readonly AnsweredId[] = []): Promise<unknown> {
     this.#tries = { ...this.#tries, ...changes };
-    return this.#host.note(this, spent);
+    return this.#store(undefined, spent);
+  }
+
+  /** Only the log needs the stack. Afterwards the task shares its tries with the history, which saves their memory. */
+  async #store(stack: string | undefined, spent: readonly AnsweredId[]): Promise<void> {
+    const tries = this.#tries;
+    const stored = await this.#host.note(this, { ...tries, stack }, spent);
+    if (this.#tries === tries) this.#tries = stored ?? tries;
   }
 
   /** See {@linkcode TryOwner.sending}. */
   sending(id: AnsweredId): void {
     // Only its record keeps a duplicate from being handled, and the step may end before the duplicate arrives.
-    if (this.#options.isResumed || this.#failures > 0) this.#kept?.delete(`${id.id} ${id.stream}`);
+    if (this.#resumed !== undefined || this.#failures > 0) this.#kept?.delete(`${id.id} ${id.stream}`);
     else this.answered(id);
   }
 
@@ -215,91 +288,110 @@ export class Task implements TryOwner {
   /** See {@linkcode TryOwner.idles}. */
   idles(): void {
     this.#host.idles(this);
+    this.#host.pauses.endTurn(this.step);
   }
 
   /** See {@linkcode TryOwner.mayGoUnheard}. */
   mayGoUnheard(error: unknown): void {
     const tell = (cause: unknown) =>
       this.#host.report(this, new Error("It has not awaited a message that failed", { cause }));
-    failUnheard(this.ended, error, { deadlines: this.#host.deadlines, tell }, true);
+    coverUnheard(error, { deadlines: this.#host.deadlines, tell });
   }
 
   /** See {@linkcode TryOwner.succeededLate}. */
   succeededLate(): void {
-    if (!this.#isGivenUp) return;
+    if (this.#phase !== "given up") return;
     const text = "It has succeeded after it was given up, so its undo may have come too early: pass on its signal";
     this.#host.report(this, new Error(text));
   }
 
+  /** Makes one try, and then ends or pauses. */
   async #run(): Promise<void> {
-    const { crashes = 0, restarts = 0 } = this.#tries;
-    if (crashes >= CRASHES_MAX) return this.#host.holds(this, crashError(this.step, restarts + 1));
-    while (this.#failures < this.#triesMax) {
-      if (this.#tries.retryAt !== undefined) await this.#sleepUntil(this.#tries.retryAt);
-      if (this.#failures > 0 && this.#host.countsRetries) await this.#awaitRate();
-      const admission = this.#admit();
-      if (admission !== undefined) await admission;
-      if (this.#isOver) return this.#host.permits.release();
-      this.#isBetweenTries = false;
-      const attempt = this.#try = new Try(this.#host, this);
-      const result = await (this.#running = this.#attempt(attempt));
-      this.#try = undefined;
-      // Code that has timed out without a look at its signal cannot be expected to stop.
-      if (attempt.hasSignal && !this.#isOver) this.#linger(attempt);
-      this.#leaveQuarantine();
-      const flushed = attempt.sends?.flushed;
-      if (flushed !== undefined) await flushed;
-      if (this.#isOver) return;
-      if (!("error" in result)) return this.#finish(result);
-      if (result.error instanceof HeldError) return this.#hold(result.error);
-      const failures = this.#failures + 1;
-      const pauseMs = failures < this.#triesMax ? backoffAfter(this.#options, failures, result.error) : undefined;
-      const isLong = typeof pauseMs === "number" && pauseMs > BACKOFF_UNSTORED_MS;
-      const retryAt = isLong ? Math.ceil(this.#host.now() + pauseMs) : undefined;
-      this.#isBetweenTries = !(pauseMs instanceof HeldError);
-      await this.#noteFailure(result.error, attempt, retryAt);
-      if (this.#isOver) return;
-      if (pauseMs instanceof HeldError) return this.#hold(pauseMs);
-      if (pauseMs !== undefined && !isLong) await this.#wait(pauseMs);
-    }
-    this.#finish(undefined);
+    const awake: Awake = this.#awake = { try: undefined, running: undefined };
+    if (this.#tries.retryAt !== undefined) await this.note({ retryAt: undefined });
+    const bookedAt = this.#failures > 0 && this.#host.countsRetries ? await this.#awaitRate() : undefined;
+    if (bookedAt !== undefined) return this.#pauseUntil(bookedAt);
+    const admission = this.#resumed === "in a try" && !this.#hasBegun ? this.#resume() : this.#acquire();
+    if (admission !== undefined) await admission;
+    if (this.isOver) return this.#host.permits.release();
+    if (this.#phase === "between tries") this.#phase = "trying";
+    const attempt = awake.try = new Try(this.#host, this);
+    const result = await (awake.running = this.#attempt(attempt));
+    awake.try = undefined;
+    // Code that has timed out without a look at its signal cannot be expected to stop.
+    if (attempt.hasSignal && !this.isOver) this.#linger(attempt);
+    this.#leaveQuarantine();
+    const flushed = attempt.sends?.flushed;
+    if (flushed !== undefined) await flushed;
+    if (this.isOver) return;
+    if (!("error" in result)) return this.#finish(result);
+    if (result.error instanceof HeldError) return this.#hold(result.error);
+    await this.#fail(result.error, attempt);
+  }
+
+  /** Stores the failure of a try, and then pauses or gives up. */
+  async #fail(error: unknown, attempt: Try): Promise<void> {
+    const failures = this.#failures + 1;
+    const isLast = this.#phase === "last try" || failures >= this.#triesMax;
+    const { backoff } = this.work.policy;
+    const pauseMs = isLast ? undefined : backoffAfter({ step: this.step, backoff }, failures, error);
+    const isLong = typeof pauseMs === "number" && pauseMs > BACKOFF_UNSTORED_MS;
+    const retryAt = isLong ? Math.ceil(this.#host.now() + pauseMs) : undefined;
+    if (!(pauseMs instanceof HeldError)) this.#phase = "between tries";
+    await this.#noteFailure(error, attempt, retryAt);
+    if (this.isOver) return;
+    if (pauseMs === undefined) this.#finish(undefined);
+    else if (pauseMs instanceof HeldError) this.#hold(pauseMs);
+    else if (retryAt === undefined) this.#pause(pauseMs);
+    else this.#pauseUntil(retryAt);
+  }
+
+  get #isPausing(): boolean {
+    return this.#phase === "pausing" || this.#phase === "dozing" || this.#phase === "asleep";
+  }
+
+  #pause(ms: number, phase: "pausing" | "dozing" | "asleep" = "pausing"): void {
+    this.#phase = phase;
+    this.#awake = undefined;
+    this.#host.pauses.endTurn(this.step);
+    this.#host.pauses.add(this, Math.max(0, ms));
+  }
+
+  /** Pauses until the end of a stored back-off. The run may end meanwhile; then the journal's timer starts another. */
+  #pauseUntil(retryAt: number): void {
+    if (this.isOver) return;
+    const leftMs = retryAt - this.#host.now();
+    if (leftMs > BACKOFF_LOADED_MS) return this.#pause(BACKOFF_LOADED_MS, "dozing");
+    if (leftMs > 0) return this.#pause(leftMs);
+    this.#phase = "pausing";
+    this.#host.pauses.endTurn(this.step);
+    this.#host.pauses.awaitTurn(this);
   }
 
   /** Never resolves if the task stops meanwhile. */
   #wait(ms: number): Promise<void> {
-    return new Promise((resume) => this.#timer = this.#host.clock.schedule(Math.max(0, ms), resume));
-  }
-
-  /** Waits for the end of a stored back-off. The run may end meanwhile; then the journal's timer starts another. */
-  async #sleepUntil(retryAt: number): Promise<void> {
-    const leftMs = retryAt - this.#host.now();
-    if (leftMs > 0) await this.#wait(Math.min(leftMs, BACKOFF_LOADED_MS));
-    if (leftMs > BACKOFF_LOADED_MS && !this.#isOver) {
-      this.#host.sleeps(this, true);
-      await this.#wait(retryAt - this.#host.now());
-      this.#host.sleeps(this, false);
-    }
-    if (!this.#isOver) await this.note({ retryAt: undefined });
+    return new Promise((resume) => this.#awake!.timer = this.#host.clock.schedule(Math.max(0, ms), resume));
   }
 
   /**
    * Waits until the rate of its queue allows a retry. A time that was missed, as in a pause or in downtime, is booked
-   * again, because many retries would otherwise begin at once.
+   * again, because many retries would otherwise begin at once. Returns a time that is too far off to wait for here.
    */
-  async #awaitRate(): Promise<void> {
+  async #awaitRate(): Promise<number | undefined> {
     const host = this.#host;
     let at = this.#tries.bookedAt;
-    while (!this.#isOver) {
+    while (!this.isOver) {
       const blocked = host.blocked();
       if (blocked !== undefined) await blocked;
       else if (at === undefined || at < host.now() - RETRY_SLACK_MS) at = await this.#book();
-      else if (at <= host.now()) return;
+      else if (at <= host.now()) break;
       else if (at - host.now() <= BACKOFF_UNSTORED_MS) await this.#wait(at - host.now());
       else {
         await this.note({ retryAt: Math.ceil(at), bookedAt: at });
-        await this.#sleepUntil(Math.ceil(at));
+        return Math.ceil(at);
       }
     }
+    return undefined;
   }
 
   /** The time for the next try; undefined if the task has ended. The queue may be moving to another node. */
@@ -309,7 +401,7 @@ export class Task implements TryOwner {
         // The reply may have taken long, and a time that has passed by then was not missed.
         return Math.max(await this.#host.bookRetry(), this.#host.now());
       } catch (cause) {
-        if (this.#isOver) return undefined;
+        if (this.isOver) return undefined;
         const error = new Error("Its retry waits, because the queue of its kind cannot be asked", { cause });
         if (failures >= REPORTED_TRIES_MIN) this.#host.report(this, error);
         await this.#wait(backoffMs(failures, RETRY));
@@ -321,17 +413,29 @@ export class Task implements TryOwner {
     return this.#tries.failures ?? 0;
   }
 
+  get #triesMax(): number {
+    return this.isUndo ? Infinity : this.work.policy.tries;
+  }
+
   #finish(result: StepResult | undefined): void {
-    this.#isOver = true;
-    if (this.#lingering?.size) return void (this.#outcome = { result });
+    this.#phase = "over";
+    if (this.#stragglers?.exist) {
+      this.#host.pauses.endTurn(this.step);
+      return this.#stragglers.holdUp(() => this.#finish(result));
+    }
     result ??= this.#lateResult();
-    this.#isGivenUp = result === undefined;
+    if (result === undefined) this.#phase = "given up";
     this.#end(result);
+  }
+
+  /** Its host may be in the middle of a change, and must not inherit the async context of whoever has ended it. */
+  #end(result: StepResult | undefined): void {
+    queueInRootContext(() => this.#undo === undefined ? this.#host.ended(this, result) : this.#undo.ended(result));
   }
 
   /** The result of the aborted try. Code that returns nothing may just have obeyed its signal. */
   #lateResult(): StepResult | undefined {
-    const attempt = this.#lastTry;
+    const attempt = this.#stragglers?.last;
     if (attempt?.returned === undefined || attempt.fault !== undefined) return undefined;
     try {
       return resultOf(this, attempt.returned);
@@ -340,43 +444,35 @@ export class Task implements TryOwner {
     }
   }
 
-  /** Keeps an aborted try from running beside the undo or whatever follows the step, for one more `timeout`. */
   #linger({ aborted }: Try): void {
     if (aborted === undefined) return;
-    const timeout = this.#options.timeout === Infinity ? STEP_TIMEOUT_MS : this.#options.timeout;
-    const release = (): void => {
-      timer.cancel();
-      if (this.#lingering?.delete(timer) && this.#outcome !== undefined) this.#finish(this.#outcome.result);
-    };
-    const expire = (): void => {
-      const text =
-        `A try is still running ${timeout} ms after it was aborted, and the workflow goes on: obey its signal`;
-      if (this.#outcome !== undefined) this.#host.report(this, new Error(text));
-      release();
-    };
-    const timer: ClockTimer = this.#host.clock.schedule(timeout, expire);
-    (this.#lingering ??= new Set()).add(timer);
-    aborted.then(release);
+    this.#useStragglers().add(aborted, () => {
+      if (!this.isOver) this.#stragglers = undefined;
+    });
+  }
+
+  #useStragglers(): Stragglers {
+    const host = this.#host;
+    return this.#stragglers ??= new Stragglers(
+      host.clock,
+      this.work.policy.timeout,
+      (error) => host.report(this, error),
+    );
   }
 
   #hold(error: HeldError): void {
     // The process has survived the try, so the step is no suspect. The note also records that an undo has begun.
     if (this.#tries.restarts !== undefined || this.isUndo) this.note({ restarts: undefined, crashes: undefined });
     this.#host.holds(this, error);
+    this.#host.pauses.endTurn(this.step);
   }
 
   /** Takes a permit for the next try. Returns a promise only if that needs waiting. */
-  #admit(): Promise<void> | undefined {
-    const { isResumed, tries } = this.#options;
-    if (isResumed && !this.#hasBegun && tries?.retryAt === undefined) return this.#resume();
-    return this.#acquire();
-  }
-
   #acquire(): Promise<void> | undefined {
-    const blocked = this.#isOver ? undefined : this.#host.blocked();
+    const blocked = this.isOver ? undefined : this.#host.blocked();
     if (blocked !== undefined) return blocked.then(() => this.#acquire());
     return this.#host.permits.acquire()?.then(() => {
-      if (this.#isOver || this.#host.blocked() === undefined) return undefined;
+      if (this.isOver || this.#host.blocked() === undefined) return undefined;
       this.#host.permits.release();
       return this.#acquire();
     });
@@ -392,12 +488,12 @@ export class Task implements TryOwner {
     const isSuspect = restarts >= RESTARTS_TRUSTED;
     if (isSuspect) await this.#enterQuarantine();
     await this.#acquire();
-    if (this.#isOver) return;
+    if (this.isOver) return;
     // Once the run has stopped, the note never settles, and the permit must still be given back.
-    const stopped = new Promise((resolve) => this.#timer = { cancel: () => resolve(undefined) });
+    const stopped = new Promise((resolve) => this.#awake!.timer = { cancel: () => resolve(undefined) });
     await Promise.race([this.note({ restarts: restarts + 1, crashes: isSuspect ? crashes + 1 : undefined }), stopped]);
-    if (!isSuspect || this.#isOver) return;
-    this.#timer = this.#host.clock.schedule(QUARANTINE_MIN_MS * 4 ** (restarts - RESTARTS_TRUSTED), () => {
+    if (!isSuspect || this.isOver) return;
+    this.#awake!.timer = this.#host.clock.schedule(QUARANTINE_MIN_MS * 4 ** (restarts - RESTARTS_TRUSTED), () => {
       this.note({ crashes: undefined }).then(() => this.#leaveQuarantine());
     });
   }
@@ -405,23 +501,23 @@ export class Task implements TryOwner {
   async #enterQuarantine(): Promise<void> {
     for (let blocked; (blocked = this.#host.blocked()) !== undefined;) await blocked;
     await this.#host.quarantine.acquire();
-    this.#isInQuarantine = true;
-    if (this.#isOver) this.#leaveQuarantine();
+    this.#awake!.isInQuarantine = true;
+    if (this.isOver) this.#leaveQuarantine();
   }
 
   #leaveQuarantine(): void {
-    if (!this.#isInQuarantine) return;
-    this.#isInQuarantine = false;
-    this.#timer?.cancel();
+    if (!this.#awake?.isInQuarantine) return;
+    this.#awake.isInQuarantine = false;
+    this.#awake.timer?.cancel();
     this.#host.quarantine.release();
   }
 
   async #attempt(attempt: Try): Promise<TryResult> {
-    const { run, timeout } = this.#options;
+    const { run } = this.#undo ?? this.work;
     this.#hasBegun = true;
     const handling = this.#host.trying(this, this.#failures + 1);
     try {
-      const call = () => attempt.run(run, timeout);
+      const call = () => attempt.run(run, this.work.policy.timeout);
       const value = await (handling === undefined ? call() : handling.run(call));
       if (attempt.fault !== undefined) throw attempt.fault;
       const result = resultOf(this, value);
@@ -444,13 +540,12 @@ export class Task implements TryOwner {
   #noteFailure(error: unknown, attempt: Try, retryAt: number | undefined): Promise<unknown> {
     const { tries, spent = [] } = attempt.sends?.afterFailure() ?? {};
     for (const { id, stream } of spent) this.#kept?.delete(`${id} ${stream}`);
-    const mayLackResult = this.#options.hasNoResult && error instanceof TypeError;
+    const mayLackResult = this.#undo?.hasNoResult && error instanceof TypeError;
     const text = mayLackResult ? `${describe(error)}. ${noResultRemark(this.step)}` : describe(error);
     const stack = text === this.#tries.error ? undefined : stackOf(error);
-    const noted = this.note(
-      { ...tries, failures: this.#failures + 1, error: text, stack, crashes: undefined, retryAt, bookedAt: undefined },
-      spent,
-    );
+    const failure = { failures: this.#failures + 1, error: text, crashes: undefined, retryAt, bookedAt: undefined };
+    this.#tries = { ...this.#tries, ...tries, ...failure };
+    const noted = this.#store(stack, spent);
     this.#host.tryFailed(this, error);
     return noted;
   }

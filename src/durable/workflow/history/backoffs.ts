@@ -1,0 +1,54 @@
+/**
+ * The ends of the stored back-offs of a workflow. Every change of a history asks for their number and for the earliest,
+ * so they have an index: to search them would be quadratic when all steps of a wide fan-out fail.
+ * @module
+ */
+
+import { Heap } from "../../../internal/heap.ts";
+
+/** Times in ms since 1970, by the key of their task. Only this module may change them. */
+export type Backoffs = Record<string, number>;
+
+/** A time that was removed stays in both heaps until it is the earliest. */
+interface Index {
+  readonly added: Heap<number>;
+  readonly removed: Heap<number>;
+}
+
+const indexes: WeakMap<Backoffs, Index> = new WeakMap();
+
+function isEarlier(a: number, b: number): boolean {
+  return a < b;
+}
+
+function indexOf(backoffs: Backoffs): Index {
+  let index = indexes.get(backoffs);
+  if (index !== undefined) return index;
+  indexes.set(backoffs, index = { added: new Heap(isEarlier), removed: new Heap(isEarlier) });
+  for (const retryAt of Object.values(backoffs)) index.added.push(retryAt);
+  return index;
+}
+
+/** Sets the end of a task's back-off, or removes it. */
+export function setBackoff(backoffs: Backoffs, key: string, retryAt: number | undefined): void {
+  const { added, removed } = indexOf(backoffs);
+  if (backoffs[key] !== undefined) removed.push(backoffs[key]);
+  if (retryAt === undefined) delete backoffs[key];
+  else added.push(backoffs[key] = retryAt);
+  while (removed.size > 0 && removed.peek() === added.peek()) {
+    removed.pop();
+    added.pop();
+  }
+}
+
+/** How many there are. */
+export function countBackoffs(backoffs: Backoffs | undefined): number {
+  if (backoffs === undefined) return 0;
+  const { added, removed } = indexOf(backoffs);
+  return added.size - removed.size;
+}
+
+/** When the first of them ends; `Infinity` if there is none. */
+export function earliestBackoff(backoffs: Backoffs | undefined): number {
+  return (backoffs && indexOf(backoffs).added.peek()) ?? Infinity;
+}

@@ -1,0 +1,62 @@
+/**
+ * Keeps an aborted try from running beside the undo or whatever follows its step, for one more `timeout`.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../../clock.ts";
+import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
+import type { Try } from "./try.ts";
+
+/** The aborted tries of a task whose code is still running. */
+export class Stragglers {
+  /** The try that was aborted when the task was given up. A result that it still returns counts. */
+  last: Try | undefined;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  readonly #report: (error: Error) => void;
+  /** Their time limits. */
+  readonly #timers: Set<ClockTimer> = new Set();
+  #finish: (() => void) | undefined;
+
+  /** `timeoutMs` is that of the step. */
+  constructor(clock: Clock, timeoutMs: number, report: (error: Error) => void) {
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs === Infinity ? STEP_TIMEOUT_MS : timeoutMs;
+    this.#report = report;
+  }
+
+  /** Whether there are any. */
+  get exist(): boolean {
+    return this.#timers.size > 0;
+  }
+
+  /** Adds a try, by the promise that resolves when its code has ended. Calls `gone` if it is the last to go. */
+  add(ended: PromiseLike<unknown>, gone: () => void): void {
+    const release = (): void => {
+      timer.cancel();
+      if (!this.#timers.delete(timer) || this.exist) return;
+      this.#finish?.();
+      gone();
+    };
+    const expire = (): void => {
+      const text = `A try is still running ${this.#timeoutMs} ms after it was aborted, and the workflow goes on: ` +
+        "obey its signal";
+      if (this.#finish !== undefined) this.#report(new Error(text));
+      release();
+    };
+    const timer: ClockTimer = this.#clock.schedule(this.#timeoutMs, expire);
+    this.#timers.add(timer);
+    ended.then(release);
+  }
+
+  /** Calls `finish` when the last of them has ended, or its time is up. */
+  holdUp(finish: () => void): void {
+    this.#finish = finish;
+  }
+
+  /** Stops waiting for them. */
+  stop(): void {
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers.clear();
+  }
+}
