@@ -19,6 +19,8 @@ interface Place {
   readonly system: ActorSystem;
   readonly entities: Entities;
   readonly reopen: () => Promise<Entities>;
+  /** Whether the workflows are strict. */
+  readonly strict: boolean;
 }
 type Load = (place: Place, size: number) => Promise<unknown>;
 
@@ -88,13 +90,14 @@ async function turn({ entities, reopen }: Place, act: Act, message?: Fields) {
 
 /** Runs a workflow until it ends or is held. Once it has done `after` steps, calls `interrupt` or else restarts. */
 async function run(
-  { entities, reopen }: Place,
+  { entities, reopen, strict }: Place,
   code: (input: void, ctx: Context) => Promise<void>,
   { after = Infinity, interrupt }: { after?: number; interrupt?: Interrupt | undefined } = {},
 ) {
   const host = (entities: Entities) => {
-    entities.host(Jobs, code);
-    entities.host(Children, () => Promise.resolve());
+    const options = strict ? { strict } : {};
+    entities.host(Jobs, code, options);
+    entities.host(Children, () => Promise.resolve(), options);
     hostThings(entities);
     return entities.at(Jobs, "a");
   };
@@ -122,9 +125,23 @@ const mapped = (concurrency: number, interrupt?: Interrupt): Load => (place, siz
   return run(place, code, { after: 1_000, interrupt });
 };
 
+/** Steps whose service is down until each of them has failed. The process restarts once a thousand have succeeded. */
+const failing = (backoff: () => number, errorOf: (i: number) => string): Load => (place, size) => {
+  let failed = 0;
+  const ask = ({ step }: Context, i: number) =>
+    step("s", ({ attempt, signal }) => {
+      signal.throwIfAborted();
+      if (attempt === 1) failed++;
+      if (attempt === 1 || failed < size) throw new Error(errorOf(i));
+    }, { backoff });
+  return fanOut(ask)(place, size);
+};
+
 export const LOADS: Record<string, Load> = {
   "steps at once": fanOut(({ step }) => step("s", () => 1)),
   "steps in async functions": fanOut(async ({ step }) => await step("s", () => 1)),
+  "steps that fail": failing(() => 60_000, (i) => `The service cannot take item ${i}`),
+  "steps that fail, with a stored back-off": failing(() => 61_000, () => "The service is down"),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
   "steps that are retried by hand": fanOut(({ step }) => step("s", () => 1), (job) => job.retry()),
   "items of a map, ten at a time": mapped(10),
@@ -133,6 +150,7 @@ export const LOADS: Record<string, Load> = {
   "children at once": fanOut(({ call }, i) => call(Children, `${i}`, undefined)),
   "starts at once": fanOut(({ start }, i) => start(Children, `${i}`, undefined)),
   "tells at once": fanOut(({ tell }, i) => tell(Things, `${i % 1_000}`, { type: "note" })),
+  "tells to different actors": fanOut(({ tell }, i) => tell(Things, `${i}`, { type: "note" })),
   "large tells at once": fanOut(({ tell }, i) => tell(Things, `${i}`, { type: "note", text: text(MIB - 100) })),
   "sleeps at once": fanOut(({ sleep }) => sleep(100)),
   "receives at once": fanOut(({ receive }, i) => receive("note", { match: { i }, timeout: 100 })),

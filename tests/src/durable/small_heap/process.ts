@@ -1,10 +1,11 @@
-// Runs one of the loads on SQLite, and prints what has come of it. Takes a folder, its name and its size.
+// Runs one of the loads on SQLite, and prints what has come of it. Takes a folder, its name, its size and
+// optionally "strict".
 
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { LOADS } from "./loads.ts";
 
-const [folder, name = "", size] = Deno.args;
+const [folder, name = "", size, mode] = Deno.args;
 const system = new ActorSystem({ askTimeout: 600_000, onUnobservedFailure: () => {} });
 const store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
 let entities = await Entities.open(system, { store });
@@ -12,7 +13,6 @@ async function reopen() {
   await entities.close();
   return entities = await Entities.open(system, { store });
 }
-console.log(
-  await LOADS[name]!({ system, entities, reopen }, Number(size)).catch((error) => `${error} ${error.cause ?? ""}`),
-);
+const place = { system, entities, reopen, strict: mode === "strict" };
+console.log(await LOADS[name]!(place, Number(size)).catch((error) => `${error} ${error.cause ?? ""}`));
 Deno.exit();
