@@ -33,17 +33,22 @@ export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
   return !RESERVED.has(type) && methodOf(actor, type) !== undefined;
 }
 
-/** Throws if an actor has a hook of ordinary actors that a durable one cannot have. */
+/** Refuses, or warns of, the hooks of ordinary actors that a durable one cannot have. */
 export function checkHooks(kind: string, actor: AnyDurable): void {
   const refuse = (why: string): never => {
     throw new TypeError(`Cannot host "${kind}": ${why}`);
   };
-  if (methodOf(actor, "terminated") !== undefined) refuse("a durable actor watches nobody; remove terminated()");
   if ((methodOf(actor, "started")?.length ?? 0) > 0) {
     refuse("started() of a durable actor gets no context, because it runs on every load; set timers in a handler");
   }
   if (Object.hasOwn(actor, "state")) {
     refuse("its field `state` hides the stored state; pass the initial state to super()");
+  }
+  if (methodOf(actor, "terminated") !== undefined) {
+    console.warn(
+      `Cinema never calls terminated() of "${kind}", because a durable actor watches no other actors. If the method ` +
+        "is a helper, rename it or make it #private; otherwise remove it",
+    );
   }
 }
 

@@ -340,11 +340,23 @@ test("started() and stopped() come in pairs; what they change is discarded and r
 test("host() refuses hooks that would never run, and a factory that makes no new durable actor", async (world) => {
   const withMember = (member: object) => () => Object.assign(actorWith(() => ({}), () => {})(), member);
   const one = actorWith(() => ({}), () => {})();
-  assertStringIncludes(await world.run(withMember({ terminated() {} })), "remove terminated()");
   assertStringIncludes(await world.run(withMember({ started(_ctx: unknown) {} })), "gets no context");
   assertStringIncludes(await world.run(withMember({ async started() {} })), "started() returned a promise");
   assertStringIncludes(await world.run(() => one), "the same actor each time");
   assertStringIncludes(await world.run(() => Promise.resolve(one)), "must return a DurableActor");
+});
+
+test("a helper method named terminated gets a warning, and no message calls it", async (world) => {
+  const make = () => Object.assign(actorWith(() => ({}), (_, actor) => actor.terminated())(), { terminated: () => 7 });
+  const [warn, warnings] = [console.warn, [] as string[]];
+  console.warn = (text) => warnings.push(text);
+  try {
+    assertEquals(await world.run(make, 2), 7);
+    assertEquals(warnings.map((text) => text.includes('never calls terminated() of "thing"')), [true]);
+    await assertRejects(() => world.live(make, (entities) => send(entities, "a", { type: "terminated" })));
+  } finally {
+    console.warn = warn;
+  }
 });
 
 // --------------------------------------------------------------------------------------------------- initial values
