@@ -58,6 +58,7 @@ export {
 export { type Loaded, loadOf } from "./internal/load.ts";
 export { type Drop, Reports } from "./internal/reports.ts";
 export { rendezvous } from "./internal/rendezvous.ts";
+export { noteSend } from "./internal/send_flag.ts";
 export { ownerOf, runningCell } from "./internal/sender.ts";
 export { checkTimeout } from "./internal/sending.ts";
 export { copyOf, keepDistinct, keepEnd, keepStart, lineOf } from "./internal/short_text.ts";

@@ -21,7 +21,16 @@ import {
   type Route,
   writableTo,
 } from "../../remote/spi.ts";
-import { checkTimeout, type Loaded, loadOf, setWatchable, showAs, typeOf, type Watchable } from "../../src/spi.ts";
+import {
+  checkTimeout,
+  type Loaded,
+  loadOf,
+  noteSend,
+  setWatchable,
+  showAs,
+  typeOf,
+  type Watchable,
+} from "../../src/spi.ts";
 import { NoActorError } from "./errors.ts";
 import type { ClusterEvent } from "./events.ts";
 import type { NameLookups } from "./name_lookups.ts";
@@ -239,6 +248,7 @@ export class FollowingAddr implements Loaded {
 
   /** The actor as it can be reached now. */
   #refFor(message: AnyMessage): ActorRef<AnyMessage> | Unsent {
+    noteSend();
     const found = this.#locate();
     if (found === undefined) return this.#noActor(message);
     if (!("route" in found)) return this.#addrThere(found);

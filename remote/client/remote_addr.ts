@@ -4,7 +4,15 @@
  */
 
 import type { ActorRef, AnyMessage, MessageRefusedError, SendOptions, SendResult, TrySendResult } from "../../mod.ts";
-import { checkTimeout, type Instrument, type Loaded, type RemoteMessage, showAs, typeOf } from "../../src/spi.ts";
+import {
+  checkTimeout,
+  type Instrument,
+  type Loaded,
+  noteSend,
+  type RemoteMessage,
+  showAs,
+  typeOf,
+} from "../../src/spi.ts";
 import { refusedMessage } from "../faults.ts";
 import { LARGE_BYTES } from "../limits.ts";
 import type { MessageCodecs } from "../protocol.ts";
@@ -218,6 +226,7 @@ export class ClientAddr implements Loaded {
     { key = this.#key ?? "", about, streamed, encoded }: KeyedSendOptions,
     largeBytes: number = LARGE_BYTES,
   ): OutgoingMessage | MessageRefusedError {
+    noteSend();
     try {
       const found = this.#routes.get(message.type);
       if (found === undefined) throw new TypeError("The protocol has no message of this type");

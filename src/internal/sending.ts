@@ -16,6 +16,7 @@ import type { Cell } from "./cell.ts";
 import { checkNumber } from "./check_number.ts";
 import { probeOf, type Ticket } from "./instrument.ts";
 import { isInDeadlock, noteWait } from "./deadlocks.ts";
+import { noteSend } from "./send_flag.ts";
 import { currentSender } from "./sender.ts";
 import { showAs } from "./shown.ts";
 
@@ -58,14 +59,17 @@ export class LocalAddr {
   }
 
   send(msg: AnyMessage, options?: SendOptions): Promise<unknown> {
+    noteSend();
     return ask(this.#cell, msg, options);
   }
 
   doSend(msg: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    noteSend();
     return doSend(this.#cell, msg, options);
   }
 
   trySend(msg: AnyMessage): TrySendResult {
+    noteSend();
     return trySend(this.#cell, msg);
   }
 

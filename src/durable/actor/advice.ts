@@ -4,15 +4,15 @@
  */
 
 import { addNew } from "../../internal/add_new.ts";
-import type { Miss } from "../collection/row_run.ts";
+import type { Miss, RowRun } from "../collection/row_run.ts";
 import { LOADS_ADVISED, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 
 /** Takes the reports about actors. */
 export interface Adviser {
-  /** An actor is slower than it need be. */
-  slow(stream: string, cause: "large-state" | "many-loads", advice: string): void;
+  /** An actor is slower than it need be, or one of its handlers does not behave the same when it runs again. */
+  slow(stream: string, cause: "large-state" | "many-loads" | "rerun", advice: string): void;
   /** A part of what is stored cannot be read. */
   unreadable(stream: string, what: string, error: unknown): void;
 }
@@ -31,6 +31,24 @@ export function adviseOfLoads(to: Adviser, kind: HostedKind, stream: string, typ
   const advice = `The handler of "${type}" has loaded rows ${LOADS_ADVISED} times for one message, and runs again ` +
     `after each load. Read the rows of "${name}" together, with getMany() or one range()`;
   to.slow(stream, "many-loads", advice);
+}
+
+/** Reports a synchronous handler whose outcome depends on which rows are in memory. `run` has just ended. */
+export function adviseOfReruns(to: Adviser, kind: HostedKind, stream: string, type: string, run: RowRun): void {
+  if (kind.isBuiltIn) return;
+  if (run.hasSent && addNew(kind.reported, `sends ${type}`)) {
+    const advice = `The handler of "${type}" sends a message, but it is synchronous, so it runs again when a row is ` +
+      "not in memory, and then sends again. Use ctx.tell() or ctx.start(), or declare the handler async";
+    to.slow(stream, "rerun", advice);
+  }
+  // A run that was stopped may not have come to that read yet.
+  const name = run.miss === undefined ? run.missedBefore?.unrepeated : undefined;
+  if (name !== undefined && addNew(kind.reported, `unrepeated ${type}`)) {
+    const advice = `The handler of "${type}" ran again to get rows of "${name}", but then did not read them, as when ` +
+      "it takes keys from chance or the clock. Its result therefore favours the rows that are in memory. Declare " +
+      "the handler async and await read(): it then runs once";
+    to.slow(stream, "rerun", advice);
+  }
 }
 
 /** Reports rows under a name that the code does not declare, if a collection that it declares has none. */

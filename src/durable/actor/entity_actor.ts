@@ -14,7 +14,7 @@ import type { RowRun } from "../collection/row_run.ts";
 import { HeldBy } from "../common/errors.ts";
 import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../common/limits.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
-import { adviseOfLargeState, adviseOfLoads, reportRenamed, reportUnmoved } from "./advice.ts";
+import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, isTemporary, type TurnResult, wrapRead } from "./answers.ts";
 import { Backlog, reject, Reminder } from "./backlog.ts";
@@ -405,6 +405,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     let result: TurnResult | undefined;
     try {
       result = this.#actor.handle(message, context, rows);
+      if (rows !== undefined) adviseOfReruns(this.#host, this.#kind, this.#stream, message.type, rows);
       if (result?.kind === "reply" && !this.#actor.hasOnlyRead && isQuery(message)) {
         throw queryError(this.#stream, message);
       }

@@ -4,6 +4,7 @@
  */
 
 import { isRejection } from "../../errors.ts";
+import { takeSendFlag } from "../../internal/send_flag.ts";
 import type { AnyMessage } from "../../message.ts";
 import { declaredBy } from "../collection/collection.ts";
 import type { RowRun } from "../collection/row_run.ts";
@@ -149,12 +150,14 @@ export class LoadedActor {
     const declared = declaredBy(this.#instance!);
     let result: TurnResult | undefined;
     if (declared !== undefined) declared.run = rows;
+    takeSendFlag();
     try {
       result = this.#callHandler(message, context, events);
     } catch (error) {
       if (rows.miss === undefined && rows.held === undefined) throw error;
     } finally {
       if (declared !== undefined) declared.run = undefined;
+      rows.hasSent = takeSendFlag();
     }
     if (!this.#kind.isBuiltIn && this.#writer.length <= SMALL_STATE_LENGTH) {
       for (const [value, row] of rows.setValues(AUDITED_ROWS_MAX)) {

@@ -7,6 +7,7 @@ import { ACTOR_CACHE_LENGTH_MAX } from "../common/limits.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
+import { MissedReads } from "./missed_reads.ts";
 import type { Droppable } from "./row_budget.ts";
 import { type Miss, type RowCodec, RowRun } from "./row_run.ts";
 
@@ -38,6 +39,7 @@ export class ActorRows implements Droppable {
   /** The characters that the budget counts for them. */
   #length = 0;
   #loading: Loading | undefined;
+  #missed: MissedReads | undefined;
 
   /** `stored` must have been read while no turn of the actor was being stored. */
   constructor(host: RowHost, kind: RowKind, stream: string, stored: readonly StoredCollection[]) {
@@ -61,12 +63,15 @@ export class ActorRows implements Droppable {
   /** Begins a run of a handler. Call `settle` once its turn has gone to the gate, and again when it has passed. */
   newRun(): RowRun {
     this.#host.rowBudget.keep(this);
-    return new RowRun(this.#cache, this.#kind);
+    const run = new RowRun(this.#cache, this.#kind);
+    run.missedBefore = this.#missed;
+    return run;
   }
 
   /** Loads what a run has missed. */
   async load(miss: Miss): Promise<void> {
     const { store, gate } = this.#host;
+    (this.#missed ??= new MissedReads()).add(miss.name, miss.asked);
     if (miss.needsSize) {
       // Rows can be read while commits are in flight, because the cache wins. A count cannot.
       if (gate.hasTurnsOf(this.#stream)) await gate.idle();
@@ -79,7 +84,7 @@ export class ActorRows implements Droppable {
 
   endLoading(): void {
     this.#loading?.end();
-    this.#loading = undefined;
+    this.#loading = this.#missed = undefined;
   }
 
   /** Counts the caches, and drops them or lets the budget do so if they are not needed. */

@@ -60,8 +60,8 @@ export class Loading {
     const hasStalled = reads <= (this.#last?.reads ?? 0);
     if (hasStalled && ++this.#unsettledRuns >= UNSETTLED_RUNS_MAX) {
       return new RangeError(
-        `Cannot handle "${messageType}": each run of its handler needs other keys of "${name}". Take the keys that ` +
-          "it reads, or sets before it reads size, from the message, the state or ctx.now, not from chance or the clock",
+        `Cannot handle "${messageType}": each run of its handler needs other keys of "${name}", as when it takes ` +
+          "them from chance or the clock. Declare the handler async and await read() or count(): it then runs once",
       );
     }
     this.#last = miss;

@@ -11,10 +11,13 @@ import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
 import { encode } from "../value/storable.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
+import type { MissedReads, Read } from "./missed_reads.ts";
 
 /** What a run has asked for that only the store knows. */
 export interface Miss {
   readonly name: string;
+  /** What the handler is expected to ask for again. */
+  readonly asked: Read;
   readonly keys?: readonly string[];
   readonly span?: Span;
   readonly needsSize?: boolean;
@@ -86,6 +89,10 @@ export class RowRun {
   length = 0;
   /** Whether the handler has changed a collection; known after `finish`. */
   hasChanged = false;
+  /** Whether a synchronous handler has sent a message through an address. */
+  hasSent = false;
+  /** Set if earlier runs of the handler were stopped. */
+  missedBefore: MissedReads | undefined;
   readonly #cache: Map<string, KnownRows>;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
@@ -105,15 +112,15 @@ export class RowRun {
   }
 
   getMany(name: string, keys: readonly string[]): unknown[] {
-    const draft = this.#toRead(name);
+    const draft = this.#toRead(name, keys);
     const unknown = keys.filter((key) => draft.known.get(key) === undefined);
-    if (unknown.length > 0) this.#missed(name, { keys: unknown });
+    if (unknown.length > 0) this.#missed(name, { asked: unknown, keys: unknown });
     return keys.map((key) => this.#valueOf(name, draft, key));
   }
 
   range(name: string, span: Span): [key: string, value: unknown][] {
     if (span.low >= span.high) return [];
-    const draft = this.#toRead(name);
+    const draft = this.#toRead(name, span);
     const { keys, rest } = draft.known.range(span);
     if (rest !== undefined && this.miss !== undefined) this.#stop();
     else if (rest !== undefined) {
@@ -121,14 +128,16 @@ export class RowRun {
       const deleted = [...draft.used].filter(([key, { value, before }]) =>
         value === undefined && before !== null && key >= rest.low && key < rest.high
       );
-      this.#missed(name, { span: { ...rest, limit: rest.limit + deleted.length } });
+      this.#missed(name, { asked: span, span: { ...rest, limit: rest.limit + deleted.length } });
     }
     return keys.map((key) => [key, this.#valueOf(name, draft, key)]);
   }
 
   size(name: string): number {
-    const { known: { size }, blind, added } = this.#toRead(name);
-    if (size === undefined || blind.length > 0) this.#missed(name, { keys: blind, needsSize: size === undefined });
+    const { known: { size }, blind, added } = this.#toRead(name, "size");
+    if (size === undefined || blind.length > 0) {
+      this.#missed(name, { asked: "size", keys: blind, needsSize: size === undefined });
+    }
     return (size ?? 0) + added;
   }
 
@@ -227,7 +236,8 @@ export class RowRun {
     }
   }
 
-  #toRead(name: string): Draft {
+  #toRead(name: string, asked: Read): Draft {
+    this.missedBefore?.repeat(name, asked);
     this.#reads++;
     return this.#draftOf(name);
   }
@@ -238,7 +248,7 @@ export class RowRun {
     return draft;
   }
 
-  #missed(name: string, wanted: Pick<Miss, "keys" | "span" | "needsSize">): void {
+  #missed(name: string, wanted: Pick<Miss, "asked" | "keys" | "span" | "needsSize">): void {
     if (this.held === undefined) {
       const rows = this.#draftOf(name).used.size;
       this.miss ??= { ...wanted, keys: wanted.keys?.slice() ?? [], name, reads: this.#reads, rows };

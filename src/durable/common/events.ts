@@ -17,8 +17,9 @@
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
  *   compaction is left out, and a field or collection that seems renamed keeps its old name; otherwise the actor is
  *   held until compatible code is deployed;
- * - `"slow"`: an actor has a large state, or a handler that loads row after row; `advice` says what to do. It is
- *   emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
+ * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
+ *   synchronous handler that may run again sends messages, or reads other rows in each run. `advice` says what to do.
+ *   It is emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes,
  *   and for each node that keeps `caughtUp()` waiting because it has not started the projection;
@@ -82,7 +83,7 @@ export type DurableEvent =
     readonly kind: "slow";
     readonly entity: string;
     readonly key: string;
-    readonly cause: "large-state" | "many-loads";
+    readonly cause: "large-state" | "many-loads" | "rerun";
     readonly advice: string;
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }

@@ -4,6 +4,7 @@
  */
 
 import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../addr.ts";
+import { noteSend } from "../../internal/send_flag.ts";
 import { showAs } from "../../internal/shown.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
@@ -126,6 +127,7 @@ export class KeyedRef {
 
   /** Copies the message through JSON, because the sender may mutate it later. */
   #copy(msg: AnyMessage): AnyMessage | Delivery {
+    noteSend();
     let text: string;
     try {
       typeIn(msg);

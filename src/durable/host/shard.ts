@@ -300,7 +300,7 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.slow}. */
-  slow(stream: string, cause: "large-state" | "many-loads", advice: string): void {
+  slow(stream: string, cause: "large-state" | "many-loads" | "rerun", advice: string): void {
     this.#options.emit({ kind: "slow", entity: kindOf(stream), key: keyOf(stream), cause, advice });
   }
 

@@ -8,6 +8,7 @@ import type { Clock, ClockTimer } from "../../../clock.ts";
 import { onAbort } from "../../../internal/abort_listeners.ts";
 import { backoffMs } from "../../../internal/backoff.ts";
 import { Semaphore } from "../../../internal/semaphore.ts";
+import { noteSend } from "../../../internal/send_flag.ts";
 import type { DurableEvent } from "../../common/events.ts";
 import { OPERATION_TIMEOUT_MS, POLL, POLLS_MAX, REMOTE_WAITS_MAX, WORKFLOW_CALLS_MAX } from "../../common/limits.ts";
 import { KeyedRef } from "../../host/entity_ref.ts";
@@ -55,6 +56,7 @@ export class WorkflowClient {
     idempotencyKey?: string,
     content?: string,
   ): Promise<R> {
+    noteSend();
     return this.#paced(stream, options, () => {
       if (idempotencyKey === undefined) return this.#home().to(stream).send(stream, message, options);
       return KeyedRef.of<never>(this.#home(), stream, idempotencyKey, content).send(message as never, options);
@@ -71,6 +73,7 @@ export class WorkflowClient {
     operation: NoInfer<O>,
     options?: SendOptions,
   ): Promise<R> {
+    noteSend();
     const timeout = options?.timeout ?? (UNTIMED.includes(operation.name) ? undefined : OPERATION_TIMEOUT_MS);
     const timed = timeout === undefined ? options : { ...options, timeout };
     const reply = await this.#paced(stream, options, () => this.#home().operate(stream, operation, timed));
