@@ -19,8 +19,9 @@ import { InitialState } from "../durable/actor/initial_state.ts";
 import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
 import { declaredBy } from "../durable/collection/collection.ts";
+import { initialRowsOf } from "../durable/collection/initial_row.ts";
 import { KnownRows } from "../durable/collection/known_rows.ts";
-import { RowRun } from "../durable/collection/row_run.ts";
+import { type RowCodec, RowRun } from "../durable/collection/row_run.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";
 import { copyForSender, decode, encode } from "../durable/value/storable.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
@@ -140,7 +141,9 @@ export function given<M extends AnyMessage, S extends object>(
   callHook(durable, "started");
   const declared = declaredBy(durable) ?? { names: [], run: undefined };
   const cache = new Map(declared.names.map((name) => [name, new KnownRows(0)]));
-  const newRun = (): RowRun => declared.run = new RowRun(cache, { version: 0, migrateRow: (_, { text }) => text });
+  const initialRows = initialRowsOf(declared.initialRows);
+  const codec: RowCodec = { version: 0, migrateRow: (_, { text }) => text, initialRows };
+  const newRun = (): RowRun => declared.run = new RowRun(cache, codec);
   // What the test does to the collections between two messages counts as a turn of its own.
   let between = newRun();
   return {

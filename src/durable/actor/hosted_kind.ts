@@ -5,6 +5,7 @@
 
 import { classNameOf } from "../../internal/incarnation.ts";
 import { declaredBy } from "../collection/collection.ts";
+import { type InitialRow, initialRowsOf } from "../collection/initial_row.ts";
 import { IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
@@ -68,6 +69,7 @@ export class HostedKind {
   readonly messages: StoredMessages;
   /** The names of its collections. */
   readonly collections: readonly string[];
+  readonly initialRows: ReadonlyMap<string, InitialRow>;
   /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
   readonly isBuiltIn: boolean;
   readonly extensionOf: KindOptions["extensionOf"];
@@ -112,6 +114,7 @@ export class HostedKind {
     }
     checkHooks(name, made);
     this.collections = [...declaredBy(made)?.names ?? []];
+    this.initialRows = initialRowsOf(declaredBy(made)?.initialRows);
     checkCollections(name, migrations, this.collections);
     this.className = classNameOf(made.constructor);
     this.initial = new InitialState(stateOf(made), others.map(stateOf));

@@ -3,16 +3,19 @@
  * @module
  */
 
+import { addNew } from "../../internal/add_new.ts";
 import { ACTOR_CACHE_LENGTH_MAX } from "../common/limits.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
 import { MissedReads } from "./missed_reads.ts";
 import type { Droppable } from "./row_budget.ts";
-import { type Miss, type RowCodec, RowRun } from "./row_run.ts";
+import { type Miss, type RowCodec, rowName, RowRun } from "./row_run.ts";
 
 /** What the collections of a shard's actors share. */
 export interface RowHost extends RowSource {
+  /** Reports a part of an actor's data that its code may misread. */
+  unreadable(stream: string, what: string, error: unknown): void;
   readonly gate: {
     /** Whether turns of an actor wait to be stored. */
     hasTurnsOf(stream: string): boolean;
@@ -25,6 +28,8 @@ export interface RowHost extends RowSource {
 export interface RowKind extends RowCodec {
   /** The names of its collections. */
   readonly collections: readonly string[];
+  /** What is reported only once for the kind, and was reported already. */
+  readonly reported: Set<string>;
 }
 
 /**
@@ -65,6 +70,7 @@ export class ActorRows implements Droppable {
     this.#host.rowBudget.keep(this);
     const run = new RowRun(this.#cache, this.#kind);
     run.missedBefore = this.#missed;
+    run.onRenamed = this.#reportRenamed;
     return run;
   }
 
@@ -101,6 +107,11 @@ export class ActorRows implements Droppable {
     this.#host.rowBudget.keep(this);
     this.#count();
   }
+
+  readonly #reportRenamed = (name: string, key: string, warning: string): void => {
+    if (!addNew(this.#kind.reported, `rows ${name}`)) return;
+    this.#host.unreadable(this.#stream, rowName(name, key), new Error(warning));
+  };
 
   #count(): void {
     const before = this.#length;

@@ -52,6 +52,8 @@ export interface RangeOptions<K> {
 /** The collections of one instance of an actor. */
 export interface Declared {
   readonly names: string[];
+  /** The initial rows of those that have one, by name. */
+  initialRows?: Map<string, unknown>;
   /** Set while they can be used. */
   run: RowRun | undefined;
 }
@@ -111,9 +113,13 @@ export class Collection<K extends CollectionKey, V> {
   /**
    * Declares a collection, in a field or the constructor of its actor. Its rows are stored under `name`, so keep that.
    *
+   * With an `initial` row, every row has its fields and their types, where `null` fits any type. A stored row gets the
+   * fields that it lacks, a message that reads a row with another type fails with an `ActorHeldError`, and a turn that
+   * writes a row which does not fit fails. A key without a row still reads as `undefined`.
+   *
    * @throws {TypeError} If the name is invalid, or the actor has another collection with it.
    */
-  constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>) {
+  constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>, initial?: V) {
     if (typeof actor !== "object" || actor === null) {
       throw new TypeError('A collection needs its actor and a name, as in new Collection(this, "lines")');
     }
@@ -126,6 +132,7 @@ export class Collection<K extends CollectionKey, V> {
       throw new TypeError(`Cannot declare the collection "${name}" twice: keep it in one field of its actor`);
     }
     this.#declared.names.push(this.#name = name);
+    if (initial !== undefined) (this.#declared.initialRows ??= new Map()).set(name, initial);
     declared.set(actor, this.#declared);
   }
 

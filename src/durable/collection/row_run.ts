@@ -10,6 +10,7 @@ import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from ".
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
 import { encode } from "../value/storable.ts";
+import type { InitialRow } from "./initial_row.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
 import type { MissedReads, Read } from "./missed_reads.ts";
 
@@ -32,6 +33,8 @@ export interface RowCodec {
   readonly version: number;
   /** Applies the migrations that a row needs. Returns its text itself if there are none. */
   migrateRow(name: string, row: CollectionRow): string;
+  /** The initial rows of the collections that have one. */
+  readonly initialRows: ReadonlyMap<string, InitialRow>;
 }
 
 /** What stops a run. It is made once, because a stack trace would cost more than the read. */
@@ -91,6 +94,8 @@ export class RowRun {
   hasChanged = false;
   /** Whether a synchronous handler has sent a message through an address. */
   hasSent = false;
+  /** Reports a row in which a field seems renamed. */
+  onRenamed: ((name: string, key: string, warning: string) => void) | undefined;
   /** Set if earlier runs of the handler were stopped. */
   missedBefore: MissedReads | undefined;
   readonly #cache: Map<string, KnownRows>;
@@ -196,6 +201,8 @@ export class RowRun {
         const text = read !== undefined && typeof value !== "object" ? read : textOf(name, key, value);
         const isSame = text === undefined ? before === null : text === (read ?? this.#currentText(before));
         if (!isSame) {
+          const refusal = text && this.#codec.initialRows.get(name)?.refusal(value);
+          if (refusal !== undefined) throw new TypeError(`Cannot store ${rowName(name, key)}: ${refusal}`);
           if (!writes.add(name, key, text)) throw tooManyWrites(name);
         } else if (read && read !== before?.text) migrated.push([name, key, read]);
       }
@@ -227,7 +234,9 @@ export class RowRun {
     try {
       const read = row === null ? "" : this.#codec.migrateRow(name, row);
       const value: unknown = row === null ? undefined : JSON.parse(read);
-      used.set(key, { value, read, before: row });
+      const filled = row === null ? undefined : this.#codec.initialRows.get(name)?.fill(value);
+      if (filled?.warning !== undefined) this.onRenamed?.(name, key, filled.warning);
+      used.set(key, { value, read: filled === undefined ? read : textOf(name, key, value), before: row });
       return value;
     } catch (cause) {
       this.held ??= new HeldBy(rowName(name, key), cause);

@@ -117,7 +117,9 @@ async function unreadableRow(
     if (rows.length === 0) return undefined;
     for (const row of rows) {
       try {
-        JSON.parse(kind.migrateRow(name, row));
+        const value: unknown = JSON.parse(kind.migrateRow(name, row));
+        const warning = kind.initialRows.get(name)?.fill(value)?.warning;
+        if (warning !== undefined) return describe(new HeldBy(rowName(name, row.key), new Error(warning)));
       } catch (cause) {
         return describe(new HeldBy(rowName(name, row.key), cause));
       }

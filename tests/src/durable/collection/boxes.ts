@@ -61,9 +61,9 @@ export const doing = (handler: (inside: Inside) => unknown, data?: unknown): Do 
 export class Box extends DurableActor<Do, Contents> {
   readonly rows: Collection<CollectionKey, Any>;
 
-  constructor(name = "rows") {
+  constructor(name = "rows", initial: unknown = undefined) {
     super(new Contents());
-    this.rows = new Collection<CollectionKey, Any>(this, name as never);
+    this.rows = new Collection<CollectionKey, Any>(this, name as never, initial);
   }
 
   do({ id, data }: Do, ctx: DurableContext<Do>): unknown {
@@ -83,15 +83,15 @@ export interface Opened extends AsyncDisposable {
 /** One life of a process that hosts boxes. */
 export async function open(
   store: Store,
-  options: HostOptions & EntitiesOptions & { name?: string; clock?: ManualClock } = {},
+  options: HostOptions & EntitiesOptions & { name?: string; initial?: unknown; clock?: ManualClock } = {},
 ): Promise<Opened> {
-  const { clock = new ManualClock(1_000), name, cacheSize } = options;
+  const { clock = new ManualClock(1_000), name, initial, cacheSize, ...hostOptions } = options;
   const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
   const entities = await Entities.open(system, { store, cacheSize });
   const events: DurableEvent[] = [];
   const write = (event: Any) => void (event.kind !== "committed" && events.push(event));
   const recorded = entities.events.pipeTo(new WritableStream({ write }));
-  entities.host(Boxes, () => new Box(name), options);
+  entities.host(Boxes, () => new Box(name, initial), hostOptions);
   return {
     entities,
     clock,

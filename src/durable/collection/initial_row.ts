@@ -1,0 +1,113 @@
+/**
+ * The initial row of a collection, whose fields and types every row of it has.
+ * @module
+ */
+
+import { type Path, pathText, setAt } from "../value/paths.ts";
+import { copyOf, decode, encode, type Fields, isFields } from "../value/storable.ts";
+import { areOtherTypes, typeOf, typeText } from "../value/types.ts";
+
+/** Says that a stored row has got fields that it lacked. */
+export interface Filled {
+  /** Set if it also has a field that the initial row lacks, which may be the old name of a new one. */
+  readonly warning: string | undefined;
+}
+
+/** An initial value, with its type and those of its fields. */
+interface Shape {
+  readonly value: unknown;
+  readonly type: string;
+  readonly fields: ReadonlyMap<string, Shape>;
+}
+
+/** A place where a row does not fit. */
+interface Misfit {
+  readonly path: Path;
+  readonly found: string;
+  readonly wanted: Shape;
+}
+
+/** Fits the rows of one collection to its initial row. */
+export class InitialRow {
+  readonly #shape: Shape;
+
+  /** @throws {TypeError} If `initial` cannot be stored. */
+  constructor(name: string, initial: unknown) {
+    this.#shape = shapeOf(decode(encode(initial, `the initial row of "${name}"`)));
+  }
+
+  /**
+   * Gives a stored row the fields that it lacks. Returns undefined if it has them all.
+   *
+   * @throws {TypeError} If a field has another type.
+   */
+  fill(row: unknown): Filled | undefined {
+    const misfits = misfitsOf(row, this.#shape);
+    if (misfits === undefined) return undefined;
+    const retyped = misfits.find(({ found }) => found !== "undefined");
+    if (retyped !== undefined) {
+      const remedy = "Convert it with a `collections` migration, or use null in the initial row if it may be either";
+      throw new TypeError(`${describe(retyped, "It")}. ${remedy}`);
+    }
+    for (const { path, wanted } of misfits) setAt(row as object, path, copyOf(wanted.value));
+    const unknown = unknownField(row, this.#shape);
+    return { warning: unknown && renameWarning(unknown, misfits[0]!.path) };
+  }
+
+  /** Why a row must not be written; undefined if it fits. */
+  refusal(row: unknown): string | undefined {
+    const misfit = misfitsOf(row, this.#shape)?.[0];
+    if (misfit === undefined) return undefined;
+    const remedy = misfit.found === "undefined"
+      ? "If the field is optional, leave it out of the initial row"
+      : "If it may be either, use null in the initial row";
+    return `${describe(misfit, "it")}. ${remedy}`;
+  }
+}
+
+/** The initial rows of an actor's collections, by name. */
+export function initialRowsOf(declared: ReadonlyMap<string, unknown> = new Map()): ReadonlyMap<string, InitialRow> {
+  return new Map([...declared].map(([name, initial]) => [name, new InitialRow(name, initial)]));
+}
+
+function shapeOf(value: unknown): Shape {
+  const fields = Object.entries(isFields(value) ? value : {}).map(([name, part]) => [name, shapeOf(part)] as const);
+  return { value, type: typeOf(value), fields: new Map(fields) };
+}
+
+/** Undefined if there are none. Every read and write of a row calls this, so a row that fits allocates no paths. */
+function misfitsOf(value: unknown, wanted: Shape): Misfit[] | undefined {
+  const found = typeOf(value);
+  if (value === undefined || areOtherTypes(found, wanted.type)) return [{ path: [], found, wanted }];
+  if (value === null || wanted.fields.size === 0) return undefined;
+  let misfits: Misfit[] | undefined;
+  for (const [name, shape] of wanted.fields) {
+    const inner = misfitsOf(Object.hasOwn(value, name) ? (value as Fields)[name] : undefined, shape);
+    if (inner !== undefined) (misfits ??= []).push(...inner.map((one) => ({ ...one, path: [name, ...one.path] })));
+  }
+  return misfits;
+}
+
+/** An object that is empty in the initial row is a dictionary, and may have any keys. */
+function unknownField(value: unknown, { fields }: Shape): Path | undefined {
+  if (fields.size === 0 || !isFields(value)) return undefined;
+  for (const [name, part] of Object.entries(value)) {
+    const shape = fields.get(name);
+    const inner = shape === undefined ? [] : unknownField(part, shape);
+    if (inner !== undefined) return [name, ...inner];
+  }
+  return undefined;
+}
+
+function describe({ path, found, wanted }: Misfit, it: "It" | "it"): string {
+  if (found === "undefined") return `${it} lacks the field ${pathText(path)} of the initial row`;
+  const [is, expected] = [typeText(found), typeText(wanted.type)];
+  if (path.length === 0) return `${it} is ${is}, but the initial row is ${expected}`;
+  return `${it}s field ${pathText(path)} is ${is}, but the initial row has ${expected} there`;
+}
+
+function renameWarning(unknown: Path, added: Path): string {
+  const [from, to] = [pathText(unknown), pathText(added)];
+  return `The initial row lacks its field ${from}, and ${to} begins with its default. If that is a rename, add a ` +
+    `\`collections\` migration. If not, a migration that adds ${to} ends this report`;
+}

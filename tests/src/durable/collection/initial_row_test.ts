@@ -1,0 +1,127 @@
+// With an initial row, every row has its fields and their types.
+
+import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { ActorFailedError } from "../../../../mod.ts";
+import { ActorHeldError, MemoryStore, type Migration } from "../../../../src/durable/mod.ts";
+import { checkHistories, given } from "../../../../src/testing/mod.ts";
+import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
+
+/** A store with these rows under the keys 0, 1 and so on, written by code without an initial row. */
+async function storeWith(...values: unknown[]): Promise<MemoryStore> {
+  const store = new MemoryStore();
+  await using box = await open(store);
+  await box.run(({ rows }) => values.forEach((value, key) => rows.set(key, value)));
+  return store;
+}
+
+const all = ({ rows }: Inside) => rows.range({ limit: 10 }).map(([, value]) => value);
+
+async function misfitsOf(store: MemoryStore, initial: unknown, migrations: Migration[] = []): Promise<string[]> {
+  return (await checkHistories(store, Boxes, () => new Box("rows", initial), { migrations })).map(({ error }) => error);
+}
+
+Deno.test("A stored row gets its own copy of each field that it lacks, and keeps it when the default changes", async () => {
+  const store = await storeWith({ n: 1, box: {} }, { n: 2 }, { n: null, box: null, tags: ["old"], owner: "ada" });
+  const initial = { n: 0, box: { open: true }, tags: [], owner: null };
+  assertEquals(await misfitsOf(store, initial), []);
+  const expected = [
+    { n: 1, box: { open: true }, tags: ["new"], owner: null },
+    { n: 2, box: { open: true }, tags: [], owner: null },
+    { n: null, box: null, tags: ["old"], owner: "ada" },
+  ];
+  {
+    await using box = await open(store, { initial });
+    await box.run(({ rows }) => rows.get(0).tags.push("new"));
+    assertEquals(await box.run(all), expected);
+    assertEquals([await box.run(({ rows }) => rows.get(9)), box.events], [undefined, []]);
+  }
+  await using box = await open(store, { initial: { ...initial, box: { open: false } } });
+  assertEquals(await box.run(all), expected);
+});
+
+Deno.test("A field may have the name of a member of Object.prototype", async () => {
+  const initial = JSON.parse('{ "constructor": 1, "__proto__": { "toString": 2 } }');
+  await using box = await open(await storeWith({}), { initial });
+  assertEquals(await box.run(({ rows }) => JSON.stringify(rows.get(0))), JSON.stringify(initial));
+});
+
+const RETYPED: [stored: unknown, initial: unknown, text: string][] = [
+  [{ n: "50" }, { n: 0 }, "Its field n is a string, but the initial row has a number there"],
+  [
+    { a: { list: {} } },
+    { added: 0, a: { list: [] } },
+    "Its field a.list is an object, but the initial row has an array",
+  ],
+  ["tea", { name: "" }, "It is a string, but the initial row is an object"],
+  [false, 0, "It is a boolean, but the initial row is a number"],
+];
+
+Deno.test("A row of another type holds the messages that read it, until a migration converts it", async () => {
+  for (const [stored, initial, text] of RETYPED) {
+    const store = await storeWith(stored, initial);
+    assertStringIncludes((await misfitsOf(store, initial))[0]!, text);
+    {
+      await using box = await open(store, { initial });
+      const error = await assertRejects(() => box.run(({ rows }) => rows.get(0)), ActorHeldError, text);
+      assertStringIncludes(error.message, 'the row 0 of "rows"');
+      assertEquals(await box.run(({ rows }) => rows.get(1)), initial);
+    }
+    {
+      await using box = await open(store);
+      assertEquals(await box.run(all), [stored, initial], "Without an initial row, nothing is held");
+    }
+    const migrations: Migration[] = [{ collections: { rows: (old) => (JSON.stringify(old), initial) } }];
+    assertEquals(await misfitsOf(store, initial, migrations), []);
+    await using box = await open(store, { initial, migrations });
+    assertEquals(await box.run(all), [initial, initial]);
+  }
+});
+
+Deno.test("A turn that writes a row which does not fit fails, also under given()", async () => {
+  const initial = { n: 0, owner: null };
+  await using box = await open(await storeWith({ n: 1, owner: "ada" }), { initial });
+  const cases: [string, (inside: Inside) => unknown][] = [
+    ['the row 5 of "rows": its field n is a string', ({ rows }) => rows.set(5, { n: "1", owner: null })],
+    ["it lacks the field owner of the initial row", ({ rows }) => rows.set(5, { n: 1 })],
+    ["it is an array, but the initial row is an object", ({ rows }) => rows.set(5, [])],
+    ['the row 0 of "rows": its field n is a string', ({ rows }) => rows.get(0).n += "0"],
+    ["it lacks the field n", ({ rows }) => delete rows.get(0).n],
+  ];
+  for (const [text, act] of cases) {
+    assertStringIncludes(`${(await assertRejects(() => box.run(act), ActorFailedError)).cause}`, text);
+    const actor = new Box("rows", initial);
+    const tested = given(actor);
+    actor.rows.set(0, { n: 1, owner: "ada" });
+    assertThrows(() => tested.when(doing(act)), TypeError, text);
+  }
+  assertEquals(await box.run(all), [{ n: 1, owner: "ada" }]);
+  await box.run(({ rows }) => (rows.delete(0), rows.set(1, { n: null, owner: 7, note: "optional" })));
+  assertEquals(await box.run(all), [{ n: null, owner: 7, note: "optional" }]);
+});
+
+Deno.test("A field of rows that seems renamed is reported once, and keeps its value for a later migration", async () => {
+  const store = await storeWith({ euros: 5, seen: { ada: 1 } }, { euros: 7, seen: {} });
+  const initial = { cents: 0, seen: {} };
+  const text = "The initial row lacks its field euros, and cents begins with its default";
+  assertStringIncludes((await misfitsOf(store, initial))[0]!, text);
+  assertEquals(await misfitsOf(store, { ...initial, euros: 0 }), [], "The keys of a dictionary are not fields");
+  {
+    await using box = await open(store, { initial });
+    assertEquals(await box.run((inside) => all(inside).map(({ cents }) => cents)), [0, 0]);
+    await box.clock.settle();
+    const reports = box.events.map((event) => event.kind === "unreadable" && `${event.what}: ${event.error}`);
+    assertEquals(reports.length, 1);
+    assertStringIncludes(`${reports}`, `the row 0 of "rows": Error: ${text}`);
+  }
+  const migrations: Migration[] = [{
+    collections: { rows: ({ euros, ...rest }) => ({ ...rest, cents: euros * 100 }) },
+  }];
+  await using box = await open(store, { initial, migrations });
+  assertEquals([await box.run((inside) => all(inside).map(({ cents }) => cents)), box.events], [[500, 700], []]);
+});
+
+Deno.test("host() refuses an initial row that cannot be stored", async () => {
+  await using box = await open(new MemoryStore());
+  const host = () => box.entities.host({ ...Boxes, name: "other" }, () => new Box("rows", { n: NaN }));
+  assertThrows(host, TypeError, 'the initial row of "rows": n is NaN');
+});
