@@ -5,7 +5,7 @@
  */
 
 import { addNew } from "../../internal/add_new.ts";
-import { LEVELS_MAX } from "../../json_loss.ts";
+import { LEVELS_MAX } from "../../values/json_loss.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../value/paths.ts";

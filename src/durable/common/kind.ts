@@ -4,7 +4,7 @@
  */
 
 import type { ReservedType } from "../../actor.ts";
-import type { JsonCarries } from "../../json_types.ts";
+import type { JsonCarries } from "../../values/types.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX } from "./limits.ts";
 

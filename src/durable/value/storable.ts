@@ -4,7 +4,7 @@
  * @module
  */
 
-import { jsonLoss } from "../../json_loss.ts";
+import { jsonLoss } from "../../values/json_loss.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
 
 /** Characters of names and strings that stay far below `VALUE_LENGTH_MAX` however they are escaped. */

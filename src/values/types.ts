@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ActorRef } from "./addr.ts";
+import type { ActorRef } from "../addr.ts";
 
 /**
  * The parts of `T` that JSON cannot represent, as strings that begin with the path: `.items[].when is a Date`. It is

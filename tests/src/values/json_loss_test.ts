@@ -1,7 +1,7 @@
 import { runInNewContext } from "node:vm";
 import { Message } from "@cinema/cinema";
 import { assertEquals } from "@std/assert";
-import { jsonLoss } from "../../src/json_loss.ts";
+import { jsonLoss } from "../../../src/values/json_loss.ts";
 
 const lossOf = (value: unknown, isMadeWhole = false) =>
   jsonLoss(value, { hasNegativeZero: false, length: 0 }, isMadeWhole);
