@@ -90,4 +90,5 @@ export {
   type UnobservedFailure,
 } from "./src/options.ts";
 export type { TimerHandle } from "./src/timers.ts";
+export { registerClass, type RegisteredClasses } from "./src/values/classes.ts";
 export type { StopReason, Terminated } from "./src/watch.ts";

@@ -7,7 +7,7 @@
 export const LEVELS_MAX = 1_000;
 
 /** The loss of a value that is nested too deeply. Only the first levels of its path and the last are shown. */
-const TOO_DEEP = ` is ${LEVELS_MAX} levels deep, or in a circle`;
+export const TOO_DEEP: string = `is ${LEVELS_MAX} levels deep, or in a circle`;
 const LEVELS_SHOWN = 5;
 
 /** Facts that are collected while a value is checked. */
@@ -49,7 +49,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
     return Number.isFinite(value) ? undefined : ` is ${value}`;
   }
   if (!isObject(value)) return value === undefined ? " is undefined" : ` is a ${typeof value}`;
-  if (level === LEVELS_MAX) return TOO_DEEP;
+  if (level === LEVELS_MAX) return ` ${TOO_DEEP}`;
   if (isRevived && writesItself(value)) return lossOf(value.toJSON(""), look, isRevived, level + 1);
   const kind: unknown = Object.getPrototypeOf(value);
   if (kind === Array.prototype && Array.isArray(value)) return itemLoss(value, look, isRevived, level);
@@ -77,16 +77,26 @@ function fieldLoss(value: object, look: JsonLook, isRevived: boolean, level: num
     if (typeof field === "string") look.length += field.length;
     if (typeof field === "string" || field === undefined) continue;
     const loss = lossOf(field, look, isRevived, level + 1);
-    if (loss !== undefined) return within(/^[\w$]+$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`, loss, level);
+    if (loss !== undefined) return within(stepTo(key), loss, level);
   }
   const [symbol] = Object.getOwnPropertySymbols(value);
   return symbol === undefined ? undefined : `[${String(symbol)}] is named by a symbol`;
+}
+
+/** The step of a path that leads to a field, as code would write it. */
+export function stepTo(key: string): string {
+  return /^[\w$]+$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 }
 
 /** Puts a step of the path before a loss. */
 function within(step: string, loss: string, level: number): string {
   if (level < LEVELS_SHOWN || level === LEVELS_MAX - 1 || !loss.endsWith(TOO_DEEP)) return step + loss;
   return level === LEVELS_SHOWN ? `…${loss}` : loss;
+}
+
+/** Whether a value is a message that is all in its fields, whatever its class. */
+export function isMessageOfFields(value: unknown): value is object {
+  return isObject(value) && isMessage(value) && classLoss(value) === undefined;
 }
 
 /** A message may be an object of a class, as long as all of it is in its fields. */
@@ -103,7 +113,7 @@ function classLoss(message: object): string | undefined {
  * Whether `prototype` is that of a built-in class in another realm. Under Jest, `response.json()` and
  * `structuredClone()` return such objects.
  */
-function isForeign(prototype: unknown, builtIn: typeof Object | typeof Array): boolean {
+export function isForeign(prototype: unknown, builtIn: object): boolean {
   const own: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
   const { toString } = Function.prototype;
   return typeof own === "function" && own.prototype === prototype && toString.call(own) === toString.call(builtIn);
@@ -122,7 +132,8 @@ function writesItself(value: object): value is { toJSON(key: string): unknown } 
   return typeof (value as { toJSON?: unknown }).toJSON === "function";
 }
 
-function classOf(value: object): string {
+/** Names the class of an object for an error: `the class Money`. */
+export function classOf(value: object): string {
   const name: unknown = value.constructor?.name;
   return typeof name === "string" && name !== "" ? `the class ${name}` : "a class";
 }

@@ -1,0 +1,88 @@
+/**
+ * The built-in types that JSON lacks: how each is written, and what its tag must hold.
+ * @module
+ */
+
+import { builtIn } from "./tags.ts";
+
+/** How the values of one type are written and read. */
+export interface ValueType {
+  /** The name in its tag. It is stored. */
+  readonly name: string;
+  /** The data that stands for a value. */
+  readonly encode: (value: never) => unknown;
+  /** The value that the data stands for. Throws if the data is damaged. */
+  readonly decode: (data: never) => unknown;
+}
+
+const TEMPORAL_CLASSES: readonly string[] = [
+  "Duration",
+  "Instant",
+  "PlainDate",
+  "PlainDateTime",
+  "PlainMonthDay",
+  "PlainTime",
+  "PlainYearMonth",
+  "ZonedDateTime",
+];
+
+function typeWith(name: string, encode: ValueType["encode"], isValid: (data: unknown) => boolean): ValueType {
+  return { name, encode, decode: (data: unknown) => isValid(data) ? builtIn(name, data) : refuseDamage() };
+}
+
+/** Throws for the data of a tag that no release writes. */
+export function refuseDamage(): never {
+  throw new TypeError("Its tag is damaged");
+}
+
+const isText = (data: unknown): data is string => typeof data === "string";
+const isPair = (data: unknown): boolean => Array.isArray(data) && data.length === 2;
+const matches = (pattern: RegExp) => (data: unknown): boolean => isText(data) && pattern.test(data);
+const isBase64 = (data: unknown): boolean => isText(data) && data.length % 4 === 0 && !/[^A-Za-z\d+/=]/.test(data);
+
+/** `undefined` as an item. A field that is `undefined` is left out. */
+export const UNDEFINED: ValueType = typeWith("undefined", () => 0, (data) => data === 0);
+/** A number that is not finite. */
+export const NUMBER: ValueType = typeWith("number", String, matches(/^(-?Infinity|NaN)$/));
+/** A `bigint`, as its digits. */
+export const BIGINT: ValueType = typeWith("bigint", String, matches(/^(0|-?[1-9]\d*)$/));
+/** A `Map`, as its entries. */
+export const MAP: ValueType = typeWith("Map", Array.from, (data) => Array.isArray(data) && data.every(isPair));
+/** A `Set`, as its items. */
+export const SET: ValueType = typeWith("Set", Array.from, Array.isArray);
+/** A valid `Date`, as its ISO text. */
+export const DATE: ValueType = { name: "Date", encode: isoTextOf, decode: dateOf };
+
+/** The types that are classes of the global scope, under their names there. */
+export const GLOBAL_TYPES: readonly ValueType[] = [
+  DATE,
+  MAP,
+  SET,
+  typeWith("URL", String, isText),
+  typeWith("Uint8Array", base64Of, isBase64),
+  typeWith("Buffer", base64Of, isBase64),
+  typeWith("ArrayBuffer", (buffer: ArrayBuffer) => base64Of(new Uint8Array(buffer)), isBase64),
+];
+
+/** The types of Temporal, which a runtime may lack, or get later from a polyfill. */
+export const TEMPORAL_TYPES: readonly ValueType[] = TEMPORAL_CLASSES.map((name) =>
+  typeWith(`Temporal.${name}`, String, isText)
+);
+
+function isoTextOf(date: Date): string {
+  return date.toISOString();
+}
+
+/** `Date` parses many texts, and moves 30 February into March. */
+function dateOf(data: unknown): Date {
+  const date = new Date(isText(data) ? data : NaN);
+  return !Number.isNaN(date.getTime()) && isoTextOf(date) === data ? date : refuseDamage();
+}
+
+function base64Of(bytes: Uint8Array): string {
+  const native = (bytes as { toBase64?(): string }).toBase64?.();
+  if (native !== undefined) return native;
+  // Node.js 24 lacks `toBase64`.
+  const { Buffer } = globalThis as unknown as { Buffer: { from(of: Uint8Array): { toString(as: string): string } } };
+  return Buffer.from(bytes).toString("base64");
+}

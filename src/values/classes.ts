@@ -1,0 +1,170 @@
+/**
+ * The classes whose objects are values: the built-in ones, and those that the program has registered.
+ * @module
+ */
+
+import { Rejection } from "../errors.ts";
+import { BIGINT, GLOBAL_TYPES, NUMBER, TEMPORAL_TYPES, UNDEFINED, type ValueType } from "./built_ins.ts";
+import { ERROR_TYPES, errorType, isError } from "./errors.ts";
+import { isForeign } from "./json_loss.ts";
+
+/** Begins the tag of a registered class, to keep its name apart from the types that later releases build in. */
+export const CLASS_PREFIX = "class ";
+
+type Scope = Record<string, { readonly prototype: object } | undefined>;
+
+const globals = globalThis as unknown as Scope;
+
+const byPrototype: Map<unknown, ValueType> = new Map(ERROR_TYPES);
+for (const type of GLOBAL_TYPES) if (globals[type.name]) byPrototype.set(globals[type.name]!.prototype, type);
+
+const byName: Map<string, ValueType> = new Map(
+  [UNDEFINED, NUMBER, BIGINT, ...GLOBAL_TYPES, ...TEMPORAL_TYPES, ...ERROR_TYPES.values()]
+    .map((type) => [type.name, type]),
+);
+
+const registered: Map<string, object> = new Map();
+
+/**
+ * The classes that the compiler accepts as values. Add each class with methods that you pass to
+ * {@linkcode registerClass}: `declare module "@cinema/cinema" { interface RegisteredClasses { Money: Money } }`.
+ */
+// deno-lint-ignore no-empty-interface -- Programs add to it.
+export interface RegisteredClasses {}
+
+/**
+ * Lets the errors of a class keep that class when they are stored or sent to another process. They are restored from
+ * their fields, without a call of the constructor; a class with `#private` fields needs `encode` and `decode`.
+ *
+ * @param name Is stored with each error, so it must stay the same when the class is renamed.
+ * @throws {TypeError} If the name is invalid or taken, or the class is built in.
+ *
+ * @example
+ * ```ts
+ * import { registerClass, Rejection } from "@cinema/cinema";
+ *
+ * class OutOfStock extends Rejection<{ sku: string }> {}
+ * registerClass("OutOfStock", OutOfStock);
+ * ```
+ */
+export function registerClass(name: string, type: abstract new (...args: never) => Error): void;
+/**
+ * Lets the objects of a class be stored and sent to other processes. `encode` returns any value that can be stored, and
+ * `decode` makes an object from that. Call this in every process, before it opens a store or a connection. A subclass
+ * needs a registration of its own.
+ *
+ * @typeParam T The type of the objects.
+ * @typeParam D The type of the data that stands for one.
+ * @param name Is stored with each object, so it must stay the same when the class is renamed.
+ * @throws {TypeError} If the name is invalid or taken, or the class is built in.
+ *
+ * @example
+ * ```ts
+ * import { registerClass } from "@cinema/cinema";
+ *
+ * class Money {
+ *   readonly cents: bigint;
+ *   constructor(cents: bigint) {
+ *     this.cents = cents;
+ *   }
+ * }
+ * registerClass("Money", Money, { encode: (money) => money.cents, decode: (cents) => new Money(cents) });
+ * ```
+ */
+export function registerClass<T extends object, D>(
+  name: string,
+  type: { readonly prototype: T },
+  codec: { readonly encode: (value: T) => D; readonly decode: (data: D) => NoInfer<T> },
+): void;
+export function registerClass(name: string, type: { readonly prototype: object }, codec?: Codec): void {
+  const problem = problemOf(name, type, codec);
+  if (problem !== undefined) throw new TypeError(`Cannot register the class "${String(name)}": ${problem}`);
+  const { prototype } = type;
+  const tag = CLASS_PREFIX + name;
+  const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, codec);
+  registered.set(name, prototype);
+  byName.set(tag, entry);
+  byPrototype.set(prototype, entry);
+}
+
+type Codec = Omit<ValueType, "name">;
+
+function problemOf(name: unknown, type: { readonly prototype: object }, codec: Codec | undefined): string | undefined {
+  if (typeof name !== "string" || !/^[A-Za-z][\w.]{0,99}$/.test(name)) {
+    return 'the name must begin with a letter, and have at most 100 letters, digits, "_" and "."';
+  }
+  if (typeof type !== "function" || typeof type.prototype !== "object") return "the second argument must be a class";
+  const { prototype } = type;
+  if ((registered.get(name) ?? prototype) !== prototype) return "another class has this name";
+  const earlier = registeredName(prototype);
+  if (earlier !== undefined && earlier !== name) return `it is already registered as "${earlier}"`;
+  const isBuiltIn = isUsual(prototype) || (earlier === undefined && exactType(prototype) !== undefined);
+  if (isBuiltIn) return "it is built in, and needs no registration";
+  if (codec === undefined && prototype instanceof Error) return undefined;
+  if (typeof codec?.encode === "function" && typeof codec.decode === "function") return undefined;
+  return "pass { encode, decode } as the third argument";
+}
+
+function classType(name: string, codec: Codec): ValueType {
+  return {
+    name,
+    encode: (value) => codec.encode(value),
+    decode: (data) => {
+      const value = codec.decode(data);
+      if (typeof value === "object" && value !== null && !(value instanceof Promise)) return value;
+      throw new TypeError(`Its decode() must return the object, but returned ${String(value)}`);
+    },
+  };
+}
+
+/** The name under which the class with this prototype was registered. */
+export function registeredName(prototype: unknown): string | undefined {
+  const name = byPrototype.get(prototype)?.name;
+  return name?.startsWith(CLASS_PREFIX) ? name.slice(CLASS_PREFIX.length) : undefined;
+}
+
+/** The prototype of the class that was registered under this name. */
+export function registeredPrototype(name: string): object | undefined {
+  return registered.get(name);
+}
+
+/** The type that a tag names, if this process knows it. */
+export function typeNamed(name: string): ValueType | undefined {
+  return byName.get(name);
+}
+
+/**
+ * The type of an object that is written with a tag; undefined for a plain object, an array, or an object of a class
+ * that is not registered. An error has the type of the nearest class that is built in or registered.
+ */
+export function typeOfValue(value: object): ValueType | undefined {
+  let prototype: object | null = Object.getPrototypeOf(value);
+  if (prototype === null || isUsual(prototype)) return undefined;
+  const type = exactType(prototype);
+  if (type !== undefined || !isError(value)) return type;
+  for (; prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
+    const inherited = byPrototype.get(prototype);
+    // A rejection from another copy of the library has no prototype of this copy.
+    if (inherited !== undefined && prototype !== Error.prototype) return inherited;
+  }
+  return byName.get(value instanceof Rejection ? "Rejection" : "Error");
+}
+
+function isUsual(prototype: object): boolean {
+  return prototype === Object.prototype || prototype === Array.prototype;
+}
+
+function exactType(prototype: object): ValueType | undefined {
+  const known = byPrototype.get(prototype);
+  if (known !== undefined) return known;
+  const tag: unknown = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value;
+  if (typeof tag === "string" && tag.startsWith("Temporal.")) {
+    const temporal = globals["Temporal"] as unknown as Scope | undefined;
+    return temporal?.[tag.slice("Temporal.".length)]?.prototype === prototype ? byName.get(tag) : undefined;
+  }
+  // Under Jest, built-in functions return the objects of another realm.
+  const name: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value?.name;
+  const type = GLOBAL_TYPES.find((type) => type.name === name);
+  const own = type && globals[type.name];
+  return own !== undefined && isForeign(prototype, own) ? type : undefined;
+}

@@ -1,0 +1,74 @@
+/**
+ * Errors as values. An error keeps its name, message, cause and fields, but not its stack.
+ * @module
+ */
+
+import { Rejection } from "../errors.ts";
+import { refuseDamage, type ValueType } from "./built_ins.ts";
+
+type Fields = Record<string, unknown>;
+
+/** The error classes of the platform that errors keep, with the fields that each hides from `Object.keys`. */
+const HIDDEN_FIELDS: Readonly<Record<string, readonly string[]>> = {
+  Error: [],
+  EvalError: [],
+  RangeError: [],
+  ReferenceError: [],
+  SyntaxError: [],
+  TypeError: [],
+  URIError: [],
+  DOMException: [],
+  AggregateError: ["errors"],
+  SuppressedError: ["error", "suppressed"],
+};
+
+const globals = globalThis as unknown as Record<string, { readonly prototype: object } | undefined>;
+
+/** The prototypes of the error classes that need no registration, and their types. */
+export const ERROR_TYPES: ReadonlyMap<object, ValueType> = new Map(
+  [...Object.keys(HIDDEN_FIELDS), "Rejection"].flatMap((name) => {
+    const prototype = name === "Rejection" ? Rejection.prototype : globals[name]?.prototype;
+    return prototype === undefined ? [] : [[prototype, errorType(name, prototype)] as const];
+  }),
+);
+
+/** The type of the errors with this prototype. They are restored without a call of their constructor. */
+export function errorType(name: string, prototype: object): ValueType {
+  const base = Object.keys(HIDDEN_FIELDS).findLast((base) => isOrExtends(prototype, globals[base]?.prototype));
+  const hidden = ["message", "cause", ...HIDDEN_FIELDS[base ?? "Error"]!];
+  return {
+    name,
+    encode: (error: Error): Fields => {
+      const fields: Fields = { name: undefined, message: undefined, ...Object.fromEntries(Object.entries(error)) };
+      for (const field of hidden) fields[field] = Reflect.get(error, field);
+      return Object.assign(fields, { name: `${error.name}`, message: `${error.message}`, stack: undefined });
+    },
+    decode: (fields: Fields | null): Error => {
+      const { name, message } = fields ?? {};
+      if (typeof name !== "string" || typeof message !== "string") return refuseDamage();
+      const blank = base === "DOMException" ? new DOMException(message, name) : new Error(message);
+      const error: Error = Object.setPrototypeOf(blank, prototype);
+      // A stack that leads into the decoder would mislead.
+      define(error, "stack", `${name}: ${message}`, false);
+      if (error.name !== name) define(error, "name", name, true);
+      if (error instanceof Rejection) define(error, "detail", undefined, true);
+      for (const [field, value] of Object.entries(fields!)) {
+        if (field !== "name" && field !== "message") define(error, field, value, !hidden.includes(field));
+      }
+      return error;
+    },
+  };
+}
+
+/** Whether a value is an error of this realm or another. Under Jest, those of Node.js itself are of another. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
+}
+
+function isOrExtends(prototype: object, base: object | undefined): boolean {
+  return base !== undefined && (prototype === base || Object.prototype.isPrototypeOf.call(base, prototype));
+}
+
+function define(error: Error, name: string, value: unknown, enumerable: boolean): void {
+  Object.defineProperty(error, name, { value, enumerable, writable: true, configurable: true });
+}

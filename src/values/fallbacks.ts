@@ -1,0 +1,37 @@
+/**
+ * What some boundaries do with a part that the rule would refuse, because released programs rely on it. A fallback is
+ * only asked about such parts, so a `Date` or a registered class is kept everywhere.
+ * @module
+ */
+
+/** Returns what is written in place of a part: `undefined` to leave it out, or the part itself to refuse it. */
+export type Fallback = (part: unknown) => unknown;
+
+/**
+ * Does what `JSON.stringify` does: calls `toJSON()`, takes the fields of any other object, and leaves out functions and
+ * symbols. It is for the detail of a rejection, and for what in-memory entities send to other nodes.
+ */
+export function asJson(part: unknown): unknown {
+  if (typeof part !== "object" || part === null) return undefined;
+  const { toJSON } = part as { toJSON?: unknown };
+  const written: unknown = typeof toJSON === "function" ? toJSON.call(part, "") : part;
+  if (written !== part) return written;
+  if (part instanceof String || part instanceof Number || part instanceof Boolean) return part.valueOf();
+  if (Array.isArray(part)) return Array.from(part);
+  return Object.fromEntries(Object.entries(part).filter(([, field]) => typeof field !== "function"));
+}
+
+/**
+ * Takes the fields of an object whose classes have no methods or getters, and the items of a subclass of `Array`, which
+ * some database clients return. It is for the inputs and results of workflows and steps.
+ */
+export function asFields(part: unknown): unknown {
+  if (typeof part !== "object" || part === null) return part;
+  if (Array.isArray(part)) return Array.from(part);
+  let prototype: object | null = Object.getPrototypeOf(part);
+  if (prototype === null || prototype === Object.prototype) return part;
+  for (; prototype !== null && prototype !== Object.prototype; prototype = Object.getPrototypeOf(prototype)) {
+    if (Reflect.ownKeys(prototype).some((name) => name !== "constructor")) return part;
+  }
+  return { ...part };
+}

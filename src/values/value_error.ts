@@ -1,0 +1,64 @@
+/**
+ * The errors of the codec, and the paths in them.
+ * @module
+ */
+
+import { stepTo } from "./json_loss.ts";
+
+/** Steps at the start of a long path that are shown, and as many at its end. */
+const STEPS_SHOWN = 8;
+
+/** A part of a value cannot be written or read. The message is its path and the reason: `items[2].total is NaN`. */
+export class ValueError extends TypeError {
+  /** The part that cannot be written. */
+  readonly part: unknown;
+  readonly #reason: string;
+  /** The innermost first. Each level adds its own while the error passes, so a value without fault pays nothing. */
+  readonly #steps: string[] = [];
+
+  /** `reason` continues a sentence that begins with the path, as in `is NaN`. */
+  constructor(reason: string, options: ErrorOptions & { readonly part?: unknown } = {}) {
+    super(`it ${reason}`, options);
+    this.#reason = reason;
+    Object.defineProperty(this, "part", { value: options.part, enumerable: false });
+  }
+
+  /** The path and the reason, to follow the name of a field: `.total is NaN`, or ` is NaN`. */
+  get loss(): string {
+    const steps = this.#steps;
+    const isLong = steps.length > 2 * STEPS_SHOWN;
+    const shown = isLong ? [...steps.slice(0, STEPS_SHOWN), "…", ...steps.slice(-STEPS_SHOWN)] : steps;
+    return `${shown.toReversed().join("")} ${this.#reason}`;
+  }
+
+  /** Puts a step before the path of `error`, if that is a `ValueError`. Returns `error`. */
+  static within(error: unknown, step: string): unknown {
+    if (!(error instanceof ValueError)) return error;
+    error.#steps.push(step);
+    error.message = error.loss.replace(/^\./, "");
+    return error;
+  }
+}
+
+/** A value is too long, so its text is not made. */
+export class ValueTooLongError extends RangeError {
+  /** A lower bound of the length of its text. */
+  readonly length: number;
+
+  /** Creates the error. */
+  constructor(length: number, lengthMax: number) {
+    super(`it has at least ${length} characters, and the limit is ${lengthMax}`);
+    this.length = length;
+  }
+}
+
+/** The step of a path that leads to a field or an item. */
+export function stepOf(name: string | number): string {
+  return typeof name === "number" ? `[${name}]` : stepTo(name);
+}
+
+/** The step of a path that leads to the key or the value of a map's entry. */
+export function stepOfEntry(key: unknown, at: number, isKey: boolean): string {
+  const isShown = !isKey && (typeof key === "string" || typeof key === "number");
+  return isShown ? `.get(${JSON.stringify(key)})` : `.${isKey ? "keys" : "values"}()[${at}]`;
+}
