@@ -117,6 +117,9 @@ export async function recover(
       isLoose = true;
     }
   }
+  for (const { path, error } of kind.releases.retypedIn(state, row, start.notes)) {
+    source.unreadable(stream, `its field ${pathText(path)}`, error);
+  }
   const stored = { state, notes: { ...start.notes, deleted, isLoose }, length: row.text.length, since, upgrade };
   return {
     fresh,

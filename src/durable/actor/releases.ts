@@ -1,29 +1,20 @@
 /**
  * Brings a stored state up to the running code, as if its actor had been loaded by every release in between. For that,
- * the store keeps the defaults of each release that added or removed a field, or added a migration.
+ * the store keeps the defaults of each release that added or removed a field, changed its type, or added a migration.
  * @module
  */
 
-import { hash } from "../../internal/rendezvous.ts";
-import type { ReleaseRow, ReleaseStore } from "../store/store.ts";
+import type { ReleaseStore } from "../store/store.ts";
 import type { StateRow } from "../store/turn.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "../value/paths.ts";
-import { copyOf, type Fields, isFields } from "../value/storable.ts";
+import { copyOf, decode, type Fields, isFields } from "../value/storable.ts";
+import { areOtherTypes, typeOf } from "../value/types.ts";
 import { addedPaths, type Addition } from "./additions.ts";
 import { hasFieldsOf, type InitialState } from "./initial_state.ts";
 import { checkDropped, checkVersion, migrateState, type Migration } from "./migration.ts";
+import { Release } from "./release.ts";
+import { type RetypedField, retypedFields } from "./retyped_fields.ts";
 import { decodeFields, type Notes } from "./state_codec.ts";
-
-/** The code of a kind, as far as its stored states depend on it. */
-interface Release {
-  readonly id: string;
-  /** How many migrations it has. */
-  readonly version: number;
-  /** Its initial state. */
-  readonly defaults: Fields;
-  /** The fields for which each actor needs a default of its own. */
-  readonly drawn: readonly Path[];
-}
 
 /** A stored state in the shape that the running code expects. */
 export interface Upgraded {
@@ -48,7 +39,10 @@ const TRACER = "\0traced field\0";
 export class Releases {
   readonly #kind: string;
   readonly #migrations: readonly Migration[];
+  readonly #sample: Fields;
   readonly #running: Release;
+  /** The running release as the store has it, with the defaults that it had first. */
+  #own: Release | undefined;
   #store: ReleaseStore | undefined;
   /** Oldest first; undefined until the store has answered. */
   #recorded: readonly Release[] | undefined;
@@ -59,28 +53,13 @@ export class Releases {
   constructor(kind: string, initial: InitialState, migrations: readonly Migration[]) {
     this.#kind = kind;
     this.#migrations = migrations;
-    const drawn = [...initial.drawn];
-    const defaults: Fields = {};
-    const names: string[] = [];
-    for (const [path, value] of fieldsIn(initial.sample)) {
-      if (drawn.some((parent) => parent.length < path.length && isWithin(path, parent))) continue;
-      setAt(defaults, path, isFields(value) ? {} : value);
-      names.push(JSON.stringify(path));
-    }
-    // A changed default makes no new release, because an actor gets the first one that there was for its field.
-    const shape = `${migrations.length}${names.sort()}`;
-    const id = hash(shape).toString(36) + hash(`${shape}.`).toString(36);
-    this.#running = { id, version: migrations.length, defaults, drawn };
+    this.#sample = initial.sample as Fields;
+    this.#running = Release.of(initial, migrations.length);
   }
 
-  /** The id of the running release; undefined for a kind whose releases are not recorded. */
+  /** The id of the running release, once that is `ready`; undefined for a kind whose releases are not recorded. */
   get id(): string | undefined {
-    return this.#store && this.#running.id;
-  }
-
-  /** The initial state that was recorded for a release, once that is `ready`. */
-  defaultsOf(id: string | undefined): Fields | undefined {
-    return this.#find(id)?.defaults;
+    return this.#own?.id;
   }
 
   /** Adds the running release to the store, and reads the earlier ones. */
@@ -108,12 +87,12 @@ export class Releases {
     let { deleted } = notes;
     // The rows of a built-in kind name no release.
     const isCurrent = this.#store === undefined
-      ? row.version === this.#running.version && hasFieldsOf(this.#running.defaults, fields)
-      : notes.release === this.#running.id;
+      ? row.version === this.#running.version && hasFieldsOf(this.#sample, fields)
+      : notes.release === this.id;
     if (isCurrent) return { fields, deleted, isChanged: false, added: [], additions: [] };
     const writer = this.#find(notes.release);
     const dropped = Object.keys(fields).filter((name) =>
-      !Object.hasOwn(own, name) && Object.hasOwn(writer?.defaults ?? fields, name)
+      !Object.hasOwn(own, name) && (writer === undefined || writer.typeAt([name]) !== undefined)
     );
     let added: Path[] = [];
     const additions: Addition[] = [];
@@ -141,28 +120,36 @@ export class Releases {
       }
       for (const path of addDefaults(fields, release, { own, deleted, isLatest: version === this.#running.version })) {
         isChanged = true;
-        if (writer !== undefined && !notes.isLoose && isInRecord(path, writer)) added.push(path);
+        if (writer !== undefined && !notes.isLoose && writer.isInRecord(path)) added.push(path);
         if (valueAt(own, path) !== undefined) defaulted ??= path;
       }
     }
     isChanged ||= isMigrated && JSON.stringify(fields) !== row.text;
-    const known = writer === undefined
-      ? dropped.map((name) => [name])
-      : [...fieldsIn(writer.defaults)].map(([path]) => path);
+    const known = writer === undefined ? dropped.map((name) => [name]) : writer.defaults.map(({ path }) => path);
     const from = defaulted &&
       known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);
     const isRolledBack = dropped.length > 0 && writer !== undefined && this.#isAfterRunning(writer);
     return { fields, deleted, added, additions, isChanged, isRolledBack, renamed: from && { from, to: defaulted! } };
   }
 
+  /** The fields of a loaded state that have kept an earlier type. `row` is the whole state that it began with. */
+  retypedIn(state: object, row: StateRow, { release }: Notes): Iterable<RetypedField> {
+    if (release === this.id) return [];
+    const writer = this.#find(release);
+    return retypedFields(state, this.#running, [...writer ? [writer] : [], ...this.#after(writer, row.version)]);
+  }
+
   async #record(store: ReleaseStore): Promise<void> {
-    const { id, version, defaults, drawn } = this.#running;
-    let rows = await store.releases(this.#kind);
-    if (!rows.some((row) => row.id === id)) {
-      await store.addRelease(this.#kind, { id, version, text: JSON.stringify({ defaults, drawn }) });
-      rows = await store.releases(this.#kind);
+    // The shape decides, and not the id, because earlier versions of Cinema left the types out of that.
+    const isOwn = ({ shape }: Release) => shape === this.#running.shape;
+    const read = async () => (await store.releases(this.#kind)).map(Release.fromRow);
+    let recorded = await read();
+    if (!recorded.some(isOwn)) {
+      await store.addRelease(this.#kind, this.#running.toRow());
+      recorded = await read();
     }
-    this.#recorded = rows.map(releaseFrom);
+    this.#recorded = recorded;
+    this.#own = recorded.find(isOwn);
   }
 
   #find(id: string | undefined): Release | undefined {
@@ -170,21 +157,17 @@ export class Releases {
   }
 
   #isAfterRunning(release: Release): boolean {
-    return this.#recorded!.indexOf(release) > this.#recorded!.findIndex(({ id }) => id === this.#running.id);
+    return this.#recorded!.indexOf(release) > this.#recorded!.indexOf(this.#own!);
   }
 
   /** The releases that a state has yet to pass, ending with the running one. After a rollback it is the only one. */
   #after(writer: Release | undefined, version: number): Release[] {
     const recorded = this.#recorded ?? [];
-    const running = this.#find(this.#running.id);
+    const running = this.#own;
     if (running === undefined) return [this.#running];
     const between = recorded.slice(writer === undefined ? 0 : recorded.indexOf(writer) + 1, recorded.indexOf(running));
     return [...between.filter((release) => release.version >= version), running];
   }
-}
-
-function releaseFrom({ id, version, text }: ReleaseRow): Release {
-  return { ...JSON.parse(text), id, version };
 }
 
 /**
@@ -198,31 +181,30 @@ function addDefaults(
 ): Path[] {
   const added: Path[] = [];
   const isDeleted = new Set(deleted.map((path) => JSON.stringify(path)));
-  for (const [path, recorded] of fieldsIn(defaults)) {
+  for (const { path, type, text } of defaults) {
     if (valueAt(fields, path) !== undefined || !isFields(valueAt(fields, path.slice(0, -1)))) continue;
     if (isDeleted.has(JSON.stringify(path))) continue;
     const ownValue = valueAt(own, path);
-    const isOtherType = typeOf(ownValue) !== typeOf(recorded);
+    const ownType = typeOf(ownValue);
     // Only the running code can draw a value. A default of another type was withdrawn, if no migration converts it.
-    const isOwn = drawn.some((parent) => isWithin(path, parent)) ||
-      (isLatest && isOtherType && (ownValue ?? null) !== null && recorded !== null);
+    const isOwn = drawn.some((parent) => isWithin(path, parent)) || (isLatest && areOtherTypes(ownType, type));
     // If the field has another name or type now, a later release provides it.
-    if (isOwn && (ownValue === undefined || (isOtherType && !isLatest))) continue;
-    // The fields of a recorded object follow, one by one.
-    setAt(fields, path, isOwn ? copyOf(ownValue) : isFields(recorded) ? {} : copyOf(recorded));
+    if (isOwn && (ownValue === undefined || (ownType !== type && !isLatest))) continue;
+    // A field that no code reads any more may have a class that is gone.
+    if (isLatest && ownValue === undefined && !isReadable(text)) continue;
+    setAt(fields, path, isOwn ? copyOf(ownValue) : decode(text));
     if (!added.some((parent) => isWithin(path, parent))) added.push(path);
   }
   return added;
 }
 
-function typeOf(value: unknown): string {
-  return Array.isArray(value) ? "array" : typeof value;
-}
-
-/** Whether a field belongs to an object in which the release noticed new fields, unlike an empty dictionary. */
-function isInRecord(path: Path, { defaults }: Release): boolean {
-  const parent = valueAt(defaults, path.slice(0, -1));
-  return path.length === 1 || (isFields(parent) && Object.keys(parent).length > 0);
+function isReadable(text: string): boolean {
+  try {
+    decode(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Where a migration puts a field; undefined if it drops the field or computes something from it. */

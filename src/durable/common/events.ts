@@ -15,8 +15,8 @@
  *   had lost a race;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
- *   compaction is left out, and a field or collection that seems renamed keeps its old name; otherwise the actor is
- *   held until compatible code is deployed;
+ *   compaction is left out, a field or collection that seems renamed keeps its old name, and a field of the state
+ *   whose type has changed keeps its value; otherwise the actor is held until compatible code is deployed;
  * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
  *   synchronous handler that may run again sends messages, or reads other rows in each run. `advice` says what to do.
  *   It is emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;

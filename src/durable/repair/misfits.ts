@@ -7,14 +7,12 @@ import { systemClock, unixMs } from "../../clock.ts";
 import { hasReadState, makeWith, restoreState } from "../actor/durable_actor.ts";
 import { callHook, hasHook, isHandled } from "../actor/handlers.ts";
 import { HostedKind } from "../actor/hosted_kind.ts";
-import { notesOf } from "../actor/state_codec.ts";
 import { rowName } from "../collection/row_run.ts";
 import { HeldBy } from "../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import { END, NEXT } from "../store/row_keys.ts";
-import type { Loaded, ShardStore } from "../store/store.ts";
+import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
-import { fieldsIn, pathText, valueAt } from "../value/paths.ts";
 import { describe, HeldError } from "../workflow/api/errors.ts";
 import { replayHistory } from "../workflow/code/replay_history.ts";
 import { removedUndoError } from "../workflow/code/undo_step.ts";
@@ -51,8 +49,6 @@ export function actorMisfit(kind: HostedKind): Judge {
   return async (stream, store) => {
     const { loaded, state, error, warnings } = await readActor(kind, stream, store);
     if (error !== undefined || warnings.length > 0) return error ?? warnings[0];
-    const retyped = state && retypedField(kind, state, loaded);
-    if (retyped !== undefined) return retyped;
     try {
       if (state !== undefined) start(kind, state);
     } catch (cause) {
@@ -70,29 +66,6 @@ export function actorMisfit(kind: HostedKind): Judge {
     }
     return undefined;
   };
-}
-
-/**
- * Names a field whose initial value has another type than when the actor was stored, while its value still has the old
- * one. The value alone proves nothing, because the type of a field may be a union.
- */
-function retypedField({ initial, releases }: HostedKind, state: object, loaded: Loaded): string | undefined {
-  const row = loaded.snapshot ?? loaded.state;
-  const earlier = row && releases.defaultsOf(notesOf(row).release);
-  for (const [path, value] of fieldsIn(initial.sample)) {
-    const [wanted, found] = [typeOf(value), typeOf(valueAt(state, path))];
-    if (wanted === undefined || found === undefined || found === wanted) continue;
-    if (found !== typeOf(valueAt(earlier, path))) continue;
-    return `Its field ${pathText(path)} is ${found}, but the initial state now has ${wanted} there: convert it in a ` +
-      "migration, or keep the earlier initial value if it may be either";
-  }
-  return undefined;
-}
-
-/** Undefined for what may stand in for a value of any type. */
-function typeOf(value: unknown): string | undefined {
-  if (value === undefined || value === null) return undefined;
-  return Array.isArray(value) ? "an array" : typeof value === "object" ? "an object" : `a ${typeof value}`;
 }
 
 /** Runs the code that a load runs before the first handler. */

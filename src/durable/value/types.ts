@@ -3,10 +3,17 @@
  * @module
  */
 
-/** The name of a value's type, such as `"number"` or `"array"`. These names are stored with a release. */
+import { CLASS_PREFIX, typeOfValue } from "../../values/classes.ts";
+
+/** The name of a value's type, such as `"number"`, `"array"` or `"Date"`. These names are stored with a release. */
 export function typeOf(value: unknown): string {
+  if (typeof value !== "object") return typeof value;
   if (value === null) return "null";
-  return Array.isArray(value) ? "array" : typeof value;
+  if (Array.isArray(value)) return "array";
+  const name = typeOfValue(value)?.name;
+  if (name === undefined) return "object";
+  // A field for a base class takes these subclasses without the code's author thinking of them as other types.
+  return value instanceof Error ? "Error" : name === "Buffer" ? "Uint8Array" : name;
 }
 
 /** Whether two types differ. `null` and an absent field fit every type, because any field may be optional. */
@@ -18,7 +25,8 @@ function fitsAll(type: string): boolean {
   return type === "null" || type === "undefined";
 }
 
-/** A type as a sentence names it: `a number`, `an array`. */
+/** A type as a sentence names it: `a number`, `an array`, `an object of the class Money`. */
 export function typeText(type: string): string {
+  if (type.startsWith(CLASS_PREFIX)) return `an object of the ${type}`;
   return `${/^[aeio]/i.test(type) ? "an" : "a"} ${type}`;
 }
