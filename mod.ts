@@ -91,4 +91,5 @@ export {
 } from "./src/options.ts";
 export type { TimerHandle } from "./src/timers.ts";
 export { registerClass, type RegisteredClasses } from "./src/values/classes.ts";
+export type { WholeValue } from "./src/values/types.ts";
 export type { StopReason, Terminated } from "./src/watch.ts";

@@ -13,6 +13,8 @@ export interface ValueType {
   readonly encode: (value: never) => unknown;
   /** The value that the data stands for. Throws if the data is damaged. */
   readonly decode: (data: never) => unknown;
+  /** Set if `encode` and `decode` are functions of the program. */
+  readonly hasCodec?: true;
 }
 
 const TEMPORAL_CLASSES: readonly string[] = [

@@ -89,12 +89,12 @@ export function registerClass(name: string, type: { readonly prototype: object }
 
 type Codec = Omit<ValueType, "name">;
 
-function problemOf(name: unknown, type: { readonly prototype: object }, codec: Codec | undefined): string | undefined {
+function problemOf(name: unknown, type: unknown, codec: Codec | undefined): string | undefined {
   if (typeof name !== "string" || !/^[A-Za-z][\w.]{0,99}$/.test(name)) {
     return 'the name must begin with a letter, and have at most 100 letters, digits, "_" and "."';
   }
   if (typeof type !== "function" || typeof type.prototype !== "object") return "the second argument must be a class";
-  const { prototype } = type;
+  const prototype: object = type.prototype;
   if ((registered.get(name) ?? prototype) !== prototype) return "another class has this name";
   const earlier = registeredName(prototype);
   if (earlier !== undefined && earlier !== name) return `it is already registered as "${earlier}"`;
@@ -108,6 +108,7 @@ function problemOf(name: unknown, type: { readonly prototype: object }, codec: C
 function classType(name: string, codec: Codec): ValueType {
   return {
     name,
+    hasCodec: true,
     encode: (value) => codec.encode(value),
     decode: (data) => {
       const value = codec.decode(data);

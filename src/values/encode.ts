@@ -20,6 +20,13 @@ type Fields = Record<string, unknown>;
 export interface EncodeOptions {
   /** Replaces the parts that would be refused. With a fallback, `NaN` is kept. */
   readonly fallback?: Fallback | undefined;
+  /**
+   * Sees each object other than a plain object or an array before it is written. It returns the object itself, what is
+   * written in its place, or `undefined` to leave it out.
+   */
+  readonly replace?: ((part: object) => unknown) | undefined;
+  /** Whether a field is computed, so that nothing reads it back. It is written as JSON would, and never refused. */
+  readonly isComputed?: ((parent: object, name: string) => boolean) | undefined;
   /** Stops early at a value whose text would be longer. The caller still has to check the length of the text. */
   readonly lengthMax?: number | undefined;
   /** Writes -0 as `-0`, and not as `0`. */
@@ -54,6 +61,10 @@ function keepZero(_name: string, value: unknown): unknown {
 
 /** Makes the tree of one value: JSON data with tags. Parts that need no change are not copied. */
 export class Writer {
+  /** Whether the tree has a part twice, or an object without a prototype. Its text shows neither. */
+  hasLinks = false;
+  /** Whether the value has a field that is `undefined`, or -0. */
+  hasOddParts = false;
   readonly #options: EncodeOptions;
   readonly #lengthMax: number;
   readonly #trees: Map<object, unknown> | undefined;
@@ -94,14 +105,16 @@ export class Writer {
     if (this.#length > this.#lengthMax) throw new ValueTooLongError(this.#length, this.#lengthMax);
     if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
     if (typeof value === "number" && Number.isFinite(value)) {
-      if (value === 0) this.#hasNegativeZero ||= Object.is(value, -0);
+      if (Object.is(value, -0)) this.hasOddParts = this.#hasNegativeZero = true;
       return value;
     }
     if (level >= LEVELS_MAX) throw new ValueError(TOO_DEEP);
     if (typeof value !== "object") return this.#primitive(value, level);
     if (this.#trees === undefined) return this.#object(value, level);
-    if (!this.#trees.has(value)) this.#trees.set(value, this.#object(value, level));
-    return this.#trees.get(value);
+    let tree = this.#trees.get(value);
+    if (tree === undefined) this.#trees.set(value, tree = this.#object(value, level));
+    else this.hasLinks = true;
+    return tree;
   }
 
   #primitive(value: unknown, level: number): unknown {
@@ -114,8 +127,11 @@ export class Writer {
 
   #object(value: object, level: number): unknown {
     const prototype: unknown = Object.getPrototypeOf(value);
+    this.hasLinks ||= prototype === null;
     if (prototype === Object.prototype || prototype === null) return this.#fields(value as Fields, level);
     if (prototype === Array.prototype && Array.isArray(value)) return this.#items(value, level);
+    const other = this.#options.replace === undefined ? value : this.#options.replace(value);
+    if (other !== value) return other === undefined ? undefined : this.#part(other, level + 1);
     const type = typeOfValue(value);
     if (type === undefined) {
       if (Array.isArray(value) && isForeign(prototype, Array)) return this.#items(value, level);
@@ -185,10 +201,13 @@ export class Writer {
     for (const name in fields) {
       if (!Object.prototype.hasOwnProperty.call(fields, name)) continue;
       const field = fields[name];
+      this.hasOddParts ||= field === undefined;
       if (field === undefined) continue;
       needsEscapes ||= name[0] === TAGGED;
       try {
-        const tree = this.#part(field, level + 1);
+        const isComputed = typeof field !== "string" && this.#options.isComputed?.(fields, name);
+        const part = isComputed ? jsonCopyOf(field) : field;
+        const tree = part === undefined ? undefined : this.#part(part, level + 1);
         // The copy has `__proto__` as a field of its own, if the original has, so this sets no prototype.
         if (tree !== field) (copy ??= { ...fields })[name] = tree;
       } catch (error) {
@@ -210,6 +229,15 @@ export class Writer {
     if (other === part) throw new ValueError(reason, { part });
     // A `toJSON()` may return a new object of its class each time, so this counts as a level.
     return other === undefined ? undefined : this.#part(other, isRecord(other) ? level : level + 1);
+  }
+}
+
+function jsonCopyOf(value: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(value));
+  } catch {
+    // JSON has no text for it.
+    return undefined;
   }
 }
 

@@ -32,10 +32,11 @@ export const ERROR_TYPES: ReadonlyMap<object, ValueType> = new Map(
   }),
 );
 
-/** The type of the errors with this prototype. They are restored without a call of their constructor. */
+/** The type of the errors with this prototype. They are restored without a call of their own constructor. */
 export function errorType(name: string, prototype: object): ValueType {
   const base = Object.keys(HIDDEN_FIELDS).findLast((base) => isOrExtends(prototype, globals[base]?.prototype));
   const hidden = ["message", "cause", ...HIDDEN_FIELDS[base ?? "Error"]!];
+  const Base = isOrExtends(prototype, Rejection.prototype) ? Rejection : Error;
   return {
     name,
     encode: (error: Error): Fields => {
@@ -46,12 +47,12 @@ export function errorType(name: string, prototype: object): ValueType {
     decode: (fields: Fields | null): Error => {
       const { name, message } = fields ?? {};
       if (typeof name !== "string" || typeof message !== "string") return refuseDamage();
-      const blank = base === "DOMException" ? new DOMException(message, name) : new Error(message);
+      // Workflows watch the constructor of `Rejection`, to learn which ones their code has got.
+      const blank = base === "DOMException" ? new DOMException(message, name) : new Base(message);
       const error: Error = Object.setPrototypeOf(blank, prototype);
       // A stack that leads into the decoder would mislead.
       define(error, "stack", `${name}: ${message}`, false);
       if (error.name !== name) define(error, "name", name, true);
-      if (error instanceof Rejection) define(error, "detail", undefined, true);
       for (const [field, value] of Object.entries(fields!)) {
         if (field !== "name" && field !== "message") define(error, field, value, !hidden.includes(field));
       }

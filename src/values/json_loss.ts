@@ -7,7 +7,7 @@
 export const LEVELS_MAX = 1_000;
 
 /** The loss of a value that is nested too deeply. Only the first levels of its path and the last are shown. */
-export const TOO_DEEP: string = `is ${LEVELS_MAX} levels deep, or in a circle`;
+export const TOO_DEEP = `is ${LEVELS_MAX} levels deep, or in a circle` as string;
 const LEVELS_SHOWN = 5;
 
 /** Facts that are collected while a value is checked. */

@@ -1,36 +1,39 @@
 /**
- * Compile-time checks that JSON can represent a type.
+ * Compile-time checks that a type can be stored and sent.
  * @module
  */
 
 import type { ActorRef } from "../addr.ts";
+import type { RegisteredClasses } from "./classes.ts";
+
+/** The objects that are carried whole, so that the compiler need not look at their members. */
+export type WholeValue =
+  | Date
+  | URL
+  | Uint8Array
+  | ArrayBuffer
+  | { readonly [Symbol.toStringTag]: `Temporal.${string}` }
+  | RegisteredClasses[keyof RegisteredClasses];
 
 /**
- * The parts of `T` that JSON cannot represent, as strings that begin with the path: `.items[].when is a Date`. It is
- * `never` if there are none, or if only a run-time check can tell: for `unknown`, a type parameter, or a class that has
- * only fields. In a tuple, `undefined` may stand for an omitted item.
+ * The parts of `T` that cannot be stored or sent, as strings that begin with the path: `.items[].run is a function`. It
+ * is `never` if there are none, or if only a run-time check can tell: for `unknown`, a type parameter, or a class that
+ * has only fields.
  *
  * @typeParam T The type to encode.
  * @typeParam N How deep to check: seven levels by default, because a type may be recursive.
  */
 export type JsonLoss<T, N extends readonly 1[] = [1, 1, 1, 1, 1, 1, 1]> = unknown extends T ? never
   : N extends readonly [1, ...infer B extends readonly 1[]]
-    ? T extends string | number | boolean | null | undefined | void ? never
-    : T extends bigint ? " is a bigint"
+    ? T extends string | number | boolean | bigint | null | undefined | void | WholeValue ? never
     : T extends symbol ? " is a symbol"
     : T extends ActorRef<never> ? " is the address of an actor: register that, and send its name"
     : T extends ((...args: never) => unknown) | (abstract new (...args: never) => unknown) ? " is a function"
-    : T extends Date ? " is a Date"
-    : T extends ReadonlyMap<unknown, unknown> ? " is a Map"
-    : T extends ReadonlySet<unknown> ? " is a Set"
-    : T extends ArrayBufferView | ArrayBufferLike ? " is bytes"
+    : T extends ReadonlyMap<infer K, infer V> ? JsonLoss<K | V, B> extends infer L extends string ? `[]${L}` : never
+    : T extends ReadonlySet<infer V> ? JsonLoss<V, B> extends infer L extends string ? `[]${L}` : never
+    : T extends readonly unknown[] ? JsonLoss<T[number], B> extends infer L extends string ? `[]${L}` : never
+    : T extends ArrayBufferView | ArrayBufferLike ? " is binary, but neither a Uint8Array nor an ArrayBuffer"
     : T extends { toJSON: (...args: never) => unknown } ? " has a toJSON() of its own"
-    : T extends readonly unknown[] ?
-        | (number extends T["length"] ? unknown extends T[number] ? never
-          : undefined extends T[number] ? "[] may be undefined"
-          : never
-          : never)
-        | (JsonLoss<T[number], B> extends infer L extends string ? `[]${L}` : never)
     : {
       [K in keyof T]-?: K extends string | number
         ? JsonLoss<T[K], B> extends infer L extends string ? `.${K}${L}` : never
@@ -39,8 +42,8 @@ export type JsonLoss<T, N extends readonly 1[] = [1, 1, 1, 1, 1, 1, 1]> = unknow
   : never;
 
 /**
- * The tag that `json()` must have to encode a `T`. If JSON can represent `T`, this is `"JSON"`, which matches.
- * Otherwise it is a text that shows up in the compiler's error: `JSON cannot carry this: items[].when is a Date`.
+ * The tag that `json()` must have to encode a `T`. If `T` can be sent, this is `"JSON"`, which matches.
+ * Otherwise it is a text that shows up in the compiler's error: `JSON cannot carry this: items[].run is a function`.
  *
  * @typeParam T The type to encode.
  */

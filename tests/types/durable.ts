@@ -172,22 +172,39 @@ types("ordinary actors by key are no durable ones, and need a node of a cluster 
   await Entities.open(system, { node: "10.0.0.1:7000" });
 });
 
-types("a kind names its messages, and JSON carries them", () => {
+types("a kind names its messages, which can be stored", () => {
   // @ts-expect-error: without its messages
   entity("counter");
-  // @ts-expect-error: it would be a text
-  entity<Message & { type: "meet"; at: Date }>("meeting");
-  // @ts-expect-error: the reply would be empty
-  entity<Message<Map<string, number>> & { type: "list" }>("lists");
+  entity<Message<Map<string, bigint>> & { type: "meet"; at: Date }>("meeting");
+  // @ts-expect-error: its class is not registered
+  entity<Message & { type: "find"; like: RegExp }>("search");
+  // @ts-expect-error: a reply is no different
+  entity<Message<Map<string, RegExp>> & { type: "list" }>("lists");
   // @ts-expect-error: its name is that of a method of the base class
   entity<Message & { type: "persist" }>("reserved");
   return entity<Tick>("ticks");
 });
 
-types("a state has fields that JSON can carry, and events that take one object", () => {
+types("a state has fields that can be stored, and events that take one object", () => {
   class Dated extends DurableActor<never, { at: Date }> {}
-  // @ts-expect-error: it would be a text
   new Dated({ at: new Date() });
+  class Search extends DurableActor<never, { like: RegExp }> {}
+  // @ts-expect-error: its class is not registered
+  new Search({ like: /a/ });
+  class Index {
+    byName = new Map<string, { at: Date }>();
+    cleared(): void {
+      this.byName.clear();
+    }
+  }
+  class Indexed extends DurableActor<never, Index> {
+    look(): Date | undefined {
+      // @ts-expect-error: only an event changes a state with events
+      this.state.byName.delete("a");
+      return this.state.byName.get("a")?.at;
+    }
+  }
+  new Indexed(new Index());
   class Listed extends DurableActor<never, string[]> {}
   // @ts-expect-error: a list has no fields
   new Listed([]);
@@ -202,12 +219,12 @@ types("a state has fields that JSON can carry, and events that take one object",
   new Hidden(new Secret());
   class Place {
     day = "";
-    moved({ to }: { to: Date }): void {
-      this.day = to.toISOString();
+    moved({ to }: { to: RegExp }): void {
+      this.day = to.source;
     }
   }
   class Moved extends DurableActor<never, Place> {}
-  // @ts-expect-error: an event that JSON cannot carry
+  // @ts-expect-error: an event that cannot be stored
   new Moved(new Place());
   class Sum {
     n = 0;

@@ -49,27 +49,39 @@ types("json() is a codec of messages of which a function does not know the types
   });
 });
 
+class Money {
+  #cents = 0n;
+  cents(): bigint {
+    return this.#cents;
+  }
+}
+// deno-lint-ignore cinema/plain-language -- This adds to an interface, and is no namespace.
+declare module "@cinema/cinema" {
+  interface RegisteredClasses {
+    TypesMoney: Money;
+  }
+}
+
+types("json() is a codec of the built-in types and of registered classes", () => {
+  type Bytes = Uint8Array | ArrayBuffer;
+  type All = [Date, URL, Bytes, bigint, Temporal.Instant, Temporal.Duration, (string | undefined)[], Error];
+  protocol<Put<All>>({ put: { name: "Put", request: json() } });
+  protocol<Put<{ by?: ReadonlyMap<Date, Set<Money>> }>>({ put: { name: "Put", request: json() } });
+});
+
 types("json() is no codec of what would arrive as something else", () => {
-  // @ts-expect-error: it would be a text
-  protocol<Put<Date>>({ put: { name: "Put", request: json() } });
-  // @ts-expect-error: it would be empty
-  protocol<Put<{ deep: readonly { map?: ReadonlyMap<string, number> }[] }>>({ put: { name: "Put", request: json() } });
-  // @ts-expect-error: it would be empty
-  protocol<Put<Record<string, Set<string>>>>({ put: { name: "Put", request: json() } });
-  // @ts-expect-error: it would be an object with numbers for names
-  protocol<Put<Uint8Array | null>>({ put: { name: "Put", request: json() } });
-  // @ts-expect-error: there is no JSON for it
-  protocol<Put<bigint>>({ put: { name: "Put", request: json() } });
+  // @ts-expect-error: its class is not registered
+  protocol<Put<{ deep: readonly { map?: ReadonlyMap<string, RegExp> }[] }>>({ put: { name: "Put", request: json() } });
+  // @ts-expect-error: only bytes are built in
+  protocol<Put<Float32Array | null>>({ put: { name: "Put", request: json() } });
   // @ts-expect-error: it would not be there
   protocol<Put<{ then?: () => void }>>({ put: { name: "Put", request: json() } });
   // @ts-expect-error: it would be a text that nobody can send to
   protocol<Put<ActorRef<Get<string>>>>({ put: { name: "Put", request: json() } });
-  // @ts-expect-error: it would be null
-  protocol<Put<(string | undefined)[]>>({ put: { name: "Put", request: json() } });
   // @ts-expect-error: a reply is no different
-  protocol<Get<{ at: Date }>>({ get: { name: "Get", request: json(), reply: json() } });
+  protocol<Get<{ like: RegExp }>>({ get: { name: "Get", request: json(), reply: json() } });
   // @ts-expect-error: to name the type changes nothing
-  protocol<Put<Date>>({ put: { name: "Put", request: json<{ value: Date }>() } });
+  protocol<Put<RegExp>>({ put: { name: "Put", request: json<{ value: RegExp }>() } });
 });
 
 types("json() with a check, and any other codec, may make whole what JSON cannot carry", (codec: Codec<Date>) => {
@@ -78,17 +90,16 @@ types("json() with a check, and any other codec, may make whole what JSON cannot
 });
 
 types("the compiler says what is lost, and where", () => {
-  same<JsonLoss<{ items: readonly { when?: Date }[] }>, ".items[].when is a Date">(true);
-  same<JsonLoss<{ a: bigint; b: symbol }>, ".a is a bigint" | ".b is a symbol">(true);
+  same<JsonLoss<{ items: readonly { run?: () => void }[] }>, ".items[].run is a function">(true);
+  same<JsonLoss<{ a: bigint; b: symbol }>, ".b is a symbol">(true);
   same<JsonLoss<{ to: Addr<Put<string>> }>, ".to is the address of an actor: register that, and send its name">(true);
-  same<JsonLoss<Map<string, number>>, " is a Map">(true);
-  same<JsonLoss<(number | undefined)[]>, "[] may be undefined">(true);
+  same<JsonLoss<Map<string, symbol>>, "[] is a symbol">(true);
   same<JsonLoss<{ at: { toJSON(): string } }>, ".at has a toJSON() of its own">(true);
   same<JsonLoss<Tree>, never>(true);
   same<JsonCarries<Tree>, "JSON">(true);
-  same<JsonCarries<Date>, "JSON cannot carry this: it is a Date">(true);
-  same<JsonCarries<{ at: Date }>, "JSON cannot carry this: at is a Date">(true);
-  same<JsonCarries<Set<1>[]>, "JSON cannot carry this: [] is a Set">(true);
+  same<JsonCarries<symbol>, "JSON cannot carry this: it is a symbol">(true);
+  same<JsonCarries<{ at: symbol }>, "JSON cannot carry this: at is a symbol">(true);
+  same<JsonCarries<Set<symbol>>, "JSON cannot carry this: [] is a symbol">(true);
 });
 
 // deno-lint-ignore no-explicit-any -- What is tested.

@@ -57,14 +57,13 @@ types("an undo takes what the step gave, or nothing where it may have been given
   });
 });
 
-types("what a step gives is stored, so JSON must carry it", (entities: Entities) => {
+types("what a step gives is stored, so it must be storable", (entities: Entities) => {
   entities.host(Orders, async (_, { step }) => {
-    // @ts-expect-error: it would be a text
     await step("look", () => new Date());
     // @ts-expect-error: take from a Response what is needed
     await step("load", () => fetch("data:,"));
-    // @ts-expect-error: it would be empty
-    await step("list", () => Promise.resolve(new Map<string, number>()));
+    // @ts-expect-error: its class is not registered
+    await step("list", () => Promise.resolve(new Map<string, RegExp>()));
   });
 });
 
@@ -163,11 +162,12 @@ types("an actor and a workflow are no substitute for each other", (entities: Ent
   entities.at(Counters, "1").start(1);
 });
 
-types("a kind says what JSON can carry", () => {
-  // @ts-expect-error: it would be a text
-  workflow<Date, string>("reminder");
-  // @ts-expect-error: the result would be empty
-  workflow<string, Set<string>>("names");
-  // @ts-expect-error: a message that JSON cannot carry
-  workflow<string, void, Message & { type: "meet"; at: Date }>("meeting");
+types("a kind says what can be stored", () => {
+  workflow<Date, Set<string>>("reminder");
+  // @ts-expect-error: its class is not registered
+  workflow<RegExp, string>("search");
+  // @ts-expect-error: a result is no different
+  workflow<string, Set<RegExp>>("names");
+  // @ts-expect-error: nor is a message
+  workflow<string, void, Message & { type: "find"; like: RegExp }>("search");
 });

@@ -5,6 +5,7 @@
 
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
+import type { WholeValue } from "../../values/types.ts";
 import { type Entity, type JsonSafe, typeIn, type Workflow } from "../common/kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../common/limits.ts";
 import { checkLength, encode } from "../value/storable.ts";
@@ -289,6 +290,9 @@ export type EventArgs<F> = F extends (...args: infer A extends readonly unknown[
  */
 export type Frozen<T> = T extends (...args: never) => unknown ? T
   : T extends readonly unknown[] ? { readonly [K in keyof T]: Frozen<T[K]> }
+  : T extends ReadonlyMap<infer K, infer V> ? ReadonlyMap<K, Frozen<V>>
+  : T extends ReadonlySet<infer V> ? ReadonlySet<Frozen<V>>
+  : T extends WholeValue ? T
   : T extends object ? {
       readonly [K in keyof T]: [EventArgs<T[K]>] extends [never] ? Frozen<T[K]>
         : { readonly [P in `an event: this.persist({ type: "${K & string}" })`]: never };

@@ -24,7 +24,7 @@ export interface Entity<in out M extends AnyMessage> extends Kind {
   readonly "~messages"?: ((m: M) => M) | undefined;
 }
 
-/** A compile-time error message for a type that JSON cannot represent; otherwise `unknown`. */
+/** A compile-time error message for a type that cannot be stored; otherwise `unknown`. */
 export type JsonSafe<T> = JsonCarries<T> extends "JSON" ? unknown : JsonCarries<T>;
 
 /**
@@ -47,7 +47,7 @@ export type ReservedCheck<T> = T extends ReservedType | "state" | "persist"
   : never;
 
 /**
- * Describes the parts of messages and replies that JSON cannot represent; `never` if there are none.
+ * Describes the parts of messages and replies that cannot be stored; `never` if there are none.
  *
  * @typeParam M The messages.
  */
@@ -56,7 +56,7 @@ export type MessageLoss<M extends AnyMessage> = M extends AnyMessage
   : never;
 
 /**
- * Declares a kind of durable actor. Its messages and replies are kept as JSON, which the compiler checks.
+ * Declares a kind of durable actor. The compiler checks that its messages and replies can be stored.
  *
  * @throws {TypeError} If the name is empty, contains a `/`, or is longer than 100 characters.
  *
