@@ -6,6 +6,7 @@
  */
 
 export {
+  type AsyncMethodOf,
   checkHistories,
   type CheckOptions,
   given,

@@ -88,6 +88,18 @@ export function isWaiting(cell: Cell): boolean {
   return mailbox?.waits?.isWaiting(mailbox.taken) ?? false;
 }
 
+/** The actors that the current handlers of these wait for, directly or through others. */
+export function awaitedBy(cells: readonly Cell[]): Set<Cell> {
+  const awaited = new Set<Cell>();
+  const follow = (cell: Cell): void => {
+    for (const { to, isDone } of cell.isBusy ? waitsOf(cell) : []) if (!isDone) awaited.add(to);
+  };
+  cells.forEach(follow);
+  // A set also visits what is added meanwhile.
+  awaited.forEach(follow);
+  return awaited;
+}
+
 /** Whether an actor was found in a deadlock since its current handler began. */
 export function isInDeadlock({ mailboxIfAny: mailbox }: Cell): boolean {
   return mailbox !== undefined && mailbox.waits?.stuckIn === mailbox.taken;

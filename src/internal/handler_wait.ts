@@ -98,9 +98,19 @@ export class HandlerWait {
     this.#until = this.#eachMs = Infinity;
   }
 
+  /** Takes the limits away, also that of the current wait. */
+  lift(): void {
+    this.renew();
+    this.#cancelTimer();
+  }
+
   /** The promise has settled. */
   end(): void {
     this.#busySince = -1;
+    this.#cancelTimer();
+  }
+
+  #cancelTimer(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
     this.#timer = undefined;

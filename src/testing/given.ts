@@ -14,10 +14,25 @@ import {
   restoreState,
   stateOf,
 } from "../durable/actor/durable_actor.ts";
-import { callHook, handleMessage, isHandled } from "../durable/actor/handlers.ts";
+import {
+  type AsyncCall,
+  awaitMessage,
+  callHook,
+  handleMessage,
+  isAsyncHandler,
+  isHandled,
+} from "../durable/actor/handlers.ts";
 import { InitialState } from "../durable/actor/initial_state.ts";
-import { copyInitial, encodeSnapshot, encodeState, isUnchanged, textOfState } from "../durable/actor/state_codec.ts";
+import {
+  copyInitial,
+  type EncodedState,
+  encodeSnapshot,
+  encodeState,
+  isUnchanged,
+  textOfState,
+} from "../durable/actor/state_codec.ts";
 import { TurnContext } from "../durable/actor/turn_context.ts";
+import { AwaitedReads } from "../durable/collection/awaited_reads.ts";
 import { declaredBy } from "../durable/collection/collection.ts";
 import { initialRowsOf } from "../durable/collection/initial_row.ts";
 import { KnownRows } from "../durable/collection/known_rows.ts";
@@ -76,18 +91,33 @@ export interface WhenOptions {
  *
  * @typeParam M The messages.
  * @typeParam S The state.
+ * @typeParam W The types of the messages whose handlers are async.
  */
-export interface GivenActor<in out M extends AnyMessage, S extends object> {
+export interface GivenActor<in out M extends AnyMessage, S extends object, W = never> {
   /**
    * Handles a message. The next call continues from the resulting state. If the handler throws, the state is rolled
-   * back and the error is rethrown.
+   * back and the error is rethrown. For an async handler it returns a promise, to be awaited before the next call.
    */
   // The types are those of `Send`, which says why.
   when<K extends M["type"], T extends ([K] extends [string] ? MessageOfType<M, K> : unknown) = MessageOfType<M, K>>(
     message: NoInfer<T> & { readonly type: K },
     options?: WhenOptions,
-  ): Handled<S, Reply<MessageOfType<M, K>>>;
+  ): [W] extends [never] ? Handled<S, Reply<MessageOfType<M, K>>>
+    : K extends W ? Promise<Handled<S, Reply<MessageOfType<M, K>>>>
+    : Handled<S, Reply<MessageOfType<M, K>>>;
 }
+
+/**
+ * The names of an actor's async methods.
+ *
+ * @typeParam A The class of the actor.
+ */
+export type AsyncMethodOf<A> = {
+  // A method that returns `never` or `any` would pass for one that returns a promise.
+  [K in keyof A]-?: A[K] extends (...args: never) => infer R
+    ? [R] extends [never] ? never : unknown extends R ? never : [R] extends [Promise<unknown>] ? K : never
+    : never;
+}[keyof A];
 
 /**
  * Applies past events to a durable actor, so that it can be tested without a system or a store. From then on the test
@@ -129,6 +159,15 @@ export interface GivenActor<in out M extends AnyMessage, S extends object> {
  * assertThrows(() => account.when({ type: "withdraw", cents: 400 }), Rejection, "Not enough money");
  * ```
  */
+export function given<M extends AnyMessage, S extends object, A>(
+  actor: A & DurableActor<M, S> & DurableHandlers<M> & ([AsyncMethodOf<A>] extends [never] ? never : unknown),
+  ...events: readonly EventOf<S>[]
+): GivenActor<M, S, AsyncMethodOf<A>>;
+/** The same, for an actor whose handlers are all synchronous. */
+export function given<M extends AnyMessage, S extends object>(
+  actor: DurableActor<M, S> & DurableHandlers<M>,
+  ...events: readonly EventOf<S>[]
+): GivenActor<M, S>;
 export function given<M extends AnyMessage, S extends object>(
   actor: DurableActor<M, S> & DurableHandlers<M>,
   ...events: readonly EventOf<S>[]
@@ -145,38 +184,94 @@ export function given<M extends AnyMessage, S extends object>(
   const codec: RowCodec = { version: 0, migrateRow: (_, { text }) => text, initialRows };
   const newRun = (): RowRun => declared.run = new RowRun(cache, codec);
   // What the test does to the collections between two messages counts as a turn of its own.
-  let between = newRun();
+  let between: RowRun | undefined;
+  const endTurn = (): void => {
+    between = newRun();
+    between.isBetweenTurns = true;
+  };
+  endTurn();
   return {
     when(message, options) {
+      if (between === undefined) {
+        throw new TypeError(`Cannot handle "${message.type}" yet: await the result of the message before it`);
+      }
+      if (!isHandled(durable, message)) {
+        throw new TypeError(`Cannot handle "${message.type}": the actor has no method for it`);
+      }
       between.finish();
+      const turn = new GivenTurn({ actor: durable, initial, rows: newRun() }, message, options ?? {});
+      between = undefined;
+      if (isAsyncHandler(durable, message)) return turn.handleAsync().finally(endTurn) as never;
       try {
-        return handle({ actor: durable, initial, rows: newRun() }, message, options ?? {}) as never;
+        return turn.handle() as never;
       } finally {
-        between = newRun();
+        endTurn();
       }
     },
   };
 }
 
-function handle(
-  { actor, initial, rows }: { readonly actor: AnyDurable; readonly initial: InitialState; readonly rows: RowRun },
-  message: AnyMessage,
-  { key = "key", now = 0 }: WhenOptions,
-): Handled<object, unknown> {
-  if (!isHandled(actor, message)) {
-    throw new TypeError(`Cannot handle "${message.type}": the actor has no method for it`);
+/** The actor under test, with the rows of one turn. */
+interface Subject {
+  readonly actor: AnyDurable;
+  readonly initial: InitialState;
+  readonly rows: RowRun;
+}
+
+/** The turn of one message. */
+class GivenTurn {
+  readonly #subject: Subject;
+  readonly #message: AnyMessage;
+  readonly #context: TurnContext;
+  readonly #events: PersistedEvent[] = [];
+  readonly #before: EncodedState | undefined;
+
+  constructor(subject: Subject, message: AnyMessage, { key = "key", now = 0 }: WhenOptions) {
+    this.#subject = subject;
+    this.#message = message;
+    this.#context = new TurnContext(`given/${key}`, { now: () => now }, now);
+    this.#before = encodeSnapshot(stateOf(subject.actor));
   }
-  const context = new TurnContext(`given/${key}`, { now: () => now }, now);
-  const events: PersistedEvent[] = [];
-  const state = stateOf(actor);
-  const before = encodeSnapshot(state);
-  try {
-    const sent = decode(encode(message, `the message "${message.type}"`)) as AnyMessage;
-    const reply = copyForSender(handleMessage(actor, sent, context, events), `the reply to "${message.type}"`, state);
+
+  handle(): Handled<object, unknown> {
+    try {
+      return this.#finish(handleMessage(this.#subject.actor, this.#copyMessage(), this.#context, this.#events));
+    } catch (error) {
+      this.#rollBack();
+      throw error;
+    } finally {
+      this.#context.close();
+    }
+  }
+
+  async handleAsync(): Promise<Handled<object, unknown>> {
+    const { actor, rows } = this.#subject;
+    // All rows are in memory, so nothing is ever loaded.
+    const reads = rows.awaited = new AwaitedReads(rows, () => Promise.resolve(undefined));
+    const call: AsyncCall = { context: this.#context, events: this.#events, reads, run: (handler) => handler() };
+    try {
+      return this.#finish(await awaitMessage(actor, this.#copyMessage(), call));
+    } catch (error) {
+      this.#rollBack();
+      throw error;
+    } finally {
+      this.#context.close();
+    }
+  }
+
+  #copyMessage(): AnyMessage {
+    return decode(encode(this.#message, `the message "${this.#message.type}"`)) as AnyMessage;
+  }
+
+  #finish(returned: unknown): Handled<object, unknown> {
+    const { actor, initial, rows } = this.#subject;
+    const [state, before, events] = [stateOf(actor), this.#before, this.#events];
+    const reply = copyForSender(returned, `the reply to "${this.#message.type}"`, state);
     // A state that only its events can restore is not checked, as in a store.
     const after = events.length === 0 && before !== undefined ? encodeState(state, "the state") : encodeSnapshot(state);
     if (events.length > 0 && before !== undefined) new EventAudit(before, events).check(textOfState(state), initial);
-    const { tells = [], timers = new Map(), isDeleted = false } = context.turn ?? {};
+    const { now, turn } = this.#context;
+    const { tells = [], timers = new Map(), isDeleted = false } = turn ?? {};
     if (isDeleted) rows.finishDeleted();
     else rows.finish();
     // A timer that was cancelled is `undefined`.
@@ -189,15 +284,14 @@ function handle(
       timers: setTimers.map(({ dueAt, text }) => ({ ms: dueAt - now, message: JSON.parse(text) })),
       isDeleted,
     };
-  } catch (error) {
+  }
+
+  #rollBack(): void {
+    const { actor, initial, rows } = this.#subject;
     rows.rollBack();
-    if (before !== undefined && !isUnchanged(state, before)) {
-      restoreState(actor, initial.decode(before));
-      callHook(actor, "started");
-    }
-    throw error;
-  } finally {
-    context.close();
+    if (this.#before === undefined || isUnchanged(stateOf(actor), this.#before)) return;
+    restoreState(actor, initial.decode(this.#before));
+    callHook(actor, "started");
   }
 }
 

@@ -37,7 +37,14 @@
 
 export { checkHistories, type CheckOptions, type Misfit } from "./check_histories.ts";
 export { distantStore, type StoreLink } from "./intercepted_store.ts";
-export { given, type GivenActor, type Handled, type SentMessage, type WhenOptions } from "./given.ts";
+export {
+  type AsyncMethodOf,
+  given,
+  type GivenActor,
+  type Handled,
+  type SentMessage,
+  type WhenOptions,
+} from "./given.ts";
 export { killEverywhere, type KillOptions } from "./kill_everywhere.ts";
 export { ManualClock, type RunOptions } from "./manual_clock.ts";
 export { type ReceiveOptions, TestProbe, type TestProbeOptions } from "./probe.ts";

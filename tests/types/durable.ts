@@ -6,7 +6,15 @@
 
 import { Actor, type ActorSystem, type Message } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
-import { DurableActor, type DurableContext, Entities, entity, type EventOf } from "@cinema/cinema/durable";
+import {
+  DurableActor,
+  type DurableContext,
+  type DurableHandlers,
+  Entities,
+  entity,
+  type EventOf,
+} from "@cinema/cinema/durable";
+import { given, type GivenActor } from "@cinema/cinema/testing";
 import { same, types } from "./support.ts";
 
 interface Add extends Message<number> {
@@ -108,7 +116,7 @@ types("a turn tells and waits for what there is", () => {
   return Counter;
 });
 
-types("every message has its handler, which decides at once", (entities: Entities, system: ActorSystem) => {
+types("every message has its handler", (entities: Entities, system: ActorSystem) => {
   class Mute extends DurableActor<Add, Plain> {}
   class Wrong extends DurableActor<Add, Plain> {
     add(): string {
@@ -124,7 +132,6 @@ types("every message has its handler, which decides at once", (entities: Entitie
   entities.host(Counters, () => new Mute({ total: 0 }));
   // @ts-expect-error: a handler gives another reply
   entities.host(Counters, () => new Wrong({ total: 0 }));
-  // @ts-expect-error: a handler that waits
   entities.host(Counters, () => new Waits({ total: 0 }));
   interface Note extends Message {
     type: "note";
@@ -132,7 +139,6 @@ types("every message has its handler, which decides at once", (entities: Entitie
   class Slow extends DurableActor<Note, Plain> {
     async note(): Promise<void> {}
   }
-  // @ts-expect-error: a handler that waits, and gives nothing
   entities.host(entity<Note>("notes"), () => new Slow({ total: 0 }));
   // @ts-expect-error: spawn() keeps nothing
   system.spawn(() => new Wrong({ total: 0 }));
@@ -235,4 +241,29 @@ types("a state has fields that can be stored, and events that take one object", 
   class Summed extends DurableActor<never, Sum> {}
   // @ts-expect-error: an event is one object
   new Summed(new Sum());
+});
+
+types("given() returns a promise only for an async handler", async () => {
+  interface Fast extends Message<number> {
+    type: "fast";
+  }
+  interface Slow extends Message<string> {
+    type: "slow";
+  }
+  class Mixed extends DurableActor<Fast | Slow, Plain> {
+    fast(): number {
+      return 1;
+    }
+    async slow(): Promise<string> {
+      return await Promise.resolve("a");
+    }
+  }
+  const mixed = given(new Mixed({ total: 0 }));
+  mixed.when({ type: "fast" }).reply satisfies number;
+  (await mixed.when({ type: "slow" })).reply satisfies string;
+  // @ts-expect-error: it must be awaited
+  mixed.when({ type: "slow" }).reply;
+  const anyActor = <M extends Fast | Slow>(actor: DurableActor<M, Plain> & DurableHandlers<M>): GivenActor<M, Plain> =>
+    given(actor);
+  anyActor satisfies object;
 });

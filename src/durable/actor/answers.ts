@@ -16,6 +16,9 @@ export type TurnResult =
   | { readonly kind: "reply"; readonly value: unknown }
   | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
+/** The reply to a stale timer or a duplicate tell. */
+export const NOTHING: TurnResult = { kind: "reply", value: undefined };
+
 /** The JSON of an `AnsweredRow`. Format 1 has only `reply`, `rejection` and `detail`. */
 interface StoredAnswer {
   /** JSON, so that `undefined` and `null` stay apart. */

@@ -128,15 +128,21 @@ export class Backlog {
     this.#redoing = outer;
   }
 
-  /** Answers all messages, because the actor is stopping. If its shard `isClosing`, no successor can take them. */
-  async finish(isClosing: boolean): Promise<void> {
+  /**
+   * Answers all messages, because the actor is stopping. If its shard `isClosing`, no successor can take them. Calls
+   * `onlyRelays` if its successor has the rest, and only their replies remain to be passed back.
+   */
+  async finish(isClosing: boolean, onlyRelays: () => void): Promise<void> {
     while (this.isDue || this.isDeferring) {
       if (isClosing) await this.redo();
       // A successor may be running already, and only one instance may write.
       else for (const message of this.#takeAll()) this.forward(message);
       await this.#host.gate.idle();
     }
-    if (this.#forwarded !== undefined) await Promise.allSettled(this.#forwarded);
+    if (!this.#forwarded?.size) return;
+    const answered = Promise.allSettled(this.#forwarded);
+    await Promise.race([answered, this.#host.passOn(this.#stream).then(onlyRelays)]);
+    await answered;
   }
 
   /** Wakes the actor, so that it calls `redo`. Returns the rolled-back messages, to add to. */

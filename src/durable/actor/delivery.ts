@@ -88,6 +88,18 @@ export function isQuery(message: AnyMessage | Delivery): boolean {
   return Query.has(message);
 }
 
+const begun: WeakSet<object> = new WeakSet();
+
+/** Marks a message whose async handler was called. That may have had effects, so only its sender may send it again. */
+export function markBegun(received: AnyMessage | Delivery): void {
+  begun.add(received);
+}
+
+/** Whether a message has that mark. */
+export function hasBegun(received: AnyMessage | Delivery): boolean {
+  return begun.has(received);
+}
+
 /** A message that must be handled only once, with its origin. */
 export class Delivery {
   /** The type of the message. */

@@ -49,8 +49,13 @@ export interface TimerOptions extends TellOptions {
 export interface DurableContext<in M extends AnyMessage> {
   /** The key by which the actor is reached. */
   readonly key: string;
-  /** The time of the turn, in ms since 1970. It is virtual if the system's clock is. */
+  /** The time at which the turn began, in ms since 1970. It is virtual if the system's clock is. */
   readonly now: number;
+  /**
+   * Aborts when the turn ends: the handler has returned or thrown, has exceeded its `handlerTimeout`, or its actor was
+   * stopped or has lost its shard. Pass it to `fetch` and to asks.
+   */
+  readonly signal: AbortSignal;
   /**
    * Sends `msg` to this actor after `ms` ms; at once if `ms` is negative. The timer survives restarts. There is one
    * timer per message `type` and `name`, so a later call replaces an earlier one.
@@ -81,17 +86,20 @@ export interface DurableContext<in M extends AnyMessage> {
 }
 
 /**
- * The methods that a durable actor must have: one per message, named after its `type`. They return the reply, never a
- * promise, because a turn is a transaction and may run again. Do asynchronous work in the caller.
+ * The methods that a durable actor must have: one per message, named after its `type`. They return the reply.
+ *
+ * - **An `async` handler is one turn.** It begins when the actor's earlier turns are stored, and no other message is
+ *   handled until it ends. It runs again only if its message is retried after a failure. What it does outside its actor
+ *   and its context, such as a `fetch` or an ask, is not rolled back with the turn.
+ * - **A synchronous handler** shares its commits with the turns around it, which is faster for one busy actor. It may
+ *   run again at any time, so it must have no effects outside its actor and its context.
+ *
+ * A handler that returns a promise must be declared `async`, because that has to be known before it is called.
  *
  * @typeParam M The messages.
  */
 export type DurableHandlers<M extends AnyMessage> = {
-  // The string appears in the compiler's error for an async handler. `void` alone would accept a promise.
-  [K in M as K["type"]]: (
-    msg: K,
-    ctx: DurableContext<M>,
-  ) => Reply<K> | "not a promise: the handlers of a durable actor are synchronous";
+  [K in M as K["type"]]: (msg: K, ctx: DurableContext<M>) => Reply<K> | Promise<Reply<K>>;
 };
 
 /** The events of a turn, as the engine stores them. */
@@ -143,7 +151,7 @@ export type AnyDurable = DurableActor<never, object>;
  *   that return something only read it.
  *
  * Data that keeps growing belongs in a {@linkcode Collection}. All other fields are lost when the actor is unloaded. An
- * optional `started()` method can derive them from the state after each load. Handlers are synchronous, see {@linkcode
+ * optional `started()` method can derive them from the state after each load. Handlers may be `async`, see {@linkcode
  * DurableHandlers}. Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
@@ -267,11 +275,14 @@ export function applyEvent(state: object, name: string, fields: unknown): unknow
 }
 
 /** Returns the result of a method, or throws if it is a promise. */
-export function checkSynchronous(result: unknown, method: string): unknown {
+export function checkSynchronous(
+  result: unknown,
+  method: string,
+  remedy?: string,
+): unknown {
   if (typeof (result as PromiseLike<unknown> | undefined)?.then !== "function") return result;
   Promise.resolve(result).catch(ignore("The promise itself is reported"));
-  const remedy = "do asynchronous work in the caller or in a workflow";
-  throw new TypeError(`${method}() returned a promise, but a durable actor must be synchronous: ${remedy}`);
+  throw new TypeError(`${method}() returned a promise: ${remedy ?? "only handlers may be async, not hooks or events"}`);
 }
 
 /**

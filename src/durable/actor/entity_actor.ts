@@ -5,7 +5,9 @@
  */
 
 import { Actor } from "../../actor.ts";
+import type { Cell } from "../../internal/cell.ts";
 import { ANY_MESSAGE } from "../../internal/dispatch.ts";
+import { runningCell } from "../../internal/sender.ts";
 import { LateReply } from "../../late_reply.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { MessageError } from "../../message_errors.ts";
@@ -16,9 +18,10 @@ import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../common/limit
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
 import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
-import { answerAgain, encodeAnswer, isTemporary, type TurnResult, wrapRead } from "./answers.ts";
+import { answerAgain, encodeAnswer, isTemporary, NOTHING, type TurnResult, wrapRead } from "./answers.ts";
+import { AsyncTurn, importError, repeatedAnswer } from "./async_turn.ts";
 import { Backlog, reject, Reminder } from "./backlog.ts";
-import { Delivery, isQuery, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
+import { Delivery, hasBegun, isQuery, markBegun, type Origin, SEND_AGAIN, type TellOrigin } from "./delivery.ts";
 import type { EntityHost } from "./entity_host.ts";
 import { ShardLostError, type TurnOutcome } from "./gate.ts";
 import type { Hook } from "./handlers.ts";
@@ -74,6 +77,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   /** Messages between actors whose turn is not stored yet. */
   #handling: Set<string> | undefined;
   #backlog: Backlog | undefined;
+  /** Set while an async handler waits for the actor's earlier turns. It gets the outcome of the last one. */
+  #onSettled: ((outcome: TurnOutcome) => void) | undefined;
+  /** Known from the first message on. */
+  #cell!: Cell;
   /** The failure of a hook while the actor stops. */
   #lastFailure: { readonly error: unknown } | undefined;
 
@@ -97,7 +104,8 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   override async stopped(): Promise<void> {
     const { isClosing, gate } = this.#host;
     if (this.#ahead > 0) await gate.idle();
-    if (this.#backlog !== undefined) await this.#backlog.finish(isClosing);
+    // Replies that it only passes back have their askers' time-outs, and need not come within that of the stop.
+    if (this.#backlog !== undefined) await this.#backlog.finish(isClosing, () => this.#cell.handlerWait.lift());
     this.#actor?.end();
     this.#rows?.drop();
     if (this.#lastFailure !== undefined) throw this.#lastFailure.error;
@@ -105,6 +113,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   /** Handles every message, in order of arrival. */
   [ANY_MESSAGE](received: AnyMessage | Delivery): unknown {
+    this.#cell ??= runningCell()!;
     if (this.#backlog?.isDue) return this.#backlog.redo().then(() => this[ANY_MESSAGE](received));
     if (received instanceof Reminder) return received.failure && Promise.reject(received.failure.error);
     const { room, closed } = this.#host.gate;
@@ -224,8 +233,11 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       return this.#notRead(cause, received);
     }
     rows.endLoading();
-    if (ran !== undefined) return finish(ran);
-    // An earlier turn was not stored, or there was an import.
+    return ran === undefined ? this.#startOver(received) : finish(ran);
+  }
+
+  /** Takes a message from the start, because an earlier turn was not stored, or there was an import. */
+  #startOver(received: AnyMessage | Delivery): unknown {
     this.#lastTells = undefined;
     return this[ANY_MESSAGE](received);
   }
@@ -277,6 +289,8 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     // The delivery is stale if the timer was rescheduled or cancelled meanwhile.
     if (timer?.dueAt !== origin.timer.dueAt) return this.#replyWhenStored(undefined, NOTHING, delivery);
     if (origin.isGivenUp) return this.#discard(delivery);
+    const kept = this.#timers!.takeFailure(timer);
+    if (kept !== undefined) return this.#answer({ turn: undefined, answer: kept }, origin, delivery);
     return this.#handle(JSON.parse(timer.text), origin, delivery);
   }
 
@@ -331,16 +345,21 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
         return this.#awaitEarlierTells(received, timer, row);
       }
       const message: AnyMessage = JSON.parse(timer.text);
-      const ran = this.#actor.handles(message) ? this.#run(message, { kind: "timer", timer }) : undefined;
-      if (ran === undefined || !("rows" in ran)) {
-        this.#timerRan(timer, message, ran);
-        continue;
-      }
       const due: TimerRow = timer;
-      return this.#rerun(ran, received, (ran) => {
+      const goOn = (ran: Ran): unknown => {
         this.#timerRan(due, message, ran);
         return this.#takeAfterTimers(received, row, timers, { mark, sentAt });
-      });
+      };
+      const isHandled = this.#actor.handles(message);
+      if (isHandled && this.#actor.isAsync(message)) {
+        return this.#runAsync(message, { kind: "timer", timer }, received, (ran) => {
+          if ("failure" in ran.answer) timers.keepFailure(due, ran.answer.failure);
+          return goOn(ran);
+        });
+      }
+      const ran = isHandled ? this.#run(message, { kind: "timer", timer }) : undefined;
+      if (ran !== undefined && "rows" in ran) return this.#rerun(ran, received, goOn);
+      this.#timerRan(timer, message, ran);
     }
     return this.#isStale ? this.#recoverFor(received) : this.#take(received);
   }
@@ -377,6 +396,9 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
     if (!this.#actor.handles(message)) return this.#answerError(unhandledError(this.#stream, message), received);
+    if (this.#actor.isAsync(message)) {
+      return this.#runAsync(message, origin, received, (ran) => this.#answer(ran, origin, received));
+    }
     const ran = this.#run(message, origin);
     return "rows" in ran
       ? this.#rerun(ran, received, (ran) => this.#answer(ran, origin, received))
@@ -400,22 +422,94 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
    * time of an earlier run of this turn.
    */
   #run(message: AnyMessage, origin: Origin | undefined, now?: number): Ran | Stopped {
-    let context = this.#newContext(origin, now);
+    const context = this.#newContext(origin, now);
     const rows = this.#rows?.newRun();
     let result: TurnResult | undefined;
     try {
       result = this.#actor.handle(message, context, rows);
       if (rows !== undefined) adviseOfReruns(this.#host, this.#kind, this.#stream, message.type, rows);
-      if (result?.kind === "reply" && !this.#actor.hasOnlyRead && isQuery(message)) {
-        throw queryError(this.#stream, message);
-      }
-      if (result?.kind === "reply" && context.turn?.timers) (this.#timers ??= new Timers()).check(context.turn);
+      if (result?.kind === "reply") this.#checkTurn(message, context);
     } catch (failure) {
       context.close();
       return this.#failed(failure);
     }
-    if (result?.kind !== "reply") context.close();
-    if (result === undefined) return { message, origin, now: context.now, rows: rows! };
+    if (result !== undefined) return this.#complete(message, origin, context, result, now);
+    context.close();
+    return { message, origin, now: context.now, rows: rows! };
+  }
+
+  /**
+   * Runs an async handler. It may have effects outside, so it begins only when the actor's earlier turns are stored and
+   * its message is known to be no duplicate. `received` and `finish` are as for `#rerun`.
+   */
+  async #runAsync(
+    message: AnyMessage,
+    origin: Origin | undefined,
+    received: AnyMessage | Delivery,
+    finish: (ran: Ran) => unknown,
+  ): Promise<unknown> {
+    const { gate } = this.#host;
+    let repeated: TurnResult | undefined;
+    try {
+      while (gate.hasTurnsOf(this.#stream)) await this.#awaitEarlierTurns();
+      if (origin !== undefined) repeated = await repeatedAnswer(this.#host, this.#stream, message, origin);
+    } catch (cause) {
+      return this.#notRead(cause, received);
+    }
+    if (repeated !== undefined && !this.#isOutdated) return this.#replyWhenStored(undefined, repeated, received);
+    const turn = new AsyncTurn(this.#host, this.#cell, message.type, this.#kind.handlerTimeout);
+    for (let wait; (wait = turn.tryToBegin()) !== undefined;) await wait;
+    this.#isStale ||= turn.voided !== undefined;
+    if (this.#isOutdated) {
+      turn.end();
+      return this.#startOver(received);
+    }
+    // The store keeps timers and tells until they are handled, and a query has no effects.
+    if (origin === undefined ? !isQuery(message) : origin.kind === "key") markBegun(received);
+    const context = this.#newContext(origin);
+    const rows = this.#rows?.newAwaitedRun();
+    let result: Ran["answer"];
+    try {
+      result = await this.#actor.handleAsync(message, { turn, context, rows });
+      if (result.kind === "reply") this.#checkTurn(message, context);
+    } catch (failure) {
+      result = { failure };
+    }
+    turn.end();
+    if (rows !== undefined) this.#rows!.endAwaitedRun(rows, "value" in result);
+    const voided = turn.voided ?? rows?.awaited?.failure;
+    if (voided === undefined && "kind" in result) return finish(this.#complete(message, origin, context, result));
+    context.close();
+    const failed = this.#failed("failure" in result ? result.failure : undefined);
+    if (voided === undefined) return finish(failed);
+    this.#rows?.settle();
+    return this.#notRead(voided.cause, received);
+  }
+
+  /** Throws if they have failed. A message that builds on them then fails too, as it would in their commit. */
+  async #awaitEarlierTurns(): Promise<void> {
+    // A repair writes turns of its own.
+    if (this.#ahead === 0) return await this.#host.gate.idle();
+    const outcome = await new Promise<TurnOutcome>((resolve) => this.#onSettled = resolve);
+    this.#onSettled = undefined;
+    if ("cause" in outcome) throw outcome.cause;
+  }
+
+  /** Throws if the turn of a handler that has replied must not be stored. */
+  #checkTurn(message: AnyMessage, { turn }: TurnContext): void {
+    if (!this.#actor.hasOnlyRead && isQuery(message)) throw queryError(this.#stream, message);
+    if (turn?.timers) (this.#timers ??= new Timers()).check(turn);
+  }
+
+  /** Completes the turn of a handler that has replied or rejected. */
+  #complete(
+    message: AnyMessage,
+    origin: Origin | undefined,
+    context: TurnContext,
+    result: TurnResult,
+    now?: number,
+  ): Ran {
+    if (result.kind !== "reply") context.close();
     this.#isStale ||= this.#actor.isSpoilt;
     const { stateLength } = this.#actor;
     if (stateLength > LARGE_STATE_LENGTH) adviseOfLargeState(this.#host, this.#kind, this.#stream, stateLength);
@@ -479,6 +573,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
       this.#ahead--;
       this.#rows?.settle();
       if (handling !== undefined) this.#handling!.delete(handling);
+      if (this.#onSettled && (this.#ahead === 0 || !gate.hasTurnsOf(this.#stream))) this.#onSettled(outcome);
       if (outcome.kind !== "stored") {
         this.#isStale = true;
         return this.#notStored(late, outcome, turn, received);
@@ -538,6 +633,9 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (received === undefined) return;
     if ("cause" in outcome && outcome.cause instanceof ShardLostError) return void this.#forward(late, received);
     if ("cause" in outcome) return this.#reject(late, received, notStoredError(this.#stream, received, outcome));
+    if (outcome.kind === "undone" && hasBegun(received)) {
+      return this.#needBacklog().refuse({ late, received }, importError());
+    }
     if (outcome.kind === "duplicate") {
       // A duplicate tell needs no answer.
       if (turn?.answered === undefined) return late.resolve(undefined);
@@ -559,7 +657,8 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #forward(late: LateReply<unknown>, received: AnyMessage | Delivery): LateReply<unknown> {
     // The row of a timer is still in the store, where the next owner finds it.
     if (received instanceof Delivery && received.origin.kind === "timer") late.resolve(undefined);
-    else this.#needBacklog().forward({ late, received });
+    else if (!hasBegun(received)) this.#needBacklog().forward({ late, received });
+    else this.#needBacklog().refuse({ late, received }, new Error("Its shard was lost after its handler had begun"));
     return late;
   }
 
@@ -583,6 +682,3 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     else reject(this.#host, this.#stream, { late, received }, error);
   }
 }
-
-/** The reply to a stale timer or a duplicate tell. */
-const NOTHING: TurnResult = { kind: "reply", value: undefined };

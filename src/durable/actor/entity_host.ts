@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../clock.ts";
+import type { Cell } from "../../internal/cell.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -12,6 +13,7 @@ import type { HeldBy } from "../common/errors.ts";
 import type { ShardStore } from "../store/store.ts";
 import type { TellId, Turn } from "../store/turn.ts";
 import type { Adviser } from "./advice.ts";
+import type { AsyncTurn } from "./async_turn.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Gate } from "./gate.ts";
 import type { TurnHost } from "./turn_context.ts";
@@ -22,6 +24,22 @@ export interface TellsAhead {
   exist(target: string, time: number, except?: TellId): boolean;
   /** Resolves when there are no such tells any more. Rejects if one of them cannot be delivered now. */
   handled(target: string, time: number, except?: TellId): Promise<void>;
+}
+
+/** The async handlers that are running in a shard. */
+export interface RunningTurns {
+  /** Undefined if an actor may begin one now. Otherwise its shard is about to move, and it must ask again later. */
+  hold(cell: Cell): Promise<void> | undefined;
+  add(turn: AsyncTurn): void;
+  delete(turn: AsyncTurn): void;
+}
+
+/** Knows which of the tells to a shard's actors were handled. */
+export interface TellLookup {
+  /** Whether the store still has a tell. No turn of its receiver may be waiting to be stored. */
+  isUnhandled(tell: TellId): Promise<boolean>;
+  /** The turn of a tell was stored. */
+  handled(tell: TellId): void;
 }
 
 /** What the actors of a shard share. */
@@ -37,8 +55,13 @@ export interface EntityHost extends TurnHost, RowHost, Adviser {
   readonly probe: DurableProbe | undefined;
   /** Undefined in a cluster. */
   readonly earlierTells: TellsAhead | undefined;
+  readonly asyncTurns: RunningTurns;
+  /** Undefined in a store for one process, which delivers no tell again after it was handled. */
+  readonly tellLookup: TellLookup | undefined;
   /** Redelivers a message whose turn was not stored, when its actor is stopping or the shard has moved. */
   again(stream: string, received: AnyMessage | Delivery, signal: AbortSignal): Promise<unknown>;
+  /** Called by an actor that stops. Resolves when its successor's mailbox has all that it has passed to `again`. */
+  passOn(stream: string): Promise<void>;
   /** Tells an actor, and returns whether it is running. */
   notify(stream: string, message: AnyMessage): boolean;
   /** A turn was stored: its messages and timers can go out. */

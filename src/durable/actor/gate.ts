@@ -65,6 +65,9 @@ export class ShardLostError extends Error {
   }
 }
 
+/** This node has given up the shard, and passes the messages that it has not handled to the next owner. */
+export class ShardMovedError extends ShardLostError {}
+
 /** Why claims end with their timeline. Whether anything is gone is found out later: see `"changes-lost"`. */
 export const WENT_BACK = "The store has restarted or failed over, and may have lost changes";
 

@@ -4,6 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
+import type { AwaitedReads } from "../collection/awaited_reads.ts";
 import {
   type AnyDurable,
   beginTurn,
@@ -21,6 +22,8 @@ const RESERVED: ReadonlySet<string> = new Set([
   "persist",
   ...Object.getOwnPropertyNames(Object.prototype),
 ]);
+
+const DECLARE_ASYNC = "declare it async, do not wrap it in a function that is not, and compile for ES2017 or later";
 
 /** A method of the user's class, or a field that is a function. */
 function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unknown) | undefined {
@@ -52,6 +55,11 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
   }
 }
 
+/** Whether the handler of a message that `isHandled` is declared `async`. */
+export function isAsyncHandler(actor: AnyDurable, { type }: AnyMessage): boolean {
+  return (methodOf(actor, type) as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag] === "AsyncFunction";
+}
+
 /** The methods that a durable actor may have besides its handlers. */
 export type Hook = "started" | "stopped";
 
@@ -79,8 +87,36 @@ export function handleMessage(
   const { type } = message;
   beginTurn(actor, events);
   try {
-    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type);
+    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type, DECLARE_ASYNC);
   } finally {
     beginTurn(actor, undefined);
+  }
+}
+
+/** What {@linkcode awaitMessage} needs besides the actor and the message. */
+export interface AsyncCall {
+  readonly context: DurableContext<never>;
+  readonly events: PersistedEvent[];
+  readonly reads: AwaitedReads | undefined;
+  /** Calls the handler and waits for it. It may reject earlier. */
+  readonly run: (handler: () => Promise<unknown>) => Promise<unknown>;
+}
+
+/**
+ * Like {@linkcode handleMessage}, for an async handler.
+ *
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns before its reads.
+ */
+export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call: AsyncCall): Promise<unknown> {
+  const { type } = message;
+  const { context, events, reads, run } = call;
+  beginTurn(actor, events);
+  try {
+    const reply = await run(() => methodOf(actor, type)!.call(actor, message, context) as Promise<unknown>);
+    if (!reads?.isPending) return reply;
+    throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
+  } finally {
+    beginTurn(actor, undefined);
+    reads?.end();
   }
 }

@@ -3,10 +3,11 @@
  * @module
  */
 
+import { checkNumber } from "../../internal/check_number.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
 import { declaredBy } from "../collection/collection.ts";
 import { type InitialRow, initialRowsOf } from "../collection/initial_row.ts";
-import { IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
+import { HANDLER_TIMEOUT_MS, IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
 import { copyOf } from "../value/storable.ts";
@@ -32,6 +33,13 @@ export interface HostOptions {
    * @default {120_000}
    */
   readonly idleTimeout?: number;
+  /**
+   * Ms that an async handler may take. Its turn then fails with a `HandlerTimeoutError` as the cause, and changes
+   * nothing. Must be > 0; `Infinity` sets no limit.
+   *
+   * @default {30_000}
+   */
+  readonly handlerTimeout?: number;
   /**
    * The migrations of the state, its events, rows and pending messages, oldest first. Only append to this list: the
    * store may still have data that needs the earlier entries.
@@ -64,6 +72,7 @@ export class HostedKind {
   /** The class name of its actors, for inspection. */
   readonly className: string;
   readonly idleTimeout: number;
+  readonly handlerTimeout: number;
   readonly initial: InitialState;
   readonly releases: Releases;
   readonly messages: StoredMessages;
@@ -100,6 +109,8 @@ export class HostedKind {
     this.isBuiltIn = isBuiltIn;
     this.extensionOf = options.extensionOf;
     this.idleTimeout = checkIdleTimeout(name, idleTimeout);
+    const { handlerTimeout = HANDLER_TIMEOUT_MS } = options;
+    this.handlerTimeout = checkNumber("handlerTimeout", handlerTimeout, { above: 0, orInfinity: true });
     this.#migrations = [...migrations];
     const made = make();
     const others = Array.from({ length: isBuiltIn ? 0 : SAMPLES - 1 }, () => make());

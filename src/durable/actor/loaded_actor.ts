@@ -12,6 +12,7 @@ import { AUDITED_ROWS_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import { detachRejection } from "../value/rejections.ts";
 import { copyForSender, copyOf } from "../value/storable.ts";
 import type { TurnResult } from "./answers.ts";
+import type { AsyncTurn } from "./async_turn.ts";
 import { checkUnshared, SeenParts } from "./audit.ts";
 import {
   type AnyDurable,
@@ -22,8 +23,9 @@ import {
   restoreState,
   stateOf,
 } from "./durable_actor.ts";
-import { callHook, handleMessage, hasHook, type Hook, isHandled } from "./handlers.ts";
+import { awaitMessage, callHook, handleMessage, hasHook, type Hook, isAsyncHandler, isHandled } from "./handlers.ts";
 import type { HostedKind } from "./hosted_kind.ts";
+import type { Watch } from "./initial_state.ts";
 import type { Recovered } from "./recovery.ts";
 import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./state_codec.ts";
 import { StateWriter } from "./state_writer.ts";
@@ -40,9 +42,16 @@ export interface ActorOwner {
   hookFailed(hook: Hook, error: unknown): void;
 }
 
+/** What an async handler runs with. */
+export interface AsyncRun {
+  readonly turn: AsyncTurn;
+  readonly context: TurnContext;
+  readonly rows: RowRun | undefined;
+}
+
 /** Calls the handlers of one actor, so that each either changes the state and has that stored, or changes nothing. */
 export class LoadedActor {
-  /** Whether the state may show events that were not stored, so that the actor must be loaded again. */
+  /** Whether the state has, or may still get, changes that were not stored, so that it must be loaded again. */
   isSpoilt = false;
   /** Whether the last handler that replied has changed nothing and sent nothing. */
   hasOnlyRead = false;
@@ -78,6 +87,11 @@ export class LoadedActor {
     return isHandled(this.#instance ??= this.#kind.make(), message);
   }
 
+  /** Whether the handler of a message that it `handles` is async. */
+  isAsync(message: AnyMessage): boolean {
+    return !this.#kind.isBuiltIn && isAsyncHandler(this.#instance!, message);
+  }
+
   /**
    * Calls the handler, and adds the changes of the state to the turn. A rejection is a result, and changes nothing.
    * There is no result if the handler has missed some of `rows`; that changes nothing either.
@@ -86,22 +100,64 @@ export class LoadedActor {
    * stored. The actor must then be loaded again.
    */
   handle(message: AnyMessage, context: TurnContext, rows?: RowRun): TurnResult | undefined {
-    const writer = this.#writer;
-    writer.begin(this.#state, message.type);
+    this.#writer.begin(this.#state, message.type);
     if (!this.#isStarted) this.#start();
     const events: PersistedEvent[] = [];
     const result = rows === undefined
       ? this.#callHandler(message, context, events)
       : this.#callWithRows(message, context, events, rows);
-    const { whole } = writer;
-    if (result?.kind !== "reply") {
-      rows?.rollBack();
-      if (events.length > 0 || hasFailedEvent(this.#instance!)) this.isSpoilt = true;
-      else if (whole !== undefined && !isUnchanged(this.#state, whole)) this.#replaceState(whole);
-      // A handler that was stopped may have left any field half changed.
-      else if (result === undefined) this.end();
-      return result;
+    if (result?.kind === "reply") this.#write(context, events, rows);
+    else this.#rollBack(events, rows);
+    // A handler that was stopped may have left any field half changed.
+    if (result === undefined && !this.isSpoilt) this.end();
+    return result;
+  }
+
+  /** Like `handle`, for an async handler. */
+  async handleAsync(message: AnyMessage, { turn, context, rows }: AsyncRun): Promise<TurnResult> {
+    this.#writer.begin(this.#state, message.type);
+    if (!this.#isStarted) this.#start();
+    const events: PersistedEvent[] = [];
+    const declared = declaredBy(this.#instance!);
+    if (declared !== undefined) declared.run = rows;
+    const watch = this.#watch(message);
+    let result: TurnResult | undefined;
+    try {
+      const run = (handler: () => Promise<unknown>) => turn.run(context, handler);
+      const reply = await awaitMessage(this.#instance!, copyOf(message), {
+        context,
+        events,
+        reads: rows?.awaited,
+        run,
+      });
+      result = this.#replyOf(message, reply);
+    } catch (error) {
+      if (rows?.held === undefined) result = this.#rejectionOf(error);
+    } finally {
+      if (declared !== undefined) declared.run = undefined;
+      if (watch !== undefined) this.#endWatch(watch, message, result);
     }
+    if (rows?.held !== undefined) throw rows.held;
+    if (rows !== undefined) this.#checkRows(rows);
+    if (result!.kind === "reply") this.#write(context, events, rows);
+    // What is still running keeps this instance and its state, where it can do no harm.
+    else if (turn.hasLeftBranches || rows?.awaited?.isPending) this.isSpoilt = true;
+    else this.#rollBack(events, rows);
+    return result!;
+  }
+
+  /** Takes back what a handler has changed that did not reply. */
+  #rollBack(events: readonly PersistedEvent[], rows: RowRun | undefined): void {
+    const { whole } = this.#writer;
+    rows?.rollBack();
+    if (events.length > 0 || hasFailedEvent(this.#instance!)) this.isSpoilt = true;
+    else if (whole !== undefined && !isUnchanged(this.#state, whole)) this.#replaceState(whole);
+  }
+
+  /** Adds the changes of a handler that has replied to its turn. */
+  #write(context: TurnContext, events: readonly PersistedEvent[], rows: RowRun | undefined): void {
+    const writer = this.#writer;
+    const { whole } = writer;
     if (hasFailedEvent(this.#instance!)) {
       // The handler has caught the error of an event, whose method may have changed the state before it threw.
       writer.checkEvents(this.#state, events);
@@ -120,7 +176,6 @@ export class LoadedActor {
     this.hasOnlyRead = !hasEffects && !rows?.hasChanged && events.length === 0 && writer.whole === whole;
     // A whole state was made equal to its row. It keeps its objects, so that a test sees what they are shared with.
     if (this.#owner.forgets) this.#replaceState(this.#writer.whole ? undefined : encodeSnapshot(this.#state));
-    return result;
   }
 
   /** Adds to the turn of a rejection what that may reveal and the store lacks, such as a drawn initial value. */
@@ -159,21 +214,28 @@ export class LoadedActor {
       if (declared !== undefined) declared.run = undefined;
       rows.hasSent = takeSendFlag();
     }
-    if (!this.#kind.isBuiltIn && this.#writer.length <= SMALL_STATE_LENGTH) {
-      for (const [value, row] of rows.setValues(AUDITED_ROWS_MAX)) {
-        checkUnshared(value, this.#instance!, this.#state, row);
-      }
-    }
+    this.#checkRows(rows);
     if (rows.miss !== undefined) return undefined;
     if (rows.held !== undefined) throw rows.held;
     return result;
   }
 
+  #checkRows(rows: RowRun): void {
+    if (this.#kind.isBuiltIn || this.#writer.length > SMALL_STATE_LENGTH) return;
+    for (const [value, row] of rows.setValues(AUDITED_ROWS_MAX)) {
+      checkUnshared(value, this.#instance!, this.#state, row);
+    }
+  }
+
   #callHandler(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
-    if (this.#slowTurns > 0 && --this.#slowTurns === 0) this.#kind.initial.speedUp(this.#state);
-    return !this.#writer.isStored && this.#kind.watchesNewActors && message.type !== this.#readType
-      ? this.#callWatched(message, context, events)
-      : this.#call(message, context, events);
+    const watch = this.#watch(message);
+    if (watch === undefined) return this.#call(message, context, events);
+    let result: TurnResult | undefined;
+    try {
+      return result = this.#call(message, context, events);
+    } finally {
+      this.#endWatch(watch, message, result);
+    }
   }
 
   #call(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
@@ -181,30 +243,41 @@ export class LoadedActor {
     try {
       if (this.#kind.isBuiltIn) return { kind: "reply", value: handleMessage(actor, message, context, events) };
       // A copy, because the handler may change the message or keep it in the state, and then have to run again.
-      const reply = handleMessage(actor, copyOf(message), context, events);
-      return { kind: "reply", value: copyForSender(reply, `the reply to "${message.type}"`, this.#state) };
+      return this.#replyOf(message, handleMessage(actor, copyOf(message), context, events));
     } catch (error) {
-      if (!isRejection(error)) throw error;
-      detachRejection(error, this.#state);
-      return { kind: "rejection", error };
+      return this.#rejectionOf(error);
     }
   }
 
+  #replyOf({ type }: AnyMessage, reply: unknown): TurnResult {
+    return { kind: "reply", value: copyForSender(reply, `the reply to "${type}"`, this.#state) };
+  }
+
+  /** Rethrows an error that is no rejection. */
+  #rejectionOf(error: unknown): TurnResult {
+    if (!isRejection(error)) throw error;
+    detachRejection(error, this.#state);
+    return { kind: "rejection", error };
+  }
+
   /** An actor that was never stored is stored once its initial state matters, even if the handler leaves it equal. */
-  #callWatched(message: AnyMessage, context: TurnContext, events: PersistedEvent[]): TurnResult {
+  #watch({ type }: AnyMessage): Watch | undefined {
     const { initial } = this.#kind;
-    const watch = initial.watch(this.#state);
+    if (this.#slowTurns > 0 && --this.#slowTurns === 0) initial.speedUp(this.#state);
+    if (this.#writer.isStored || !this.#kind.watchesNewActors || type === this.#readType) return undefined;
     this.#slowTurns = SLOW_TURNS;
-    try {
-      const result = this.#call(message, context, events);
-      // A field of the actor may hold a drawn value, and reveal it unnoticed.
-      const isRevealed = watch.hasReadDrawn || (this.#seenParts !== undefined && initial.drawn.length > 0);
-      if (isRevealed || (watch.hasAssigned && result.kind === "reply")) this.#writer.oweInitialState();
-      else if (result.kind === "reply" && initial.drawn.length === 0) this.#readType = message.type;
-      return result;
-    } finally {
-      watch.end();
-    }
+    return initial.watch(this.#state);
+  }
+
+  /** There is no `result` if the handler has failed. */
+  #endWatch(watch: Watch, { type }: AnyMessage, result: TurnResult | undefined): void {
+    watch.end();
+    if (result === undefined) return;
+    const { drawn } = this.#kind.initial;
+    // A field of the actor may hold a drawn value, and reveal it unnoticed.
+    const isRevealed = watch.hasReadDrawn || (this.#seenParts !== undefined && drawn.length > 0);
+    if (isRevealed || (watch.hasAssigned && result.kind === "reply")) this.#writer.oweInitialState();
+    else if (result.kind === "reply" && drawn.length === 0) this.#readType = type;
   }
 
   /** Gives the instance the current state, and calls its `started()`. */

@@ -18,6 +18,8 @@ export class Timers {
   readonly #queue: Heap<Queued> = new Heap<Queued>(isDueBefore);
   /** The times of due timers that remain after their handler ran, because it failed or called `leaveTimer`. */
   #passed: Map<string, number> | undefined;
+  /** The errors of async handlers that ran for such timers, until the timers' own deliveries report and count them. */
+  #failures: Map<string, { readonly failure: unknown }> | undefined;
   #order = 0;
 
   /** How many there are. */
@@ -55,10 +57,11 @@ export class Timers {
   apply({ isDeleted, timers }: Turn): void {
     if (isDeleted) {
       this.#byName.clear();
-      this.#passed = undefined;
+      this.#passed = this.#failures = undefined;
     }
     timers?.forEach((timer, name) => {
       this.#passed?.delete(name);
+      this.#failures?.delete(name);
       if (timer === undefined) this.#byName.delete(name);
       else this.#set(timer);
     });
@@ -67,6 +70,18 @@ export class Timers {
   /** Keeps a timer that remains after its handler from running before every message. Its own delivery still runs it. */
   pass(timer: TimerRow): void {
     if (this.#byName.get(timer.name) === timer) (this.#passed ??= new Map()).set(timer.name, timer.dueAt);
+  }
+
+  /** Keeps the failure of a timer whose async handler has run ahead of a message, and must not run again at once. */
+  keepFailure({ name }: TimerRow, failure: unknown): void {
+    (this.#failures ??= new Map()).set(name, { failure });
+  }
+
+  /** Returns that failure, once. */
+  takeFailure({ name }: TimerRow): { readonly failure: unknown } | undefined {
+    const kept = this.#failures?.get(name);
+    this.#failures?.delete(name);
+    return kept;
   }
 
   /** The timer that is due first, unless it was passed, or set after `mark`. */

@@ -41,6 +41,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
   #turn: Turn | undefined;
   #isOver = false;
   #isTimerLeft = false;
+  #isAsync = false;
+  #ended: AbortController | undefined;
 
   /** Timers are due at `dueAtMin` at the earliest: a test's clock begins at 0, which a store reads as `AT_START`. */
   constructor(stream: string, host: TurnHost, dueAtMin: number = AT_START + 1) {
@@ -63,6 +65,18 @@ export class TurnContext implements DurableContext<AnyMessage> {
     this.#now = now;
   }
 
+  get signal(): AbortSignal {
+    this.#ended ??= new AbortController();
+    if (this.#isOver) this.#ended.abort();
+    return this.#ended.signal;
+  }
+
+  /** Fixes `now` before an async handler begins. Its timers count from the call that sets them, so none is early. */
+  beginAsync(): void {
+    this.#isAsync = true;
+    this.#now ??= this.#host.now();
+  }
+
   /** What the turn writes; undefined where that is nothing so far. */
   get turn(): Turn | undefined {
     return this.#turn;
@@ -79,7 +93,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
     }
     const type = typeIn(msg);
     const name = timerName(type, checkName(options?.name));
-    const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + Math.max(0, ms)));
+    const now = this.#isAsync ? this.#host.now() : this.now;
+    const dueAt = Math.max(this.#dueAtMin, Math.ceil(now + Math.max(0, ms)));
     const version = this.#host.messageVersion?.(kindOf(this.#stream)) ?? 0;
     const timer = { name, dueAt, text: encode(msg, `the message "${type}"`)!, version, tries: triesIn(options) };
     const turn = this.open("start a timer");
@@ -154,9 +169,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
     );
   }
 
-  /** The handler has returned. */
-  close(): void {
+  /** The handler has returned, or is left behind for this `reason`. */
+  close(reason?: unknown): void {
     this.#isOver = true;
+    this.#ended?.abort(reason);
   }
 }
 

@@ -5,7 +5,9 @@
 
 import { addNew } from "../../internal/add_new.ts";
 import { ACTOR_CACHE_LENGTH_MAX } from "../common/limits.ts";
-import type { StoredCollection } from "../store/rows.ts";
+import { sizeIn, type StoredCollection } from "../store/rows.ts";
+import { AwaitedLoading } from "./awaited_loading.ts";
+import { AwaitedReads } from "./awaited_reads.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
 import { MissedReads } from "./missed_reads.ts";
@@ -45,6 +47,8 @@ export class ActorRows implements Droppable {
   #length = 0;
   #loading: Loading | undefined;
   #missed: MissedReads | undefined;
+  /** Set while an async handler runs. */
+  #awaited: AwaitedLoading | undefined;
 
   /** `stored` must have been read while no turn of the actor was being stored. */
   constructor(host: RowHost, kind: RowKind, stream: string, stored: readonly StoredCollection[]) {
@@ -74,6 +78,25 @@ export class ActorRows implements Droppable {
     return run;
   }
 
+  /** Begins the run of an async handler, while no turn of the actor is being stored. Call `endAwaitedRun` after it. */
+  newAwaitedRun(): RowRun {
+    const run = this.newRun();
+    const loading = this.#awaited = new AwaitedLoading(this.#host, this.#stream);
+    run.awaited = new AwaitedReads(
+      run,
+      (misses) => loading.load(misses, run, this.#cache).finally(() => this.#count()),
+    );
+    return run;
+  }
+
+  /** Ends such a run. It `isFinished` if its handler has replied, and its writes are in the cache. */
+  endAwaitedRun(run: RowRun, isFinished: boolean): void {
+    this.#awaited!.end();
+    this.#awaited = undefined;
+    // A load skips a row that the run has overwritten unseen, so the cache lacks it once that write is taken back.
+    if (!isFinished && run.hasWrittenUnseen) this.drop();
+  }
+
   /** Loads what a run has missed. */
   async load(miss: Miss): Promise<void> {
     const { store, gate } = this.#host;
@@ -96,7 +119,8 @@ export class ActorRows implements Droppable {
   /** Counts the caches, and drops them or lets the budget do so if they are not needed. */
   settle(): void {
     this.#count();
-    if (this.#length === 0 || this.#loading !== undefined || this.#host.gate.hasTurnsOf(this.#stream)) return;
+    const isInUse = this.#loading !== undefined || this.#awaited !== undefined;
+    if (this.#length === 0 || isInUse || this.#host.gate.hasTurnsOf(this.#stream)) return;
     if (this.isFull) this.drop();
     else this.#host.rowBudget.offer(this);
   }
@@ -119,8 +143,4 @@ export class ActorRows implements Droppable {
     for (const { length } of this.#cache.values()) this.#length += length;
     this.#host.rowBudget.resized(this.#length - before);
   }
-}
-
-function sizeIn(stored: readonly StoredCollection[], name: string): number {
-  return stored.find((collection) => collection.name === name)?.size ?? 0;
 }

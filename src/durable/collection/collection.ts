@@ -14,6 +14,7 @@ import {
   isCollectionName,
   NEXT,
 } from "../store/row_keys.ts";
+import type { Span } from "../store/rows.ts";
 import type { RowRun } from "./row_run.ts";
 
 /**
@@ -69,8 +70,10 @@ export function declaredBy(actor: object): Declared | undefined {
  * An ordered map that belongs to a durable actor, and is stored row by row. Neither a change nor a load costs more
  * because it is large. Its changes are stored atomically with the rest of the turn, or discarded with it.
  *
- * A handler that reads a row which is not in memory is stopped, and runs again from its start once the row is loaded.
- * So it must have no effects outside its actor and its context, and must not read keys that it draws at random.
+ * An `async` handler awaits {@linkcode Collection.read} and {@linkcode Collection.count}, and runs once. A synchronous
+ * handler uses `get`, `getMany`, `range` and `size` instead, which is faster for one busy actor. But if it reads a row
+ * that is not in memory, it is stopped, and runs again from its start once the row is loaded. So it must have no
+ * effects outside its actor and its context, and must not read keys that it draws at random.
  *
  * Its members throw a `TypeError` outside a handler and for an invalid key, and a `RangeError` for a key of more than
  * about 500 characters and when a turn reads or writes more than its limits allow.
@@ -92,9 +95,10 @@ export function declaredBy(actor: object): Declared | undefined {
  * class Room extends DurableActor<Post, { last: number }> {
  *   readonly lines = new Collection<number, string>(this, "lines");
  *
- *   post({ text }: Post): string[] {
+ *   async post({ text }: Post): Promise<string[]> {
  *     this.lines.set(++this.state.last, text);
- *     return this.lines.range({ reverse: true, limit: 50 }).map(([, line]) => line);
+ *     const latest = await this.lines.read({ reverse: true, limit: 50 });
+ *     return latest.map(([, line]) => line);
  *   }
  * }
  *
@@ -136,12 +140,36 @@ export class Collection<K extends CollectionKey, V> {
     declared.set(actor, this.#declared);
   }
 
-  /** The exact number of rows. To count them, it reads the keys that the turn has written so far. */
+  /**
+   * The value of a key, for an async handler. Changes to the value are stored, until the handler returns. Reads that
+   * begin together, as in `Promise.all`, are loaded together.
+   */
+  read(key: K): Promise<V | undefined>;
+  /**
+   * Keys with their values, in the order of the keys, for an async handler. Changes to the values are stored.
+   *
+   * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
+   */
+  read(options: RangeOptions<K>): Promise<[key: K, value: V][]>;
+  read(keyOrOptions: K | RangeOptions<K>): Promise<unknown> {
+    if (typeof keyOrOptions === "object" && keyOrOptions !== null && !Array.isArray(keyOrOptions)) {
+      const options = keyOrOptions as RangeOptions<K>;
+      return this.#readAsync(() => this.#spanOf(options, "read"), (run, span) => this.#rowsIn(run, span));
+    }
+    return this.#readAsync(() => [encodeKey(keyOrOptions as K)], (run, keys) => run.getMany(this.#name, keys)[0]);
+  }
+
+  /** The exact number of rows, for an async handler. To count them, it reads the keys that the turn has written. */
+  count(): Promise<number> {
+    return this.#readAsync(() => this.#name, (run, name) => run.size(name));
+  }
+
+  /** Like `count`, for a synchronous handler. */
   get size(): number {
     return this.#run.size(this.#name);
   }
 
-  /** The value of a key. Changes to it are stored, until the handler returns. */
+  /** Like `read` with a key, for a synchronous handler. */
   get(key: K): V | undefined {
     return this.#run.getMany(this.#name, [encodeKey(key)])[0] as V | undefined;
   }
@@ -179,25 +207,47 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   /**
-   * Keys with their values, in the order of the keys. Changes to the values are stored, as with `get`.
+   * Like `read` with options, for a synchronous handler.
    *
    * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
    */
   range(options: RangeOptions<K>): [key: K, value: V][] {
+    const span = this.#spanOf(options, "range");
+    return this.#rowsIn(this.#run, span);
+  }
+
+  /** Takes the arguments of a read now, and reads when the rows are there. */
+  #readAsync<A, T>(prepare: () => A, read: (run: RowRun, argument: A) => T): Promise<T> {
+    const run = this.#run;
+    if (run.awaited === undefined && !run.isBetweenTurns) {
+      throw new TypeError(`Cannot await a read of "${this.#name}" in a synchronous handler: declare the handler async`);
+    }
+    try {
+      const argument = prepare();
+      return run.awaited?.add(() => read(run, argument)) ?? Promise.resolve(read(run, argument));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #rowsIn(run: RowRun, span: Span): [key: K, value: V][] {
+    return run.range(this.#name, span).map(([key, value]) => [decodeKey(key) as K, value as V]);
+  }
+
+  #spanOf(options: RangeOptions<K>, method: string): Span {
     this.#checkCount("the limit", options?.limit);
     const { limit, prefix, after, before, reverse = false, ...others } = options;
     const [other] = Object.keys(others);
     if (other !== undefined) {
       throw new TypeError(
-        `Cannot read "${this.#name}": range() has limit, prefix, after, before and reverse, not ${other}`,
+        `Cannot read "${this.#name}": ${method}() has limit, prefix, after, before and reverse, not ${other}`,
       );
     }
     const start = prefix === undefined ? "" : encodePrefix(prefix);
     const from = after === undefined ? "" : encodeKey(after) + NEXT;
     const to = before === undefined ? END : encodeKey(before);
-    const span = { low: from > start ? from : start, high: to < start + END ? to : start + END };
-    return this.#run.range(this.#name, { ...span, isReverse: Boolean(reverse), limit })
-      .map(([key, value]) => [decodeKey(key) as K, value as V]);
+    const [low, high] = [from > start ? from : start, to < start + END ? to : start + END];
+    return { low, high, isReverse: Boolean(reverse), limit };
   }
 
   get #run(): RowRun {

@@ -34,11 +34,12 @@ export class Loading {
   loads = 0;
   readonly #source: RowSource;
   readonly #stream: string;
+  readonly #room: (() => Promise<void> | undefined) | undefined;
   /** The permits that it holds: none, one of `loadings`, or also one of `largeLoadings`. */
   #permits = 0;
-  /** The characters that were loaded, and how many that may become with the current load. */
+  /** The characters that were loaded, and how many that may become, with rows that the turn does not read. */
   #length = 0;
-  #lengthMax = 0;
+  #lengthMax = 2 * ROWS_LENGTH_MAX;
   /** Up to that length the current load may read rows that nobody has asked for yet. */
   #aheadLengthMax = 0;
   #rereadRows = 0;
@@ -46,15 +47,27 @@ export class Loading {
   #last: Miss | undefined;
   readonly #lastOf: Map<string, Miss> = new Map();
 
-  constructor(source: RowSource, stream: string) {
+  /** Before each page it waits until `room`, if there is one, returns undefined. */
+  constructor(source: RowSource, stream: string, room?: () => Promise<void> | undefined) {
     this.#source = source;
     this.#stream = stream;
+    this.#room = room;
+  }
+
+  /** The characters that were loaded. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Whether the turn has loaded more than it may. */
+  get isExhausted(): boolean {
+    return this.#length > this.#lengthMax;
   }
 
   /** Counts a run that has missed rows. Returns the error of its turn if that must not load any more. */
   refusal({ miss, rows, length }: RowRun, messageType: string): RangeError | undefined {
     const { name, reads } = miss!;
-    if (this.#length > this.#lengthMax) return tooManyReads(name);
+    if (this.isExhausted) return tooManyReads(name);
     this.#lengthMax = Math.min(this.#length - length, ROWS_LENGTH_MAX) + ROWS_LENGTH_MAX;
     // Each load takes a handler past the read that missed, unless it now reads something else.
     const hasStalled = reads <= (this.#last?.reads ?? 0);
@@ -140,9 +153,15 @@ export class Loading {
   ): Promise<{ readonly rows: readonly CollectionRow[]; readonly isCut: boolean }> {
     const { loadings, largeLoadings } = this.#source.rowBudget;
     const isLarge = this.#length >= SMALL_LOAD_LENGTH;
-    for (; this.#permits < (isLarge ? 2 : 1); this.#permits++) {
-      const queued = (this.#permits === 0 ? loadings : largeLoadings).acquire();
-      if (queued !== undefined) await queued;
+    for (;;) {
+      for (; this.#permits < (isLarge ? 2 : 1); this.#permits++) {
+        const queued = (this.#permits === 0 ? loadings : largeLoadings).acquire();
+        if (queued !== undefined) await queued;
+      }
+      const room = this.#room?.();
+      if (room === undefined) break;
+      this.end();
+      await room;
     }
     const lengthMax = isLarge ? PAGE_LENGTH : SMALL_LOAD_LENGTH;
     const rows = (await read(lengthMax)).map(({ key, version, text }) => ({ key: own(key), version, text: own(text) }));

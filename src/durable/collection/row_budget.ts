@@ -4,7 +4,7 @@
  */
 
 import { Semaphore } from "../../internal/semaphore.ts";
-import { LARGE_LOADINGS_MAX, LOADINGS_MAX } from "../common/limits.ts";
+import { HELD_ROWS_LENGTH_MAX, LARGE_LOADINGS_MAX, LOADINGS_MAX } from "../common/limits.ts";
 
 /** The cache of an actor. */
 export interface Droppable {
@@ -20,6 +20,10 @@ export class RowBudget {
   readonly #lengthMax: number;
   readonly #resting: Set<Droppable> = new Set();
   #length = 0;
+  /** The characters that running async handlers have loaded, and the one turn that may load more beyond their limit. */
+  #heldLength = 0;
+  #overdrawing: object | undefined;
+  #released: PromiseWithResolvers<void> | undefined;
 
   constructor(lengthMax: number) {
     this.#lengthMax = lengthMax;
@@ -45,6 +49,26 @@ export class RowBudget {
   offer(cache: Droppable): void {
     this.#resting.add(cache);
     this.#trim();
+  }
+
+  /** An async turn has loaded this many characters, which stay in memory until it ends. */
+  hold(length: number): void {
+    this.#heldLength += length;
+  }
+
+  /** Undefined if an async turn may load rows now. Otherwise resolves when it should ask again. */
+  roomFor(turn: object): Promise<void> | undefined {
+    if (this.#heldLength <= HELD_ROWS_LENGTH_MAX || (this.#overdrawing ??= turn) === turn) return undefined;
+    return (this.#released ??= Promise.withResolvers()).promise;
+  }
+
+  /** An async turn that held this many characters has ended. */
+  release(turn: object, length: number): void {
+    this.#heldLength -= length;
+    if (this.#overdrawing === turn) this.#overdrawing = undefined;
+    else if (this.#heldLength > HELD_ROWS_LENGTH_MAX) return;
+    this.#released?.resolve();
+    this.#released = undefined;
   }
 
   #trim(): void {

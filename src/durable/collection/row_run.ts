@@ -10,6 +10,7 @@ import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from ".
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
 import { encode } from "../value/storable.ts";
+import type { AwaitedReads } from "./awaited_reads.ts";
 import type { InitialRow } from "./initial_row.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
 import type { MissedReads, Read } from "./missed_reads.ts";
@@ -26,6 +27,9 @@ export interface Miss {
   readonly reads: number;
   readonly rows: number;
 }
+
+/** How a read of an async handler has gone. */
+export type Attempt = { readonly value: unknown } | { readonly error: unknown } | { readonly miss: Miss };
 
 /** The code of a kind, as far as its rows depend on it. */
 export interface RowCodec {
@@ -64,7 +68,7 @@ class Draft {
   readonly known: KnownRows;
   readonly isCleared: boolean;
   readonly used: Map<string, Used> = new Map();
-  /** The written keys of which nothing was known. Without them, `added` is the change of the size. */
+  /** The written keys of which nothing was known. `added` counts them as if the store had no row for them. */
   readonly blind: string[] = [];
   added = 0;
   written = 0;
@@ -98,12 +102,19 @@ export class RowRun {
   onRenamed: ((name: string, key: string, warning: string) => void) | undefined;
   /** Set if earlier runs of the handler were stopped. */
   missedBefore: MissedReads | undefined;
+  /** Set if the handler is async. It then reads only through this. */
+  awaited: AwaitedReads | undefined;
+  /** Whether it serves a test between two messages, which may read in both ways. */
+  isBetweenTurns = false;
+  /** Whether it has written a key of which nothing was known. */
+  hasWrittenUnseen = false;
   readonly #cache: Map<string, KnownRows>;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
   #reads = 0;
   #written = 0;
   #stops = 0;
+  #isAttempting = false;
 
   /** `cache` has an entry for each declared collection. */
   constructor(cache: Map<string, KnownRows>, codec: RowCodec) {
@@ -116,6 +127,30 @@ export class RowRun {
     return this.#cache.has(name);
   }
 
+  /** Makes a read for `awaited`. A miss does not void the run. */
+  attempt(read: () => unknown): Attempt {
+    this.#isAttempting = true;
+    try {
+      return { value: read() };
+    } catch (error) {
+      return this.miss === undefined ? { error: this.held ?? error } : { miss: this.miss };
+    } finally {
+      this.#isAttempting = false;
+      this.miss = undefined;
+      this.#stops = 0;
+    }
+  }
+
+  /** Corrects the size of a collection by what the store has for keys that were written unseen. */
+  correctSize(name: string, stored: KnownRows): void {
+    const draft = this.#draftOf(name);
+    for (const key of draft.blind.splice(0)) {
+      const row = stored.get(key);
+      if (row === undefined) draft.blind.push(key);
+      else if (row !== null) draft.added--;
+    }
+  }
+
   getMany(name: string, keys: readonly string[]): unknown[] {
     const draft = this.#toRead(name, keys);
     const unknown = keys.filter((key) => draft.known.get(key) === undefined);
@@ -124,8 +159,8 @@ export class RowRun {
   }
 
   range(name: string, span: Span): [key: string, value: unknown][] {
-    if (span.low >= span.high) return [];
     const draft = this.#toRead(name, span);
+    if (span.low >= span.high) return [];
     const { keys, rest } = draft.known.range(span);
     if (rest !== undefined && this.miss !== undefined) this.#stop();
     else if (rest !== undefined) {
@@ -157,7 +192,8 @@ export class RowRun {
       draft.written++;
     }
     if (old === undefined) draft.blind.push(key);
-    else draft.added += Number(value !== undefined) - Number(old !== null);
+    this.hasWrittenUnseen ||= old === undefined;
+    draft.added += Number(value !== undefined) - Number(Boolean(old));
     draft.used.set(key, { value, read: undefined, before: used === undefined ? old : used.before });
     draft.known.put(key, value === undefined ? null : UNWRITTEN);
   }
@@ -246,6 +282,12 @@ export class RowRun {
   }
 
   #toRead(name: string, asked: Read): Draft {
+    if (this.awaited !== undefined && !this.#isAttempting) {
+      throw new TypeError(
+        `Cannot read "${name}" synchronously in an async handler: use await read(key) instead of get() and ` +
+          "getMany(), await read(options) instead of range(), and await count() instead of size",
+      );
+    }
     this.missedBefore?.repeat(name, asked);
     this.#reads++;
     return this.#draftOf(name);

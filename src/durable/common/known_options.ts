@@ -14,7 +14,7 @@ const SEND = ["timeout", "signal"];
 
 /** By call. */
 export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
-  actor: { call: "host() of an actor", names: ["idleTimeout", "migrations"] },
+  actor: { call: "host() of an actor", names: ["idleTimeout", "handlerTimeout", "migrations"] },
   workflow: {
     call: "host() of a workflow",
     names: ["strict", "version", "older", "maxSteps", "idleTimeout", "keep", "tags", "queue", "timeout"],

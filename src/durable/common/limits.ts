@@ -65,6 +65,9 @@ export const SMALL_LOAD_LENGTH = 65_536;
 /** See {@linkcode SMALL_LOAD_LENGTH}. */
 export const LARGE_LOADINGS_MAX = 4;
 
+/** Characters of rows that running async handlers have loaded. Beyond that, one of them at a time loads more. */
+export const HELD_ROWS_LENGTH_MAX = 33_554_432;
+
 /** The default for the characters of all cached rows, with their overhead. */
 export const CACHE_LENGTH = 67_108_864;
 
@@ -195,6 +198,15 @@ export const RETRIES_MAX = 20_000;
 
 /** Characters of those messages, for the same reason. */
 export const RETRIES_LENGTH_MAX = 16_777_216;
+
+/** Ms that an async handler may take, by default. */
+export const HANDLER_TIMEOUT_MS = 30_000;
+
+/** Real ms for which a test's clock stands still before an async handler times out, which may wait for real I/O. */
+export const REAL_IO_MS = 1_000;
+
+/** Tells that a shard knows to be unhandled. Some are never delivered, because an operator drops them. */
+export const TELLS_REMEMBERED_MAX = 10_000;
 
 /** Messages to one actor that wait for its overdue timer, while that waits for an earlier tell. */
 export const DEFERRED_MAX = 10_000;
@@ -455,6 +467,18 @@ export const TRIED_KEPT_MS = 5_000;
  * then for the search for the next owner.
  */
 export const HANDOVER_MS: number = LEASE_MS + TRIED_KEPT_MS;
+
+/**
+ * Ms for which a shard that should move holds new async handlers back, in its first attempts to have none running. They
+ * are below the default time-out of an ask. The last attempt waits for as long as the running handlers take.
+ */
+export const MOVE_PAUSES_MS: readonly number[] = [1_000, 3_000];
+
+/** Ms for which the next owner of a shard lets messages wait for its backlog, in case the last owner dies meanwhile. */
+export const BACKLOG_WAIT_MS = 4_000;
+
+/** Ms between two searches, while a shard holds handlers back, for actors that a running handler waits for. */
+export const PAUSE_CHECK_MS = 10;
 
 /**
  * Ms for which a shard that should move waits for the current batches of its projections, while its actors go on. A

@@ -43,6 +43,10 @@ export class LivingActors implements Mailboxes {
   /** The restart timers of actors that always run. */
   readonly #pauses: Map<string, ClockTimer> = new Map();
   #isClosed = false;
+  #closing: Promise<void> | undefined;
+  /** After `close`: the actors that still have messages to handle or to pass on. */
+  #undrained: Set<string> | undefined;
+  readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
 
   /**
    * `start` spawns the actor of a stream, or throws if its kind is not hosted. `ended` is called when an actor stops.
@@ -60,6 +64,16 @@ export class LivingActors implements Mailboxes {
   /** Whether no more are started. */
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Resolves after `close`, when each actor has stopped or was marked as drained. */
+  get drained(): Promise<void> {
+    return this.#drained.promise;
+  }
+
+  /** Notes that an actor which is stopping has no messages left, although it may still have to pass replies back. */
+  markDrained(stream: string): void {
+    if (this.#undrained?.delete(stream) && this.#undrained.size === 0) this.#drained.resolve();
   }
 
   /** Asks an actor. */
@@ -120,7 +134,10 @@ export class LivingActors implements Mailboxes {
   /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */
   readonly #forget = ({ addr }: Terminated): void => {
     const stream = addr.id.slice(1);
-    if (this.#living.get(stream) === addr) this.#living.delete(stream);
+    if (this.#living.get(stream) === addr) {
+      this.#living.delete(stream);
+      this.markDrained(stream);
+    }
     this.#ended?.(stream);
   };
 
@@ -154,8 +171,13 @@ export class LivingActors implements Mailboxes {
   }
 
   /** Refuses new actors, drains the running ones, and resolves when they have stopped. */
-  async close(system: ActorSystem): Promise<void> {
+  close(system: ActorSystem): Promise<void> {
+    return this.#closing ??= this.#close(system).finally(this.#drained.resolve);
+  }
+
+  async #close(system: ActorSystem): Promise<void> {
     this.#isClosed = true;
+    this.#undrained = new Set(this.#living.keys());
     for (const pause of this.#pauses.values()) pause.cancel();
     const stopped: Promise<unknown>[] = [];
     for (const addr of [...this.#living.values()]) {

@@ -6,6 +6,7 @@
 import type { Addr, SendOptions } from "../../addr.ts";
 import { type Clock, queueRealMicrotask } from "../../clock.ts";
 import { CLASS_NAME, type Described, IS_RESENT_TO, LABEL, REPORTS_LATE_ERRORS } from "../../internal/described.ts";
+import { onAbort } from "../../internal/abort_listeners.ts";
 import type { DurableProbe } from "../../internal/instrument.ts";
 import { Semaphore } from "../../internal/semaphore.ts";
 import type { AnyMessage } from "../../message.ts";
@@ -14,8 +15,8 @@ import { SupervisorStrategy } from "../../supervision.ts";
 import { runtimeOf } from "../../system.ts";
 import { Delivery, isQuery, type TellOrigin } from "../actor/delivery.ts";
 import { runEntity } from "../actor/entity_actor.ts";
-import type { EntityHost } from "../actor/entity_host.ts";
-import { Gate, type Writer } from "../actor/gate.ts";
+import type { EntityHost, TellLookup } from "../actor/entity_host.ts";
+import { Gate, ShardMovedError, type Writer } from "../actor/gate.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { RowBudget } from "../collection/row_budget.ts";
 import {
@@ -29,6 +30,7 @@ import {
 } from "../common/limits.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
 import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
+import { AsyncTurns } from "./async_turns.ts";
 import type { BuiltIns } from "./built_ins.ts";
 import { DueTimers } from "./due_timers.ts";
 import { EarlierTells } from "./earlier_tells.ts";
@@ -67,6 +69,11 @@ export interface Sharing {
   readonly writer: Writer;
   /** Passes a message that this shard has accepted, and cannot handle any more, to its next owner. */
   readonly forward: EntityHost["again"];
+  /** Resolves when the next owner's mailbox has all that was forwarded to an actor, or that has failed. */
+  readonly forwarded: (stream: string) => Promise<void>;
+  /** Tells the next owner that a backlog is coming, which later messages must not overtake, or that it was sent. */
+  readonly announce: (node: string, backlog: "coming" | "sent") => Promise<void>;
+  readonly tellLookup: TellLookup;
   /** Gives up the claim, so that another node can take the shard. */
   readonly release: (claim: Claim) => Promise<void>;
 }
@@ -95,6 +102,10 @@ export class Shard implements EntityHost {
   readonly probe: DurableProbe | undefined;
   readonly messageVersion: (kind: string) => number;
   readonly earlierTells: EarlierTells | undefined;
+  readonly asyncTurns: AsyncTurns;
+  readonly tellLookup: TellLookup | undefined;
+  /** See `LocalShard.passingOn`. */
+  passingOn: Promise<unknown> | undefined;
   /** The routes to all actors, including those of other shards. */
   readonly routes: Routes;
   readonly kinds: Map<string, HostedKind> = new Map();
@@ -129,6 +140,8 @@ export class Shard implements EntityHost {
     this.store = store;
     this.builtIns = options.builtIns;
     this.clock = clock;
+    this.asyncTurns = new AsyncTurns(clock);
+    this.tellLookup = shared?.tellLookup;
     this.recoveries = options.recoveries;
     this.rowBudget = options.rowBudget;
     this.now = now;
@@ -154,6 +167,7 @@ export class Shard implements EntityHost {
         this.#closeWorkflows();
         this.#stopDeliveries();
         this.#ended.abort();
+        this.asyncTurns.close(cause);
         this.#changes.moved(this);
         this.earlierTells?.busy.delete(this.tells);
         options.closed(cause);
@@ -266,6 +280,13 @@ export class Shard implements EntityHost {
       : shared.forward(stream, received, signal);
   }
 
+  /** See {@linkcode EntityHost.passOn}. */
+  async passOn(stream: string): Promise<void> {
+    if (this.gate.closed === undefined) return;
+    await this.#options.shared?.forwarded(stream);
+    this.actors.markDrained(stream);
+  }
+
   /** See {@linkcode EntityHost.isClosing}. */
   get isClosing(): boolean {
     return this.actors.isClosed;
@@ -280,6 +301,7 @@ export class Shard implements EntityHost {
   stored(turn: Turn, position: number): void {
     const { stream, tells, timers, run } = turn;
     this.#changes.stored(this, turn);
+    if (turn.handled !== undefined) this.tellLookup?.handled(turn.handled);
     if (run !== undefined) this.workflows.get(kindOf(stream))!.index.stored(stream, run, position);
     if (tells !== undefined) this.tells.add(tells.map((tell, n) => placeTell(tell, position, n)));
     timers?.forEach((timer) => timer && this.timers.add(stream, timer));
@@ -309,20 +331,41 @@ export class Shard implements EntityHost {
     this.#options.emit({ kind: "unreadable", entity: kindOf(stream), key: keyOf(stream), what, error });
   }
 
-  /** Stops projections and workflows, drains the actors, stores their changes, and releases a shared shard. */
-  async close(): Promise<void> {
+  /**
+   * Stops projections and workflows, drains the actors, stores their changes, and releases a shared shard. With a
+   * `next` owner, `asyncTurns` must be paused: a backlog of async handlers then goes there, instead of being drained.
+   */
+  async close(next?: string): Promise<void> {
     this.#isLeaving = true;
+    if (next === undefined) this.asyncTurns.resume();
     const stopped = this.stopProjections();
     // A slow consumer must not keep the actors of a shared shard from their next owner.
     if (this.#options.shared === undefined) await stopped;
     this.#closeWorkflows();
     this.#stopDeliveries();
-    await this.actors.close(this.#options.system);
+    const ended = this.actors.close(this.#options.system);
+    if (next !== undefined && await this.asyncTurns.isHeldBefore(ended)) {
+      await this.#handOver(next, ended);
+      if (this.passingOn !== undefined) return;
+    }
+    await ended;
     await this.gate.idle();
     // A shard that was lost has been released.
     if (this.gate.closed !== undefined) return;
     this.gate.close(new Error("The entities are closed"));
     await this.#options.shared?.release(this.gate.claim);
+  }
+
+  /** Releases the shard with messages left, which its actors then forward as if it had been lost. */
+  async #handOver(next: string, ended: Promise<unknown>): Promise<void> {
+    const { announce, release } = this.#options.shared!;
+    await Promise.all([announce(next, "coming"), this.gate.idle()]);
+    const sent = this.actors.drained.then(() => announce(next, "sent"));
+    this.gate.lose(new ShardMovedError("The shard has moved"));
+    await new Promise<void>((resolve) => onAbort(this.#ended.signal, resolve));
+    if (!(this.gate.closed!.cause instanceof ShardMovedError)) return;
+    await release(this.gate.claim);
+    this.passingOn = Promise.all([sent, ended]);
   }
 
   /** Starts no further batch of a projection, and resolves when the current ones are done. */

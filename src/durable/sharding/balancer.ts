@@ -59,7 +59,7 @@ export class Balancer {
   #timeline = "";
   /** How many processes with this node's id had ended when the shards were last compared with the store. */
   #duplicatesEnded = 0;
-  /** Shards that wait for their projections before they move. */
+  /** Shards that wait for their projections or their async handlers before they move. */
   readonly #moving: Set<LocalShard | undefined> = new Set();
   #isLeaving = false;
   /** Since when non-members have been using the store; `Infinity` once that was reported. */
@@ -131,12 +131,18 @@ export class Balancer {
     const { kinds, shards } = this.#options;
     const moves = [...kinds].flatMap(([name, { own }]) => {
       const few = new Semaphore(Math.ceil(shards * MOVING_SHARE));
-      return own.held.map((index) =>
-        few.run(async () => {
-          if (own.has(index)) await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
-          await this.#giveUp(name, index);
-        })
-      );
+      return own.held.map(async (index) => {
+        // Shards that wait for their handlers do so all at once.
+        const shard = own.get(index);
+        if (shard instanceof Shard && shard.asyncTurns.size > 0) await this.#pause(name, index);
+        await few.run(async () => {
+          // A shard that was moving already may still be on its way when `#giveUp` returns.
+          while (own.has(index)) {
+            await own.take(index).catch(ignore("A shard that we could not claim needs no handover"));
+            await this.#giveUp(name, index);
+          }
+        });
+      });
     });
     try {
       await Promise.all(moves);
@@ -312,10 +318,23 @@ export class Balancer {
     if (own.get(index) === shard) await this.#giveUp(name, index);
   }
 
+  /** Pending until no async handler of a shard is running. A shard that no node can take drains its actors instead. */
+  #pause(name: string, index: number): Promise<unknown> | undefined {
+    const { own, places } = this.#options.kinds.get(name)!;
+    const shard = own.get(index);
+    const paused = shard instanceof Shard && places[index] !== undefined ? shard.asyncTurns.pause() : undefined;
+    if (paused !== undefined) this.#moving.add(shard);
+    return paused?.then(() => this.#moving.delete(shard));
+  }
+
   async #giveUp(name: string, index: number): Promise<void> {
     const { context: { emit }, peers, kinds } = this.#options;
     const kind = kinds.get(name)!;
-    if (kind.own.get(index) === undefined) return;
+    const shard = kind.own.get(index);
+    if (shard === undefined) return;
+    const paused = this.#pause(name, index);
+    if (paused !== undefined) await paused;
+    if (kind.own.get(index) !== shard) return;
     const to = kind.places[index];
     await kind.own.giveUp(index, to);
     emit({ kind: "shard-given-up", entity: name, shard: index, to });

@@ -4,7 +4,7 @@
  */
 
 import { Semaphore } from "../../internal/semaphore.ts";
-import { ShardLostError, type Writer } from "../actor/gate.ts";
+import { ShardLostError, ShardMovedError, type Writer } from "../actor/gate.ts";
 import { StoreError } from "../common/errors.ts";
 import { TIMERS_MAX } from "../common/limits.ts";
 import { EarlierTells } from "../host/earlier_tells.ts";
@@ -17,6 +17,7 @@ import { Shard } from "../host/shard.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { SharedShard, SharedStore } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
+import { keyOf, kindOf } from "../store/turn.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import { InMemoryShard, type Tenure } from "./in_memory_shard.ts";
 import type { Elsewhere, LocalShard } from "./own_shards.ts";
@@ -24,6 +25,7 @@ import type { Peers } from "./peers.ts";
 import type { Orphan } from "./placement.ts";
 import type { ShardedKind } from "./sharded_kind.ts";
 import type { ShardedProjection } from "./sharded_projection.ts";
+import { UnhandledTells } from "./unhandled_tells.ts";
 
 /** The shared store, and this node's heartbeat to it. */
 export interface Stored {
@@ -120,7 +122,8 @@ export class Claims {
 
   #openDurable(kind: ShardedKind, hosting: Hosting, { index, shard, claim }: Claimed): Shard {
     const { context, peers, stored, shards, routes, projections, lost } = this.#options;
-    const { heartbeat } = stored!;
+    const { store, heartbeat } = stored!;
+    const owns = (key: string): boolean => shardOf(key, shards) === index;
     const dueTimers = this.#dueTimers.get(hosting.name) ?? new Semaphore(TIMERS_MAX);
     this.#dueTimers.set(hosting.name, dueTimers);
     const renewAndCommit: Writer["commit"] = async (claim, batch) => {
@@ -140,7 +143,7 @@ export class Claims {
       now: () => heartbeat.now(),
       shared: {
         id: shard.id,
-        owns: (key) => shardOf(key, shards) === index,
+        owns,
         routes,
         isHosted: this.#options.isHosted,
         dueTimers,
@@ -152,10 +155,13 @@ export class Claims {
           settle: (claim) => shard.settle(claim),
         },
         forward: (stream, received, signal) => kind.forward(stream, received, signal),
+        forwarded: (stream) => kind.forwarded(stream),
+        announce: (node, backlog) => kind.announceBacklog(index, node, backlog),
+        tellLookup: new UnhandledTells(store, (stream) => kindOf(stream) === hosting.name && owns(keyOf(stream))),
         release: (last) => heartbeat.release(shard, last),
       },
       closed: (cause) => {
-        if (!(cause instanceof ShardLostError)) return;
+        if (!(cause instanceof ShardLostError) || cause instanceof ShardMovedError) return;
         context.emit({ kind: "shard-lost", entity: hosting.name, shard: index, error: cause });
         // The store may still name this node, and the actors cannot end before another one has their messages.
         heartbeat.release(shard, opened.gate.claim);

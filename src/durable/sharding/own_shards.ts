@@ -4,6 +4,7 @@
  */
 
 import type { SendOptions } from "../../addr.ts";
+import type { Delay } from "../../internal/delay.ts";
 import type { LivingActors } from "../host/living_actors.ts";
 import type { Operation } from "../host/routes.ts";
 
@@ -16,8 +17,10 @@ export interface LocalShard {
   readonly forwards: boolean;
   /** Whether it takes messages. */
   readonly isOpen: boolean;
-  /** Stops accepting messages, drains the actors, and releases the shard for other nodes. */
-  close(): Promise<void>;
+  /** Set if `close` has resolved with messages left for the next owner. Resolves when they are answered. */
+  readonly passingOn?: Promise<unknown> | undefined;
+  /** Stops accepting messages, drains the actors, and releases the shard for other nodes, such as `next`. */
+  close(next?: string): Promise<void>;
 }
 
 /** The result for a shard that this node could not take. */
@@ -46,16 +49,20 @@ export interface OwnShardsOptions {
   readonly claim: (index: number, over?: number) => Promise<LocalShard | Elsewhere>;
   /** A shard was taken or given up, or could not be taken: `elsewhere` says who has it. */
   readonly settled: (index: number, elsewhere: Elsewhere | undefined) => void;
+  /** Messages to a shard need no longer wait for a backlog. */
+  readonly unblocked: (index: number) => void;
 }
 
 /** Tracks the state of this node's shards of one kind. */
 export class OwnShards {
   readonly #options: OwnShardsOptions;
   readonly #held: Map<number, Held> = new Map();
-  /** The closings of lost shards whose actors have not ended yet. */
-  readonly #ending: Set<Promise<void>> = new Set();
-  /** Resolves when the lost shards of an index have passed on all of their messages. */
+  /** The closings of shards that are gone, but whose actors have not ended yet. */
+  readonly #ending: Set<Promise<unknown>> = new Set();
+  /** Resolves when those of an index have passed on all of their messages. */
   readonly #forwarding: Map<number, Promise<unknown>> = new Map();
+  /** The shards whose last owner is passing its messages on to this node. */
+  readonly #expected: Map<number, Delay> = new Map();
 
   constructor(options: OwnShardsOptions) {
     this.#options = options;
@@ -101,22 +108,47 @@ export class OwnShards {
   /** Hands an open shard over to `next`. Messages that arrive meanwhile wait, and are then sent there. */
   async giveUp(index: number, next: string | undefined): Promise<void> {
     const shard = this.get(index);
-    if (shard !== undefined) await this.#hold(index, shard.close().then(() => ({ owner: next })), shard);
+    if (shard === undefined) return;
+    const released = shard.close(next).then(() => {
+      if (shard.passingOn !== undefined) this.#awaitEnd(index, shard, shard.passingOn);
+      return { owner: next };
+    });
+    await this.#hold(index, released, shard);
   }
 
   /** Drops a shard that has another owner or cannot be written, also during its handover. Its actors then end. */
   lost(index: number, shard: LocalShard): void {
     const isHeld = this.#held.get(index)?.shard === shard;
     if (isHeld) this.#held.delete(index);
-    const ending = shard.close().finally(() => this.#ending.delete(ending));
-    this.#ending.add(ending);
-    if (shard.forwards) this.#awaitForwarding(index, ending);
+    this.#awaitEnd(index, shard, shard.close());
     if (isHeld) this.#options.settled(index, undefined);
   }
 
-  /** Pending while a lost shard passes its messages on. Later messages wait for it, so that they do not overtake. */
+  /** Has later messages wait for a backlog that the last owner of a shard passes on, until `wait` is over. */
+  expectBacklog(index: number, wait: Delay): void {
+    const earlier = this.#expected.get(index);
+    this.#expected.set(index, wait);
+    earlier?.end();
+    wait.over.then(() => {
+      if (this.#expected.get(index) !== wait) return;
+      this.#expected.delete(index);
+      this.#options.unblocked(index);
+    });
+  }
+
+  /** That wait, while it lasts. */
+  expectedBacklog(index: number): Delay | undefined {
+    return this.#expected.get(index);
+  }
+
+  /** Pending while a shard that is gone passes its messages on. Later messages wait, so that they do not overtake. */
   forwarding(index: number): Promise<unknown> | undefined {
     return this.#forwarding.get(index);
+  }
+
+  /** Whether messages of a shard are being passed on, by this node or to it. */
+  hasBacklog(index: number): boolean {
+    return this.#forwarding.has(index) || this.#expected.has(index);
   }
 
   /** Drops the in-memory shards whose lease has lapsed. */
@@ -124,7 +156,7 @@ export class OwnShards {
     for (const index of this.#held.keys()) this.#dropIfClosed(index);
   }
 
-  /** Resolves when the actors of all that were lost have ended. */
+  /** Resolves when the actors of all that are gone have ended. */
   async ended(): Promise<void> {
     await Promise.all(this.#ending);
   }
@@ -134,8 +166,11 @@ export class OwnShards {
     if (held?.kind === "open" && !held.shard.isOpen) this.lost(index, held.shard);
   }
 
-  #awaitForwarding(index: number, ending: Promise<void>): void {
-    const all = Promise.allSettled([this.#forwarding.get(index), ending]).then(() => {
+  #awaitEnd(index: number, shard: LocalShard, ended: Promise<unknown>): void {
+    const ending: Promise<unknown> = ended.finally(() => this.#ending.delete(ending));
+    this.#ending.add(ending);
+    if (!shard.forwards) return;
+    const all = Promise.allSettled([this.#forwarding.get(index), shard.actors.drained]).then(() => {
       if (this.#forwarding.get(index) !== all) return;
       this.#forwarding.delete(index);
       this.#options.settled(index, undefined);

@@ -29,6 +29,8 @@ export type PeerRequest =
     readonly message: AnyMessage;
     readonly origin?: Origin;
     readonly isTell?: boolean;
+    /** Whether the last owner of the shard passes it on. */
+    readonly isForwarded?: true;
     readonly bounces?: number | undefined;
   }
   /** See `Operation`. */
@@ -36,13 +38,22 @@ export type PeerRequest =
     readonly type: "operate";
     readonly stream: string;
     readonly operation: Operation;
+    readonly isForwarded?: true;
     readonly bounces?: number | undefined;
   }
   /**
    * Whether the receiver has a shard, which it takes if it can. Hosts of version 0 do not understand this. With
    * `projection` it asks instead whether that one runs there; earlier releases ignore the field, and answer a number.
+   * With `backlog`, the owner only says that it is about to pass on messages that others must not overtake, or has done
+   * so; earlier releases ignore that too.
    */
-  | { readonly type: "owns"; readonly kind: string; readonly index: number; readonly projection?: string }
+  | {
+    readonly type: "owns";
+    readonly kind: string;
+    readonly index: number;
+    readonly projection?: string;
+    readonly backlog?: "coming" | "sent";
+  }
   /** The sender has released a shard of this version, which the receiver should take. */
   | { readonly type: "released"; readonly kind: string; readonly index: number; readonly version?: number };
 

@@ -29,14 +29,16 @@ export class Receiver {
 
   /** Runs the request of a node that believes that the shard is here, or tells it where to try next. */
   async receive(index: number, request: ShardTask["request"], call: Call): Promise<PeerResponse> {
-    const forwarding = this.#own.forwarding(index);
-    if (forwarding !== undefined) await forwarding;
+    const earlier = this.#backlogBefore(index, request);
+    if (earlier !== undefined) await earlier;
     const shard = await this.#takeOrRedirect(index);
+    // The shard may have been handed over with a backlog meanwhile, which must get to the next owner first.
+    if (isElsewhere(shard) && this.#own.forwarding(index) !== undefined) await this.#own.forwarding(index);
     const bounces = this.#bounces.get(index) ?? 0;
     if (isElsewhere(shard)) return this.#bounce(index, shard.owner);
     // An earlier message of its sender may have bounced, and must not be overtaken.
     if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
-    if (this.#own.forwarding(index) !== undefined) return this.#bounce(index, this.#self);
+    if (this.#backlogBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
     try {
       const value = await doHere(shard, request, call);
       if (!(value instanceof Undelivered)) return { kind: "reply", value };
@@ -51,6 +53,11 @@ export class Receiver {
   async owns(index: number): Promise<PeerResponse> {
     const shard = await this.#takeOrRedirect(index);
     return isElsewhere(shard) ? movedTo(shard.owner) : { kind: "reply", value: this.#bounces.get(index) ?? 0 };
+  }
+
+  /** Pending while messages that a request must not overtake are being passed on, by this node or to it. */
+  #backlogBefore(index: number, { isForwarded }: ShardTask["request"]): Promise<unknown> | undefined {
+    return this.#own.forwarding(index) ?? (isForwarded ? undefined : this.#own.expectedBacklog(index)?.over);
   }
 
   /** Sends a message back to its sender, which should try `owner` next. */

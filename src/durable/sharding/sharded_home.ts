@@ -283,7 +283,11 @@ export class ShardedHome implements EntitiesHome {
     if (kind === undefined) return { kind: "moved" };
     if (request.type === "owns") {
       call.accepted();
-      const { projection } = request;
+      const { projection, backlog } = request;
+      if (backlog !== undefined) {
+        kind.backlogAnnounced(request.index, backlog);
+        return { kind: "reply" };
+      }
       if (projection !== undefined) {
         return { kind: "reply", value: this.#projections.values().some(({ name }) => name === projection) };
       }

@@ -6,13 +6,15 @@
 import type { SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { AskTimeoutError } from "../../ask_timeout_error.ts";
 import type { Clock, ClockTimer } from "../../clock.ts";
-import { waitAtMost } from "../../internal/delay.ts";
+import { addNew } from "../../internal/add_new.ts";
+import { Delay, waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MailboxFullError, MessageError, MessageRefusedError } from "../../message_errors.ts";
+import { isUnawaited } from "../actor/delivery.ts";
 import { NotStoredError, OwnerLostError } from "../common/errors.ts";
 import type { DurableEvent } from "../common/events.ts";
-import { LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "../common/limits.ts";
+import { BACKLOG_WAIT_MS, LANE_LENGTH_MAX, LEASE_MS, RETAKE_MS, STRAGGLERS_MS, TRIED_MAX } from "../common/limits.ts";
 import type { Mailboxes, Operation } from "../host/routes.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
@@ -56,7 +58,7 @@ export class ShardedKind implements Mailboxes {
   readonly receiver: Receiver;
   readonly #options: ShardedKindOptions;
   readonly #lanes: Map<number, Lane<Location>> = new Map();
-  /** The lanes for what lost shards pass on. They go first: see {@linkcode OwnShards.forwarding}. */
+  /** The lanes for what shards that are gone pass on. They go first: see {@linkcode OwnShards.forwarding}. */
   readonly #forwardLanes: Map<number, Lane<Location>> = new Map();
   /** The version of each shard, as far as this node knows. */
   readonly #versions: number[];
@@ -64,6 +66,8 @@ export class ShardedKind implements Mailboxes {
   readonly #owners: Map<number, string> = new Map();
   /** Shards that could not be taken, because their owner or the store is silent, until the next try. */
   readonly #blocked: Map<number, { readonly timer: ClockTimer; readonly why: string }> = new Map();
+  /** The shards whose owner is no host, and is being asked whether it still serves them. */
+  readonly #askedOwners: Set<number> = new Set();
   /** When a shard was last handed to, or found at, the node that should have it. */
   readonly #placedAt: Map<number, number> = new Map();
   /** Why the last node that was asked for a shard has not confirmed that it has it. */
@@ -86,6 +90,7 @@ export class ShardedKind implements Mailboxes {
     this.own = new OwnShards({
       claim: (index, over) => options.claim(index, over) ?? Promise.resolve({ owner: this.#elsewhere(index) }),
       settled: (index, elsewhere) => this.#settled(index, elsewhere),
+      unblocked: (index) => this.#wake(index),
     });
     this.receiver = new Receiver(options.peers.self, this.own, (index) => this.#takeOrRedirect(index));
   }
@@ -111,8 +116,8 @@ export class ShardedKind implements Mailboxes {
       this.#places = placesByVersion(name, this.#versions, hosts);
       this.#changedAt = clock.now();
       this.#placedAt.clear();
-      for (const [index, owner] of this.#owners) if (!this.#hosts.has(owner)) this.#owners.delete(index);
     }
+    for (const [index, owner] of this.#owners) if (!hosts.has(owner)) this.#owners.delete(index);
     for (const { timer } of this.#blocked.values()) timer.cancel();
     this.#blocked.clear();
     for (const lane of this.#allLanes()) lane.wake();
@@ -179,16 +184,40 @@ export class ShardedKind implements Mailboxes {
     return this.#post(operationOf(stream, operation), options);
   }
 
-  /** Passes on a message that a shard of this node had accepted before it was lost. */
+  /** Passes on a message that a shard of this node had accepted before it was lost or handed over. */
   async forward(stream: string, received: AnyMessage, signal: AbortSignal): Promise<unknown> {
+    const isTell = isUnawaited(received);
+    let cause: unknown;
     try {
-      const lane = this.#laneOf(stream, this.#forwardLanes);
-      return await this.#post(taskOf(stream, received, false), { signal }, lane);
+      const result = await this.#postForwarded(taskOf(stream, received, isTell), { signal });
+      if (!isTell || result === "sent") return result;
+      cause = this.#obstacleTo(stream);
     } catch (error) {
       if (!(error instanceof AskTimeoutError && error.outcome === "not-delivered")) throw error;
-      const text = `Cannot store "${received.type}" of /${stream}: its shard was lost, and no node has taken it`;
-      throw new NotStoredError(text, { target: `/${stream}`, messageType: received.type, cause: error.cause });
+      cause = error.cause;
     }
+    const text = `Cannot store "${received.type}" of /${stream}: its shard was lost, and no node has taken it`;
+    throw new NotStoredError(text, { target: `/${stream}`, messageType: received.type, cause });
+  }
+
+  /** Resolves when the next owner has all that was forwarded to an actor, or cannot be reached. */
+  async forwarded(stream: string): Promise<void> {
+    // Requests for one actor stay in order. The owner of any release answers this one at once, if only with an error.
+    await this.#postForwarded(operationOf(stream, { name: "status" }), {}).catch(ignore("Any answer will do"));
+  }
+
+  /** Tells the next owner of a shard about the backlog that this node passes on. */
+  async announceBacklog(index: number, node: string, backlog: "coming" | "sent"): Promise<void> {
+    const { name: kind, peers } = this.#options;
+    if (node === peers.self || !this.#knowsOwns(node)) return;
+    const options = { timeout: STRAGGLERS_MS, about: { target: node, messageType: "owns" } };
+    await peers.ask(node, { type: "owns", kind, index, backlog }, options).catch(ignore("The backlog is sent anyway"));
+  }
+
+  /** The owner of a shard has announced the backlog that it passes on to this node. */
+  backlogAnnounced(index: number, backlog: "coming" | "sent"): void {
+    if (backlog === "sent") this.own.expectedBacklog(index)?.end();
+    else this.own.expectBacklog(index, new Delay(this.#options.clock, BACKLOG_WAIT_MS));
   }
 
   /** Gives the queued messages a moment to reach other nodes. */
@@ -204,6 +233,7 @@ export class ShardedKind implements Mailboxes {
     this.#closed.abort();
     for (const { timer } of this.#blocked.values()) timer.cancel();
     for (const lane of this.#allLanes()) lane.close();
+    for (const index of this.#versions.keys()) this.own.expectedBacklog(index)?.end();
   }
 
   /** Takes a shard that another node has asked for, or says where it should try next. Waits for a handover. */
@@ -217,6 +247,11 @@ export class ShardedKind implements Mailboxes {
       // This node does not reach the store. Others may.
       return { owner: undefined };
     }
+  }
+
+  #postForwarded(task: ShardTask, options: SendOptions): Promise<unknown> {
+    const lane = this.#laneOf(task.stream, this.#forwardLanes);
+    return this.#post({ ...task, request: { ...task.request, isForwarded: true } }, options, lane);
   }
 
   /** Queues a task. With `keptIn`, it has no time-out, and waits in that lane for as long as an owner is in sight. */
@@ -288,9 +323,7 @@ export class ShardedKind implements Mailboxes {
       messageType: "owns",
       request: { type: "owns", kind: this.#options.name, index },
     } as const;
-    // Only nodes from before shards had versions announce none, which counts as 0.
-    const knowsOwns = (this.#hosts.get(node) ?? 0) > 0;
-    const response = await this.#ask(node, knowsOwns ? owns : status, timed).catch((error) => error);
+    const response = await this.#ask(node, this.#knowsOwns(node) ? owns : status, timed).catch((error) => error);
     if (response instanceof AskTimeoutError) return false;
     if (response instanceof Undelivered) {
       const { reason } = response;
@@ -304,6 +337,11 @@ export class ShardedKind implements Mailboxes {
     this.#unconfirmed.delete(index);
     this.#bouncesThere.set(lane, typeof response === "number" ? response : undefined);
     return true;
+  }
+
+  /** Only nodes from before shards had versions announce none, which counts as 0. */
+  #knowsOwns(node: string): boolean {
+    return (this.#hosts.get(node) ?? 0) > 0;
   }
 
   /** Locates a shard. If it is assigned to this node but not open, starts a claim, which wakes the lane later. */
@@ -372,8 +410,25 @@ export class ShardedKind implements Mailboxes {
 
   #learn(index: number, owner: string | undefined): void {
     // The owner may be this node, if the response to its claim came too late. It then claims the shard again.
-    if (owner !== undefined && this.#hosts.has(owner)) this.#owners.set(index, owner);
-    else this.#owners.delete(index);
+    if (owner !== undefined && this.#hosts.has(owner)) return void this.#owners.set(index, owner);
+    this.#owners.delete(index);
+    if (owner !== undefined) this.#askLeavingOwner(index, owner);
+  }
+
+  /** A node that is leaving is no host any more, but serves a shard for as long as that waits for async handlers. */
+  #askLeavingOwner(index: number, node: string): void {
+    const { name: kind, peers } = this.#options;
+    if (peers.isAlone || node === peers.self || !peers.isMember(node) || !addNew(this.#askedOwners, index)) return;
+    const about = { target: node, messageType: "owns" };
+    peers.ask(node, { type: "owns", kind, index }, { timeout: STRAGGLERS_MS, signal: this.#closed.signal, about })
+      .finally(() => this.#askedOwners.delete(index))
+      .then((response) => {
+        if (response.kind !== "reply") return;
+        this.#owners.set(index, node);
+        this.#blocked.get(index)?.timer.cancel();
+        this.#blocked.delete(index);
+        this.#wake(index);
+      }, ignore("Messages wait for the next owner"));
   }
 
   #laneOf(stream: string, lanes = this.#lanes): Lane<Location> {
@@ -381,7 +436,7 @@ export class ShardedKind implements Mailboxes {
     const known = lanes.get(index);
     if (known !== undefined) return known;
     const lane: Lane<Location> = new Lane(this.#options.clock, {
-      find: () => lanes === this.#lanes && this.own.forwarding(index) !== undefined ? undefined : this.#find(index),
+      find: () => lanes === this.#lanes && this.own.hasBacklog(index) ? undefined : this.#find(index),
       isLocal: (place) => typeof place !== "string",
       confirm: (node) => this.#confirm(lane, node as string, stream),
     });

@@ -70,3 +70,8 @@ export function mergeRows(into: Map<string, RowWrites>, later: ReadonlyMap<strin
     else for (const [key, row] of rows) earlier.rows.set(key, row);
   }
 }
+
+/** The number of rows that the store has in one of an actor's collections. */
+export function sizeIn(stored: readonly StoredCollection[], name: string): number {
+  return stored.find((collection) => collection.name === name)?.size ?? 0;
+}

@@ -1,0 +1,133 @@
+/**
+ * The turn of an async handler: when it may begin, and what ends it before its handler does.
+ * @module
+ */
+
+import { type ClockTimer, systemClock } from "../../clock.ts";
+import { HandlerTimeoutError } from "../../handler_timeout_error.ts";
+import type { Cell } from "../../internal/cell.ts";
+import { waitAtMost } from "../../internal/delay.ts";
+import { virtualTimes } from "../../internal/virtual_time.ts";
+import type { AnyMessage } from "../../message.ts";
+import { MessageError } from "../../message_errors.ts";
+import { REAL_IO_MS } from "../common/limits.ts";
+import { answerAgain, NOTHING, type TurnResult } from "./answers.ts";
+import { Branches } from "./branches.ts";
+import type { Origin } from "./delivery.ts";
+import type { EntityHost } from "./entity_host.ts";
+import type { TurnContext } from "./turn_context.ts";
+
+/** Asks the store whether a message was handled before. If so, returns the answer to it. */
+export async function repeatedAnswer(
+  host: EntityHost,
+  stream: string,
+  message: AnyMessage,
+  origin: Origin,
+): Promise<TurnResult | undefined> {
+  // A loaded actor knows all of its timers.
+  if (origin.kind === "timer") return undefined;
+  if (origin.kind === "tell") return await host.tellLookup?.isUnhandled(origin.id) === false ? NOTHING : undefined;
+  const known = await host.store.answered(stream, origin.id);
+  return known === undefined || known.until <= host.now() ? undefined : answerAgain(known, message, origin);
+}
+
+/** Waits for one async handler. A handler cannot be stopped, so a turn that ends early leaves it behind. */
+export class AsyncTurn {
+  readonly cell: Cell;
+  /** Set if the actor was taken away, so that the turn must not be stored. It is final after `end`. */
+  voided: { readonly cause: unknown } | undefined;
+  readonly #host: EntityHost;
+  readonly #messageType: string;
+  readonly #timeoutMs: number;
+  readonly #imports: number;
+  #branches: Branches | undefined;
+  /** Leaves the handler behind; set while that is waited for. */
+  #interrupt: ((reason: unknown) => void) | undefined;
+
+  constructor(host: EntityHost, cell: Cell, messageType: string, timeoutMs: number) {
+    this.cell = cell;
+    this.#host = host;
+    this.#messageType = messageType;
+    this.#timeoutMs = timeoutMs;
+    this.#imports = host.gate.imports;
+  }
+
+  /** Whether something that the handler has begun with `Promise.all`, `race` or `any` may still be running. */
+  get hasLeftBranches(): boolean {
+    return this.#branches!.mayBeRunning;
+  }
+
+  /** Begins the turn, which must then be ended. If it cannot begin yet, resolves when it should try again. */
+  tryToBegin(): Promise<void> | undefined {
+    const { asyncTurns, gate } = this.#host;
+    const wait = asyncTurns.hold(this.cell) ?? Branches.prepare();
+    if (wait !== undefined) return wait;
+    this.#branches = new Branches(this.cell);
+    this.voided = gate.closed;
+    asyncTurns.add(this);
+    return undefined;
+  }
+
+  /** Calls the handler, and settles as it does, unless it times out or the turn is aborted. */
+  async run(context: TurnContext, handler: () => Promise<unknown>): Promise<unknown> {
+    const { promise, resolve, reject } = Promise.withResolvers();
+    this.#interrupt = (reason) => {
+      reject(reason);
+      context.close(reason);
+    };
+    const timer = this.#startTimeout(promise);
+    const forget = this.cell.onClosed(() => this.abort(stoppedError()));
+    try {
+      context.beginAsync();
+      if (this.voided === undefined) handler().then(resolve, (error) => reject(asOwnFailure(error)));
+      return await promise;
+    } finally {
+      this.#interrupt = undefined;
+      timer?.cancel();
+      forget();
+    }
+  }
+
+  /** Leaves the handler behind, because nothing of its turn can be stored. */
+  abort(cause: unknown): void {
+    this.voided ??= { cause };
+    this.#interrupt?.(cause);
+  }
+
+  /** Ends the turn. Unless it is voided, it must go to the gate at once. */
+  end(): void {
+    const { asyncTurns, gate, isClosing } = this.#host;
+    this.#branches!.end();
+    asyncTurns.delete(this);
+    if (gate.imports !== this.#imports) this.voided ??= { cause: importError() };
+    // An actor that is stopped in an open shard may have a successor already, and only one of them may write.
+    if (!this.cell.addr.isAlive && !isClosing) this.voided ??= { cause: stoppedError() };
+  }
+
+  #startTimeout(outcome: Promise<unknown>): ClockTimer | undefined {
+    const timeoutMs = this.#timeoutMs;
+    if (timeoutMs === Infinity) return undefined;
+    const { id, runtime: { clock, timers } } = this.cell;
+    const timeOut = (): void => this.#interrupt?.(new HandlerTimeoutError(id, this.#messageType, timeoutMs));
+    return timers.schedule(timeoutMs, () => {
+      const virtual = virtualTimes.get(clock);
+      if (virtual === undefined) return timeOut();
+      // A test's clock gets here in no time, so it stands still for a while, in case the handler waits for real I/O.
+      virtual.waitFor(waitAtMost(systemClock, Math.min(timeoutMs, REAL_IO_MS), outcome).then(timeOut));
+    });
+  }
+}
+
+/** Why the turn of an async handler is not stored if an import overlaps it. */
+export function importError(): Error {
+  return new Error("There was an import after its handler had begun");
+}
+
+function stoppedError(): Error {
+  return new Error("The actor was stopped while its handler ran");
+}
+
+/** The error of an ask that a handler has made must not pass for the outcome of the message that it handles. */
+function asOwnFailure(error: unknown): unknown {
+  return error instanceof MessageError ? new Error(error.message, { cause: error }) : error;
+}

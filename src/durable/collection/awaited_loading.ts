@@ -1,0 +1,74 @@
+/**
+ * Loads what the reads of one async handler miss.
+ * @module
+ */
+
+import { sizeIn } from "../store/rows.ts";
+import { KnownRows } from "./known_rows.ts";
+import { Loading, type RowSource } from "./loading.ts";
+import { type Miss, type RowRun, tooManyReads } from "./row_run.ts";
+
+/**
+ * The loads of an async turn. It must be ended. The handler may wait for anything between its reads, so permits are
+ * held only during a load, and the budget counts what was loaded instead.
+ */
+export class AwaitedLoading {
+  readonly #source: RowSource;
+  readonly #stream: string;
+  readonly #loading: Loading;
+  /** The characters that the budget counts for it. */
+  #heldLength = 0;
+  #isOver = false;
+
+  constructor(source: RowSource, stream: string) {
+    this.#source = source;
+    this.#stream = stream;
+    this.#loading = new Loading(source, stream, () => this.#room());
+  }
+
+  /** Loads misses into the caches. Returns an error for their reads if the turn has loaded too much. */
+  async load(misses: readonly Miss[], run: RowRun, cache: Map<string, KnownRows>): Promise<RangeError | undefined> {
+    try {
+      for (const [name, missesOfName] of Map.groupBy(misses, ({ name }) => name)) {
+        if (this.#loading.isExhausted) return tooManyReads(name);
+        await this.#loadCollection(missesOfName, run, cache.get(name)!);
+      }
+      return undefined;
+    } finally {
+      this.#loading.end();
+      this.#count();
+    }
+  }
+
+  /** Frees what the turn has held. A load that is under way stops at its next page. */
+  end(): void {
+    this.#isOver = true;
+    this.#source.rowBudget.release(this, this.#heldLength);
+  }
+
+  async #loadCollection(misses: readonly Miss[], run: RowRun, known: KnownRows): Promise<void> {
+    const first = misses[0]!;
+    const keys = misses.flatMap(({ asked, keys = [] }) => asked === "size" ? [] : keys);
+    await this.#loading.load({ name: first.name, asked: keys, keys, reads: 0, rows: 0 }, known);
+    for (const miss of misses) if (miss.span !== undefined) await this.#loading.load(miss, known);
+    const count = misses.find(({ asked }) => asked === "size");
+    if (count === undefined) return;
+    if (count.needsSize) known.size = sizeIn(await this.#source.store.collections(this.#stream), count.name);
+    // The cache has the turn's own writes for these keys, so what the store has for them is loaded beside it.
+    const stored = new KnownRows(undefined);
+    await this.#loading.load(count, stored);
+    run.correctSize(count.name, stored);
+  }
+
+  #room(): Promise<void> | undefined {
+    if (this.#isOver) throw new Error("The turn has ended before this load");
+    this.#count();
+    return this.#source.rowBudget.roomFor(this);
+  }
+
+  #count(): void {
+    if (this.#isOver) return;
+    this.#source.rowBudget.hold(this.#loading.length - this.#heldLength);
+    this.#heldLength = this.#loading.length;
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * The async handlers that are running in one shard, and the pause that lets the shard move between them.
+ * @module
+ */
+
+import type { Clock, ClockTimer } from "../../clock.ts";
+import type { Cell } from "../../internal/cell.ts";
+import { awaitedBy } from "../../internal/deadlocks.ts";
+import { waitAtMost } from "../../internal/delay.ts";
+import type { AsyncTurn } from "../actor/async_turn.ts";
+import type { RunningTurns } from "../actor/entity_host.ts";
+import { MOVE_PAUSES_MS, PAUSE_CHECK_MS } from "../common/limits.ts";
+
+/** The shards of this process that hold new handlers back, and wait for their running ones. */
+const pausing: Set<AsyncTurns> = new Set();
+
+/**
+ * A handler that has begun may have had effects, so it is never interrupted for a move. Instead the shard holds new
+ * async handlers back until none is running, while it stays open for all other messages.
+ */
+export class AsyncTurns implements RunningTurns {
+  readonly #clock: Clock;
+  /** Each with what must be called when it ends, if anybody waits for that. */
+  readonly #running: Map<AsyncTurn, (() => void) | undefined> = new Map();
+  #state: "open" | "pausing" | "paused" | "closed" = "open";
+  /** Lets each actor that is held back continue. */
+  readonly #held: Map<Cell, () => void> = new Map();
+  /** The actors that running handlers wait for. To hold those back would be a deadlock. */
+  #awaited: ReadonlySet<Cell> = new Set();
+  #check: ClockTimer | undefined;
+  #pause: Promise<void> | undefined;
+  #onPaused: (() => void) | undefined;
+  #onHeld: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** How many are running. */
+  get size(): number {
+    return this.#running.size;
+  }
+
+  /** See {@linkcode RunningTurns.hold}. */
+  hold(cell: Cell): Promise<void> | undefined {
+    const isHeld = this.#state === "paused" || (this.#state === "pausing" && !this.#awaited.has(cell));
+    if (!isHeld) return undefined;
+    this.#onHeld?.();
+    return new Promise((resolve) => this.#held.set(cell, resolve));
+  }
+
+  add(turn: AsyncTurn): void {
+    this.#running.set(turn, undefined);
+  }
+
+  delete(turn: AsyncTurn): void {
+    this.#running.get(turn)?.();
+    this.#running.delete(turn);
+    if (this.#running.size > 0 || this.#state !== "pausing") return;
+    this.#enter("paused");
+    this.#onPaused?.();
+  }
+
+  /** Begins no further handler, and resolves when none is running. Returns undefined if that is so at once. */
+  pause(): Promise<void> | undefined {
+    if (this.#running.size > 0 || this.#pause !== undefined) return this.#pause ??= this.#awaitPause();
+    this.#enter("paused");
+    return undefined;
+  }
+
+  /** Whether a handler is held back, now or before `end` settles. */
+  isHeldBefore(end: Promise<unknown>): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.#onHeld = () => resolve(true);
+      if (this.#held.size > 0) resolve(true);
+      end.then(() => resolve(false), reject);
+    });
+  }
+
+  /** Lets handlers begin again. */
+  resume(): void {
+    this.#enter("open");
+  }
+
+  /** Ends the running turns, because nothing can be stored any more. */
+  close(cause: unknown): void {
+    this.#enter("closed");
+    this.#onPaused?.();
+    for (const turn of [...this.#running.keys()]) turn.abort(cause);
+  }
+
+  /** A handler that outlasts a short pause gets its time with the shard open, so that it holds up nobody. */
+  async #awaitPause(): Promise<void> {
+    for (const pauseMs of MOVE_PAUSES_MS) {
+      await waitAtMost(this.#clock, pauseMs, this.#tryToPause());
+      if (this.#state !== "pausing") return;
+      this.#enter("open");
+      await Promise.all([...this.#running.keys()].map((turn) => this.#endOf(turn)));
+    }
+    await this.#tryToPause();
+  }
+
+  #tryToPause(): Promise<void> {
+    this.#enter(this.#running.size === 0 ? "paused" : "pausing");
+    if (this.#state !== "pausing") return Promise.resolve();
+    this.#releaseAwaited();
+    return new Promise((resolve) => this.#onPaused = resolve);
+  }
+
+  #endOf(turn: AsyncTurn): Promise<void> {
+    return new Promise((resolve) => this.#running.set(turn, resolve));
+  }
+
+  #releaseAwaited(): void {
+    this.#awaited = awaitedBy([...pausing].flatMap((turns) => [...turns.#running.keys()].map(({ cell }) => cell)));
+    for (const cell of this.#awaited) this.#release(cell);
+    this.#check = this.#clock.schedule(PAUSE_CHECK_MS, () => this.#releaseAwaited());
+  }
+
+  #enter(state: "open" | "pausing" | "paused" | "closed"): void {
+    if (this.#state === "closed") return;
+    this.#state = state;
+    if (state === "pausing") return void pausing.add(this);
+    pausing.delete(this);
+    this.#check?.cancel();
+    if (state !== "paused") { for (const cell of this.#held.keys()) this.#release(cell); }
+  }
+
+  #release(cell: Cell): void {
+    this.#held.get(cell)?.();
+    this.#held.delete(cell);
+  }
+}

@@ -1,0 +1,346 @@
+// Async handlers of durable actors, in one process. In virtual time.
+
+import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { ActorFailedError, ActorSystem, HandlerTimeoutError, type Message, Rejection } from "../../../mod.ts";
+import { systemClock } from "../../../src/clock.ts";
+import { HELD_ROWS_LENGTH_MAX } from "../../../src/durable/common/limits.ts";
+import {
+  Collection,
+  DurableActor,
+  type DurableContext,
+  type DurableEvent,
+  Entities,
+  entity,
+  MemoryStore,
+  NotStoredError,
+  workflow,
+} from "../../../src/durable/mod.ts";
+import { given, ManualClock } from "../../../src/testing/mod.ts";
+import { FaultyStore } from "./faulty_store.ts";
+
+interface Run extends Message<unknown> {
+  readonly type: "run" | "runSync";
+  readonly script: number;
+}
+type Context = DurableContext<Run>;
+type Script = (box: Box, ctx: Context) => unknown;
+
+const Boxes = entity<Run>("box");
+const scripts: Script[] = [];
+const run = (script: Script): Run => ({ type: "run", script: scripts.push(script) - 1 });
+const runSync = (script: Script): Run => ({ ...run(script), type: "runSync" });
+
+class Box extends DurableActor<Run, { n: number; items: { isDone: boolean }[] }> {
+  readonly rows = new Collection<string | number, { n: number; text?: string }>(this, "rows");
+  field = 0;
+  constructor() {
+    super({ n: 0, items: [{ isDone: false }, { isDone: false }] });
+  }
+  get s() {
+    return this.state;
+  }
+  async run({ script }: Run, ctx: Context): Promise<unknown> {
+    return await scripts[script]!(this, ctx);
+  }
+  runSync({ script }: Run, ctx: Context): unknown {
+    return scripts[script]!(this, ctx);
+  }
+}
+
+/** A process on `store`. Its actors stay in memory, although the store is one for tests. */
+async function open(store = new FaultyStore(new MemoryStore({ forgets: false })), handlerTimeout = 30_000) {
+  const clock = new ManualClock(1_000);
+  const system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  const entities = await Entities.open(system, { store });
+  entities.host(Boxes, () => new Box(), { handlerTimeout });
+  const events: DurableEvent[] = [];
+  const recorded = (async () => {
+    for await (const event of entities.events) {
+      if (event.kind !== "committed" && event.kind !== "missed") events.push(event);
+    }
+  })();
+  /** Moves the time until a promise has settled. */
+  async function until<T>(promise: Promise<T>): Promise<T> {
+    let isOver = false;
+    promise.then(() => isOver = true, () => isOver = true);
+    for (await clock.settle(); !isOver;) await clock.advance(10);
+    return await promise;
+  }
+  const box = entities.at(Boxes, "a");
+  return {
+    ...{ clock, system, entities, store, events, box, until },
+    sleep: (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve)),
+    send: (script: Script) => until(box.send(run(script))),
+    async [Symbol.asyncDispose]() {
+      await until(entities.close());
+      await until(system.shutdown());
+      await recorded;
+    },
+  };
+}
+
+/** A process whose actor has the rows 0 to 9, none of them in memory. */
+async function openCold() {
+  const first = await open();
+  await first.send(({ rows }) => Array.from({ length: 10 }, (_, n) => rows.set(n, { n })).length);
+  await first[Symbol.asyncDispose]();
+  return await open(first.store);
+}
+
+const causeOf = async (sent: Promise<unknown>) => (await assertRejects(() => sent, ActorFailedError)).cause as Error;
+
+Deno.test("an async handler holds the mailbox, and all of its changes are stored in one commit", async () => {
+  await using world = await open();
+  const commits: number[] = [];
+  world.store.fault = ({ turns }) => void commits.push(turns);
+  const slow = world.box.send(run(async ({ s, rows }) => {
+    s.n++;
+    await world.sleep(100);
+    assertEquals(commits, []);
+    rows.set("k", { n: s.n++ });
+  }));
+  assertEquals(await world.send(async ({ s, rows }) => [s.n, await rows.read("k")]), [2, { n: 1 }]);
+  await slow;
+  assertEquals(commits, [1]);
+});
+
+Deno.test("an async handler does not begin on a change that the store refuses", async () => {
+  await using world = await open();
+  const seen: number[] = [];
+  world.store.fault = () => "full";
+  const sent = [runSync(({ s }) => s.n++), run(({ s }) => seen.push(s.n))].map((message) => world.box.send(message));
+  await world.until(Promise.all(sent.map((one) => assertRejects(() => one, NotStoredError))));
+  assertEquals(seen, []);
+});
+
+Deno.test("a throw and a time-out change nothing, also if the handler goes on", async () => {
+  await using world = await open(undefined, 20);
+  let signal!: AbortSignal;
+  const failed = await causeOf(world.send(async ({ s, rows }, ctx) => {
+    s.n++;
+    rows.set("k", { n: 1 });
+    ctx.tell(Boxes, "a", runSync(({ s }) => s.n++));
+    await world.sleep(5);
+    throw new Error("A bug");
+  }));
+  assertEquals(failed.message, "A bug");
+  const late = await causeOf(world.send(async ({ s }, ctx) => {
+    signal = ctx.signal;
+    s.n++;
+    await world.sleep(35);
+    s.n++;
+  }));
+  assertInstanceOf(late, HandlerTimeoutError);
+  assertEquals([late.timeoutMs, signal.reason], [20, late]);
+  const read: Script = async ({ s, rows }) => (await world.sleep(19), [s.n, await rows.count()]);
+  assertEquals(await world.send(read), [0, 0]);
+  assertThrows(() => world.entities.host(entity<Run>("b"), () => new Box(), { handlerTimeout: 0 }), RangeError);
+});
+
+Deno.test("a handler that waits for real I/O does not time out because a test's clock jumps", async () => {
+  await using world = await open();
+  const wait = () => new Promise<void>((resolve) => void systemClock.schedule(20, resolve));
+  await world.send((_, ctx) => ctx.runLater(10, run(async ({ s }) => (await wait(), s.n++))));
+  await world.clock.advance(60_000);
+  assertEquals([await world.send(({ s }) => s.n), world.events], [1, []]);
+});
+
+Deno.test("a Rejection leaves the other fields alone when nothing of the handler is running", async () => {
+  await using world = await openCold();
+  const refuse = async () => {
+    await world.sleep(5);
+    throw new Rejection("No");
+  };
+  const ways: Script[] = [
+    refuse,
+    async ({ rows }) => ((await rows.read(1))!.n++, refuse()),
+    ({ s }) => Promise.all([s.items.length, world.sleep(1), refuse()]),
+    async () => (await Promise.allSettled([refuse(), world.sleep(20)]), refuse()),
+    () => world.entities.at(Boxes, "b").send(run(refuse)),
+  ];
+  for (const way of ways) await assertRejects(() => world.send((box, ctx) => (box.field++, way(box, ctx))), Rejection);
+  assertEquals(await world.send(async ({ field, rows }) => [field, await rows.read(1)]), [ways.length, { n: 1 }]);
+});
+
+Deno.test("what a rejected handler has left running changes no later turn", async () => {
+  await using world = await open();
+  const branches = (box: Box) =>
+    box.s.items.map(async (item, at) => {
+      await world.sleep(at * 50);
+      if (at === 0) throw new Rejection("No");
+      item.isDone = true;
+      box.s.n++;
+      box.rows.set("k", { n: 1 });
+    });
+  const ways: Script[] = [
+    (box) => Promise.all(branches(box)),
+    (box) => Promise.race(branches(box)),
+    (box) => Promise.any([1, ...branches(box)]).then(() => Promise.reject(new Rejection("No"))),
+  ];
+  for (const way of ways) {
+    await assertRejects(() => world.send(way), Rejection);
+    const after = await world.send(async ({ s, rows }) => (await world.sleep(100), [s.n, s.items, await rows.count()]));
+    assertEquals(after, [0, [{ isDone: false }, { isDone: false }], 0]);
+  }
+});
+
+Deno.test("the combinators of Promise are wrapped only while a handler runs, also between workflows", async () => {
+  const combinators = () => [Promise.all, Promise.race, Promise.any];
+  const real = combinators();
+  await using world = await open();
+  const Flows = workflow<number, number>("flow");
+  world.entities.host(Flows, async (n, ctx) => {
+    await Promise.all([ctx.sleep(1), ctx.sleep(2)]);
+    return n;
+  });
+  let starts = 0;
+  const lazy = { then: (resolve: (n: number) => void) => resolve(++starts) };
+  const refused = world.send(async (box) => {
+    box.field++;
+    const flow = world.entities.at(Flows, "f");
+    await flow.start(7);
+    assertEquals(await Promise.all([lazy, flow.result()]), [1, 7]);
+    await assertRejects(() => Promise.all(5 as never), TypeError);
+    await Promise.all([world.sleep(50), Promise.reject(new Rejection("No"))]);
+  });
+  await assertRejects(() => refused, Rejection);
+  assertEquals([await world.send(({ field }) => field), starts], [0, 1]);
+  assert(combinators().every((found, at) => found === real[at]));
+});
+
+Deno.test("reads settle in the order of their calls, and see the turn's own writes", async () => {
+  await using world = await openCold();
+  const result = await world.send(async ({ rows }) => {
+    await rows.read(2);
+    const order: number[] = [];
+    await Promise.all([7, 2, 5].map((key) => rows.read(key).then(() => order.push(key))));
+    rows.set(0, { n: 100 });
+    rows.set("new", { n: 0 });
+    rows.delete(9);
+    const last = await rows.read({ limit: 2, reverse: true, before: 100 });
+    return [order, await rows.count(), last.map(([key]) => key), await rows.read(0)];
+  });
+  assertEquals(result, [[7, 2, 5], 10, [8, 7], { n: 100 }]);
+});
+
+Deno.test("a row that a rejected handler has overwritten unseen is still there", async () => {
+  await using world = await openCold();
+  const refused = world.send(async ({ rows }) => {
+    rows.set(3, { n: -1 });
+    await rows.read({ limit: 100 });
+    throw new Rejection("No");
+  });
+  await assertRejects(() => refused, Rejection);
+  assertEquals(await world.send(({ rows }) => rows.read(3)), { n: 3 });
+});
+
+Deno.test("a read of the wrong sort, or one that is not awaited, fails the turn whatever is cached", async () => {
+  await using world = await open();
+  const failureOf = async (message: Run) => {
+    await world.send(({ rows }) => rows.set(1, { n: 1 }));
+    return (await causeOf(world.until(world.box.send(message)))).message;
+  };
+  const reads: Script[] = [
+    ({ rows }) => rows.get(1),
+    ({ rows }) => rows.getMany([]),
+    ({ rows }) => rows.range({ limit: 0 }),
+    ({ rows }) => rows.size,
+  ];
+  for (const read of reads) assertStringIncludes(await failureOf(run(read)), "use await read(key)");
+  assertStringIncludes(await failureOf(runSync(({ rows }) => rows.read(1))), "declare the handler async");
+  assertStringIncludes(await failureOf(runSync(() => Promise.resolve())), "declare it async");
+  assertStringIncludes(await failureOf(run(({ rows }) => void rows.read(1))), "await every read");
+  assertStringIncludes(await failureOf(run(({ rows }) => rows.read({} as never))), "the limit must be");
+});
+
+Deno.test("a read that the store fails voids the turn, although the handler catches that", async () => {
+  await using world = await openCold();
+  world.store.failsRead = (method) => method === "rowsIn";
+  const sent = world.send(async ({ s, rows }) => s.n = (await rows.read(4).catch(() => ({ n: -1 })))!.n);
+  await assertRejects(() => sent, NotStoredError);
+  assertEquals(await world.send(({ s }) => s.n), 0);
+});
+
+Deno.test("handlers that wait hold a bounded number of rows together", async () => {
+  const text = "x".repeat(1_000_000);
+  const keys = Array.from({ length: 6 }, (_, at) => `${at}`);
+  await using world = await open();
+  const all = (script: Script) =>
+    world.until(Promise.all(keys.map((k) => world.entities.at(Boxes, k).send(run(script)))));
+  await all(({ rows }) => Array.from({ length: 8 }, (_, n) => rows.set(n, { n, text })).length);
+  let [held, most] = [0, 0];
+  await all(async ({ rows }) => {
+    for (let n = 0; n < 8; n++) {
+      await rows.read(n);
+      most = Math.max(most, held += 1e6);
+    }
+    await world.sleep(100);
+    held -= 8e6;
+  });
+  assert(most > HELD_ROWS_LENGTH_MAX / 2 && most < 48e6, `${most} characters were held`);
+});
+
+Deno.test("the error of a handler's own ask is a failure of that handler", async () => {
+  await using world = await open();
+  const sent = world.send(() => world.box.send(runSync(() => 0), { timeout: 50 }));
+  assertEquals(((await causeOf(sent)).cause as Error).name, "AskTimeoutError");
+});
+
+Deno.test("ctx.now is the turn's start, a timer counts from its call, and the signal aborts at the end", async () => {
+  await using world = await open();
+  const times: number[] = [];
+  let signal!: AbortSignal;
+  await world.send(async (_, ctx) => {
+    await world.sleep(100);
+    ctx.runLater(50, run((_, { now }) => times.push(now)));
+    times.push(ctx.now);
+    signal = ctx.signal;
+    assert(!signal.aborted);
+  });
+  await world.clock.advance(100);
+  assertEquals([times, signal.aborted], [[1_000, 1_150], true]);
+});
+
+Deno.test("an overdue async timer runs ahead of a message, and a failure there counts as a try", async () => {
+  await using world = await open();
+  const log: string[] = [];
+  const failing = run(() => (log.push("timer"), Promise.reject(new Error("A bug"))));
+  await world.send((_, ctx) => ctx.runLater(50, failing, { tries: 1 }));
+  world.box.trySend(run(() => world.sleep(100)));
+  await world.send(() => log.push("message"));
+  await world.clock.advance(60_000);
+  assertEquals(log, ["timer", "message"]);
+  assertEquals(world.events.map((event) => event.kind === "delivery-failed" && event.isRetried), [false]);
+});
+
+Deno.test("a handler that a close abandons is aborted, and changes nothing", async () => {
+  const first = await open();
+  let signal!: AbortSignal;
+  first.box.trySend(run(async ({ s }, ctx) => {
+    signal = ctx.signal;
+    await first.sleep(6_000);
+    s.n++;
+  }));
+  await first.clock.advance(1);
+  const closed = first.entities.close();
+  await first.clock.advance(5_500);
+  assert(signal.aborted);
+  await first.clock.advance(1_000);
+  await closed;
+  await first[Symbol.asyncDispose]();
+  await using second = await open(first.store);
+  assertEquals(await second.send(({ s }) => s.n), 0);
+});
+
+Deno.test("given() returns a promise for an async handler, and rolls a failed one back", async () => {
+  const box = new Box();
+  const test = given(box);
+  box.rows.set(1, { n: 5 });
+  const add: Script = async ({ s, rows }) => s.n += (await rows.read(1))!.n++;
+  const when = (script: Script) => test.when(run(script)) as unknown as Promise<{ reply: unknown }>;
+  const pending = when(add);
+  assertThrows(() => when(add), TypeError, "await the result");
+  assertEquals((await pending).reply, 5);
+  await assertRejects(() => when(async (...args) => (await add(...args), box.rows.get(1))), TypeError, "await read");
+  assertEquals([(await when(add)).reply, box.rows.get(1), await box.rows.count()], [11, { n: 7 }, 1]);
+});
