@@ -15,7 +15,18 @@ import {
   type SendResult,
   UnhandledMessageError,
 } from "../mod.ts";
-import { keepStart, textOf } from "../src/spi.ts";
+import {
+  asReportedJson,
+  CLASS_PREFIX,
+  keepStart,
+  TAGGED,
+  textOf,
+  textOfCause,
+  textOfValue,
+  typeOfValue,
+  valueOfText,
+  withCause,
+} from "../src/spi.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "./errors.ts";
 import type { Fault } from "./wire/envelope.ts";
 import { FAULT_TEXT_MAX, type FaultReason } from "./wire/server_session.ts";
@@ -26,7 +37,7 @@ const CAUSES_MAX = 16;
 /** Converts a rejection of `send` to a fault. */
 export function faultOf(error: unknown): FaultReason {
   if (error instanceof Rejection) return rejected(error);
-  if (error instanceof ActorFailedError) return describe("failed", error.cause);
+  if (error instanceof ActorFailedError) return failed(error.cause);
   if (error instanceof MailboxClosedError) return describe("closed", error);
   if (error instanceof MailboxFullError) return describe("full", error);
   if (error instanceof UnhandledMessageError) return describe("unhandled", error);
@@ -35,7 +46,7 @@ export function faultOf(error: unknown): FaultReason {
   if (error instanceof AskTimeoutError) return describe("timeout", error);
   if (error instanceof NoRouteError) return describe("no-such-message", error);
   if (error instanceof ReplyLostError) return describe("reply-refused", error);
-  return describe("failed", error);
+  return failed(error);
 }
 
 /** A fault for a tell that was not accepted. */
@@ -59,10 +70,9 @@ export function refusedMessage(target: string, messageType: string, cause: unkno
 export function errorOf(fault: Fault, about: MessageErrorOptions, timeoutMs: number): Error {
   const { message, code } = fault;
   const what = `"${about.messageType}" for ${about.target}`;
-  const cause = new RemoteFailure(message, fault.name);
+  if (code === "rejected") return rejection(fault, about);
+  const cause = withCause(new RemoteFailure(message, fault.name), fault.cause);
   switch (code) {
-    case "rejected":
-      return rejection(fault);
     case "closed":
       return new MailboxClosedError(`Cannot send ${what}: the actor has ended or is stopping`, about);
     case "full":
@@ -86,24 +96,67 @@ export function errorOf(fault: Fault, about: MessageErrorOptions, timeoutMs: num
   }
 }
 
-function rejected(error: Rejection<unknown>): FaultReason {
-  let detail = "";
-  try {
-    detail = JSON.stringify(error.detail) ?? "";
-  } catch {
-    // A detail that cannot be serialized is dropped; the rejection's message is still sent.
-    detail = "";
-  }
-  // The message may be shown to end users, so causes are not appended.
-  return { code: "rejected", message: textOf(error), name: nameOf(error), detail };
+/** The fault as an earlier release reads it: nothing in it constructs an object. */
+export function withoutValues(fault: Fault): Fault {
+  return { ...fault, value: undefined, cause: undefined };
 }
 
-function rejection({ message, detail }: Fault): Rejection<unknown> {
-  if (detail === "") return new Rejection<unknown>(message, undefined);
+/** The fields of a handler's error may have secrets, so they leave the process only if its class is registered. */
+function failed(error: unknown): FaultReason {
+  const fault = describe("failed", error);
+  return isRegistered(error) ? { ...fault, cause: textOfCause(error) } : fault;
+}
+
+function rejected(error: Rejection<unknown>): FaultReason {
+  let cause = causeOf(error);
+  let value: string | undefined;
   try {
-    return new Rejection<unknown>(message, JSON.parse(detail));
+    value = textOfValue(isRegistered(error) ? { error } : { detail: error.detail }, { fallback: asReportedJson });
+  } catch (why) {
+    // The rejection's message is still sent.
+    cause = new TypeError(`Cannot send the detail of the rejection: ${textOf(why)}`, { cause });
+  }
+  return {
+    // The message may be shown to end users, so causes are not appended.
+    ...{ code: "rejected", message: textOf(error), name: nameOf(error), detail: jsonOfDetail(error) },
+    ...value?.[0] === TAGGED && { value },
+    ...cause !== undefined && { cause: textOfCause(cause) },
+  };
+}
+
+/** Peers that read no tags get the detail as `JSON.stringify` writes it, or none. */
+function jsonOfDetail(error: Rejection<unknown>): string {
+  try {
+    return JSON.stringify(error.detail) ?? "";
   } catch {
-    return new Rejection<unknown>(message, detail);
+    return "";
+  }
+}
+
+function isRegistered(error: unknown): boolean {
+  try {
+    return error instanceof Error && typeOfValue(error)!.name.startsWith(CLASS_PREFIX);
+  } catch {
+    return false;
+  }
+}
+
+function rejection({ message, detail, value, cause }: Fault, about: MessageErrorOptions): Error {
+  let sent: { readonly error?: unknown; readonly detail?: unknown };
+  try {
+    sent = value ? valueOfText(value) ?? {} : { detail: parseDetail(detail) };
+  } catch (why) {
+    const text = `Cannot read the rejection "${message}" of "${about.messageType}" from ${about.target}`;
+    return new ReplyLostError(`${text}: ${textOf(why)}`, { ...about, cause: why });
+  }
+  return sent.error instanceof Rejection ? sent.error : withCause(new Rejection(message, sent.detail), cause);
+}
+
+function parseDetail(detail: string): unknown {
+  try {
+    return detail === "" ? undefined : JSON.parse(detail);
+  } catch {
+    return detail;
   }
 }
 

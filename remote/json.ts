@@ -3,7 +3,16 @@
  * @module
  */
 
-import { type JsonLook, jsonLoss, jsonWithoutAddress, keepEnd } from "../src/spi.ts";
+import {
+  type JsonLook,
+  jsonLoss,
+  jsonWithoutAddress,
+  keepEnd,
+  TAGGED,
+  textOfValue,
+  ValueError,
+  valueOfText,
+} from "../src/spi.ts";
 import type { Codec } from "./protocol.ts";
 import { utf8Of } from "./wire/slab.ts";
 
@@ -14,23 +23,26 @@ const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 /** The maximum length of the field path in an error. The end is kept, because the innermost names help most. */
 const LOSS_CHARS_MAX = 300;
 
-/** The codec returned by `json()`. `protocol()` accepts it only for message types that JSON can represent. */
+const VALUE_OPTIONS = { keepsNegativeZero: true } as const;
+
+/** The codec returned by `json()`. `protocol()` accepts it only for message types that it can carry. */
 export interface JsonCodec<in out T> extends Codec<T> {
   /** Phantom: never present at run time. */
   readonly "~json"?: "JSON" | undefined;
 }
 
 /**
- * A codec for JSON values: plain objects, arrays, strings, finite numbers, booleans, `null`, and a top-level
- * `undefined`. It is the quickest way to start; protobufjs gives smaller messages and a schema that others can read.
+ * A codec that needs no schema. It carries JSON, `undefined`, `Infinity`, `bigint`, `Date`, `Map`, `Set`, bytes, `URL`,
+ * Temporal values, errors, and the classes that were passed to `registerClass()`. It is the quickest way to start;
+ * protobufjs gives smaller messages and a schema that others can read.
  *
- * Values that would not survive the round trip are refused: a `Date`, `Map` or `Set`, bytes, a `bigint`, a function, an
- * actor address, any other class instance, `NaN`, `undefined` in an array, and circular references. If the message
- * types reveal such a value, `protocol()` does not compile. Otherwise sending fails with a `MessageRefusedError`
- * (`ReplyLostError` for a reply) that names the field. Fields set to `undefined` are omitted. The message itself may be
- * an instance of a class that has only fields.
+ * Values that would not survive the round trip are refused: a function, an actor address, an object of any other class,
+ * `NaN`, an invalid `Date`, and circular references. If the message types reveal such a value, `protocol()` does not
+ * compile. Otherwise sending fails with a `MessageRefusedError` (`ReplyLostError` for a reply) that names the field.
+ * Fields set to `undefined` are omitted. The message itself may be an instance of a class that has only fields.
  *
- * Incoming values are not validated unless you pass a validator: `json(check)`.
+ * Incoming values are not validated, and their objects are constructed. For a peer that you do not trust, pass a
+ * validator: `json(check)`.
  *
  * @typeParam T The type of the encoded values.
  *
@@ -47,15 +59,17 @@ export interface JsonCodec<in out T> extends Codec<T> {
  * const GreeterProtocol = protocol<Greet>({ greet: { name: "Greet", request: json(), reply: json() } });
  * assertEquals(GreeterProtocol.types, ["greet"]);
  *
- * const order = { items: [{ when: new Date() }] };
- * assertThrows(() => json<object>().encode(order), TypeError, "items[0].when is an object of the class Date");
+ * const order = { items: [{ when: new Date(), cents: 100n }] };
+ * assertEquals(json().decode(json().encode(order) as Uint8Array), order);
+ * assertThrows(() => json().encode({ items: [{ cents: NaN }] }), TypeError, "items[0].cents is NaN");
  * ```
  */
 export function json<T>(): JsonCodec<T>;
 /**
  * A JSON codec that validates incoming values. `check` receives the parsed value and returns it as a `T`. If `check`
  * throws, the message is refused and no handler sees it. The `parse` function of a Zod, Valibot or ArkType schema fits
- * here. Because `check` can also revive values, objects with `toJSON()`, such as a `Date`, may be sent with this codec.
+ * here. Only plain JSON travels, so the peer cannot construct any object. Because `check` can, objects with `toJSON()`,
+ * such as a `Date`, may be sent with this codec.
  *
  * @typeParam T The type of the encoded values.
  *
@@ -75,27 +89,38 @@ export function json<T>(): JsonCodec<T>;
  */
 export function json<T>(check: (value: unknown) => T): Codec<T>;
 export function json<T>(check?: (value: unknown) => T): Codec<T> {
-  return {
-    encode: check === undefined ? encodePlain : encodeRevivable,
-    decode: (bytes) => {
-      const value: unknown = bytes.length === 0 ? undefined : JSON.parse(decodeText(bytes));
-      return check === undefined ? value as T : check(value);
-    },
-  };
+  if (check === undefined) return { encode: encodeValue, decode: decodeValue as (bytes: Uint8Array) => T };
+  return { encode: encodeJson, decode: (bytes) => check(decodeJson(bytes)) };
 }
 
-function encodePlain(value: unknown): Uint8Array {
-  return encoder.encode(stringify(value, false));
+/** Whether a codec is a `json(check)`, whose peer must not construct objects. */
+export function isChecked(codec: { encode(value: unknown): unknown }): boolean {
+  return codec.encode === encodeJson;
 }
 
-function encodeRevivable(value: unknown): Uint8Array {
-  return encoder.encode(stringify(value, true));
+function encodeValue(value: unknown): Uint8Array {
+  return encoder.encode(valueText(value));
+}
+
+function encodeJson(value: unknown): Uint8Array {
+  return encoder.encode(jsonText(value));
+}
+
+function decodeValue(bytes: Uint8Array): unknown {
+  return bytes.length === 0 ? undefined : valueOfText(decodeText(bytes));
+}
+
+function decodeJson(bytes: Uint8Array): unknown {
+  if (bytes.length === 0) return undefined;
+  const text = decodeText(bytes);
+  if (text[0] !== TAGGED) return JSON.parse(text);
+  throw new SyntaxError("json(check) takes only plain JSON, but got a Date, a Map or the like: use it on both sides");
 }
 
 /** Calls `codec.encode`. For a JSON codec it takes a faster path, whose result shares a buffer with other payloads. */
 export function encodeWith(codec: { encode(value: unknown): unknown }, value: unknown): unknown {
-  const isJson = codec.encode === encodePlain || codec.encode === encodeRevivable;
-  return isJson ? utf8Of(stringify(value, codec.encode === encodeRevivable)) : codec.encode(value);
+  if (codec.encode === encodeValue) return utf8Of(valueText(value));
+  return codec.encode === encodeJson ? utf8Of(jsonText(value)) : codec.encode(value);
 }
 
 /** Throws on invalid UTF-8. The strict decoder is slower, so it only checks texts with a replacement character. */
@@ -104,12 +129,25 @@ function decodeText(bytes: Uint8Array): string {
   return text.includes("\uFFFD") ? strictDecoder.decode(bytes) : text;
 }
 
-function stringify(value: unknown, allowsToJson: boolean): string {
+function valueText(value: unknown): string {
+  try {
+    return textOfValue(value, VALUE_OPTIONS) ?? "";
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    return refuse(error.message, error.part);
+  }
+}
+
+function jsonText(value: unknown): string {
   const look: JsonLook = { hasNegativeZero: false, length: 0 };
-  const loss = jsonLoss(value, look, allowsToJson);
+  const loss = jsonLoss(value, look, true);
   if (loss === undefined) return jsonWithoutAddress(value, look.hasNegativeZero ? keepNegativeZero : undefined) ?? "";
-  // Throws a more specific error if the value is an actor address.
-  if (look.instance !== undefined) jsonWithoutAddress(look.instance);
+  return refuse(loss, look.instance);
+}
+
+function refuse(loss: string, part: unknown): never {
+  // Throws a more specific error if the part is an actor address.
+  if (typeof (part as { toJSON?: unknown } | undefined)?.toJSON === "function") jsonWithoutAddress(part);
   throw new TypeError(`Cannot encode the value as JSON: ${keepEnd(loss, LOSS_CHARS_MAX)}`);
 }
 

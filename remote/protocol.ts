@@ -5,7 +5,7 @@
 
 import type { AnyMessage, Reply } from "../mod.ts";
 import type { JsonCarries } from "../src/spi.ts";
-import { encodeWith } from "./json.ts";
+import { encodeWith, isChecked } from "./json.ts";
 import { integerCheckOf } from "./protobuf_integers.ts";
 import { NAME_BYTES_MAX } from "./wire/envelope.ts";
 import { NOTHING } from "./wire/frame.ts";
@@ -180,6 +180,8 @@ export class MessageCodecs {
   readonly replyName: string;
   /** Whether the reply carries a value, instead of only confirming that the message was handled. */
   readonly hasReply: boolean;
+  /** Whether answers are behind a `json(check)`, so that the peer's rejections must not construct objects either. */
+  readonly takesOnlyJson: boolean;
   readonly #request: AnyCodec;
   readonly #reply: AnyCodec | undefined;
   readonly #checkRequest: ((value: unknown) => void) | undefined;
@@ -193,6 +195,7 @@ export class MessageCodecs {
     this.name = name;
     this.replyName = replyName;
     this.hasReply = reply !== undefined;
+    this.takesOnlyJson = isChecked(reply ?? request);
     this.#request = request;
     this.#reply = reply;
     this.#checkRequest = integerCheckOf(request);

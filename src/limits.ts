@@ -56,3 +56,6 @@ export const DEADLINE_SLEEP_MS = 50;
 
 /** Ms that one `setTimeout` can wait (2^31 - 1): beyond it, timers of the web fire at once. */
 export const TIMER_MAX_MS = 2_147_483_647;
+
+/** Characters of a cause that another process gets whole. An error may refer to a request with all of its data. */
+export const CAUSE_LENGTH_MAX = 16_384;

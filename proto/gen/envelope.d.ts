@@ -55,6 +55,8 @@ export namespace cinema {
     name?: string | null;
     detail?: string | null;
     sequence?: unknown | null;
+    value?: string | null;
+    cause?: string | null;
   }
   /** A message: see the schema. */
   class Fault implements IFault {
@@ -64,6 +66,8 @@ export namespace cinema {
     name: string;
     detail: string;
     sequence: unknown;
+    value: string;
+    cause: string;
     static encode(message: IFault, writer?: Writer): Writer;
     static decode(reader: Reader | Uint8Array, length?: number): Fault;
   }

@@ -265,6 +265,8 @@ export const cinema = $root.cinema = (() => {
         Fault.prototype.name = "";
         Fault.prototype.detail = "";
         Fault.prototype.sequence = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Fault.prototype.value = "";
+        Fault.prototype.cause = "";
 
         Fault.encode = function (message, writer, _depth) {
             if (!writer)
@@ -283,6 +285,10 @@ export const cinema = $root.cinema = (() => {
                 writer.uint32(34).string(message.detail);
             if (message.sequence != null && $Object.hasOwnProperty.call(message, "sequence") && (typeof message.sequence === "object" ? message.sequence.low || message.sequence.high : message.sequence !== 0))
                 writer.uint32(40).uint64(message.sequence);
+            if (message.value != null && $Object.hasOwnProperty.call(message, "value") && message.value !== "")
+                writer.uint32(50).string(message.value);
+            if (message.cause != null && $Object.hasOwnProperty.call(message, "cause") && message.cause !== "")
+                writer.uint32(58).string(message.cause);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -359,6 +365,24 @@ export const cinema = $root.cinema = (() => {
                             message.sequence = value;
                         else
                             delete message.sequence;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.value = value;
+                        else
+                            delete message.value;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.cause = value;
+                        else
+                            delete message.cause;
                         continue;
                     }
                 }

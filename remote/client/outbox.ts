@@ -33,7 +33,7 @@ import {
 } from "../../src/spi.ts";
 import { ConnectionLostError } from "../errors.ts";
 import type { ClientEvent } from "../events.ts";
-import { errorOf } from "../faults.ts";
+import { errorOf, withoutValues } from "../faults.ts";
 import type { Fault } from "../wire/envelope.ts";
 import { Losses } from "../losses.ts";
 import type { SendWindow } from "../wire/send_window.ts";
@@ -361,7 +361,7 @@ export class Outbox {
   refusedByPeer(tell: UnacknowledgedTell, name: string, fault: Fault): void {
     const message = messageOf(tell);
     const target = this.#targets.get(name)!;
-    const error = errorOf(fault, { target: target.id, messageType: message.type }, Infinity);
+    const error = errorOf(withoutValues(fault), { target: target.id, messageType: message.type }, Infinity);
     this.dropTell(target, message, "not-delivered", error);
     if (tell instanceof StreamedTell) tell.failed(error);
     this.checkIfDone();

@@ -6,7 +6,7 @@
 import { AskTimeoutError, type SendResult } from "../../mod.ts";
 import { Deadline, onAbort } from "../../src/spi.ts";
 import { ConnectionLostError, ReplyLostError } from "../errors.ts";
-import { errorOf } from "../faults.ts";
+import { errorOf, withoutValues } from "../faults.ts";
 import type { MessageCodecs } from "../protocol.ts";
 import type { LostOutcome } from "../wire/client_session.ts";
 import type { Envelope } from "../wire/envelope.ts";
@@ -150,7 +150,8 @@ export class PendingAsk extends PendingSend {
     this.#session = undefined;
     this.close();
     if (envelope.fault !== undefined) {
-      return this.#rejectWith(errorOf(envelope.fault, aboutOf(this.outgoing), this.timeoutMs));
+      const fault = codecs.takesOnlyJson ? withoutValues(envelope.fault) : envelope.fault;
+      return this.#rejectWith(errorOf(fault, aboutOf(this.outgoing), this.timeoutMs));
     }
     if (this.#isRaw) return this.#resolve(envelope);
     if (envelope.isVoid && codecs.hasReply) warnOfMissingReply(this.outgoing);

@@ -42,6 +42,10 @@ export interface Fault {
   readonly detail: string;
   /** For a tell, its sequence number, counted from 1 per target. */
   readonly sequence: number;
+  /** The text of a rejection that `detail` does not describe exactly. Earlier releases skip it. */
+  readonly value?: string | undefined;
+  /** The text of the error's cause. Earlier releases skip it. */
+  readonly cause?: string | undefined;
 }
 
 /** A grant for one target. Everything is counted from the start of the session. */
@@ -228,6 +232,8 @@ function decodeFault(reader: Reader, strings: StringCache, before: Fault = NO_FA
     else if (tag === (3 << 3 | DELIMITED)) fault.name = strings.decode(reader.bytes, reader.delimited(), reader.at);
     else if (tag === (4 << 3 | DELIMITED)) fault.detail = strings.decode(reader.bytes, reader.delimited(), reader.at);
     else if (tag === (5 << 3 | VARINT)) fault.sequence = reader.count();
+    else if (tag === (6 << 3 | DELIMITED)) fault.value = strings.decode(reader.bytes, reader.delimited(), reader.at);
+    else if (tag === (7 << 3 | DELIMITED)) fault.cause = strings.decode(reader.bytes, reader.delimited(), reader.at);
     else reader.skip(tag);
   }
   return fault;

@@ -145,12 +145,14 @@ export class FrameWriter {
     if (value > 0) this.uint(field, value);
   }
 
-  #fault({ code, message, name, detail, sequence }: Fault): void {
+  #fault({ code, message, name, detail, sequence, value, cause }: Fault): void {
     this.#uintUnlessZero(1, FAULT_CODES.indexOf(code));
     this.text(2, message);
     this.text(3, name);
     this.text(4, detail);
     this.#uintUnlessZero(5, sequence);
+    this.text(6, value);
+    this.text(7, cause);
   }
 
   #credit({ accepted, messages, bytes }: Credit): void {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { CinemaError, keepStart } from "../../src/spi.ts";
+import { CinemaError, keepStart, textOfCause } from "../../src/spi.ts";
 import { type Envelope, type Fault, NAME_BYTES_MAX } from "./envelope.ts";
 import type { FrameWriter } from "./frame_writer.ts";
 import { type Budget, ReceiveWindow, type WindowLimits } from "./receive_window.ts";
@@ -102,6 +102,9 @@ const FAULT_NAME_MAX = 255;
 
 /** Bytes that a fault frame needs besides its message, name and detail: actor name, numbers and tags. */
 const FAULT_OVERHEAD = NAME_BYTES_MAX + 128;
+
+/** Stands for a cause that does not fit into the peer's frames. */
+const CAUSE_TOO_LARGE = textOfCause(new RangeError("The cause is too large to send"))!;
 
 /** Enforces and grants credit, and tracks the open asks of one connection. */
 export class ServerSession implements ServerSide {
@@ -280,14 +283,22 @@ export class ServerSession implements ServerSide {
 }
 
 /** Truncates a fault to `bytesMax`, because an oversized frame would end the connection. */
-function truncateFault({ code, message, name, detail }: FaultReason, bytesMax: number): FaultReason {
-  const short = { code, name: keepStart(name, FAULT_NAME_MAX), detail };
-  const text = detail.length <= bytesMax / 5 ? message : `${message} (its detail is too large to send)`;
-  if (text !== message) short.detail = "";
+function truncateFault({ code, message, name, detail, value, cause }: FaultReason, bytesMax: number): FaultReason {
   // A UTF-16 code unit takes at most three bytes in UTF-8.
-  const room = bytesMax - 3 * (short.name.length + short.detail.length);
+  const detailBytes = value === undefined ? 3 * detail.length : bytesOf(detail) + bytesOf(value);
+  const fits = detail.length <= bytesMax / 5 && detailBytes <= 3 * bytesMax / 5;
+  const text = fits ? message : `${message} (its detail is too large to send)`;
+  const short = { code, name: keepStart(name, FAULT_NAME_MAX), detail: fits ? detail : "" };
+  const room = bytesMax - 3 * short.name.length - (fits ? detailBytes : 0);
   const chars = 3 * text.length <= room ? text.length : charsWithin(text, room);
-  return { ...short, message: keepStart(text, Math.min(chars, FAULT_TEXT_MAX)) };
+  const fault = { ...short, message: keepStart(text, Math.min(chars, FAULT_TEXT_MAX)), ...fits && value && { value } };
+  if (cause === undefined) return fault;
+  const left = room - bytesOf(fault.message);
+  return { ...fault, cause: [cause, CAUSE_TOO_LARGE].find((text) => bytesOf(text) <= left) };
+}
+
+function bytesOf(text: string): number {
+  return new TextEncoder().encode(text).length;
 }
 
 /** How many characters of `text` fit into `bytesMax` bytes, leaving room for the ellipsis. */

@@ -4,6 +4,9 @@
  * @module
  */
 
+import { typeOfValue } from "./classes.ts";
+import { classOf } from "./json_loss.ts";
+
 /** Returns what is written in place of a part: `undefined` to leave it out, or the part itself to refuse it. */
 export type Fallback = (part: unknown) => unknown;
 
@@ -34,4 +37,31 @@ export function asFields(part: unknown): unknown {
     if (Reflect.ownKeys(prototype).some((name) => name !== "constructor")) return part;
   }
   return { ...part };
+}
+
+/** The classes that {@linkcode asReportedJson} has warned of. */
+const reported: WeakSet<object> = new WeakSet();
+
+/** Like {@linkcode asJson}, and warns once of each class that it flattens. */
+export function asReportedJson(part: unknown): unknown {
+  const prototype: object | null = typeof part === "object" && part !== null ? Object.getPrototypeOf(part) : null;
+  const isUnregistered = prototype !== null && prototype !== Object.prototype && !typeOfValue(part as object);
+  if (isUnregistered && !reported.has(prototype)) {
+    reported.add(prototype);
+    console.warn(
+      `An object of ${classOf(part as object)} is sent to another process as plain data, and arrives without its ` +
+        "class. Call registerClass() for it in every process, or convert it to plain data yourself",
+    );
+  }
+  return asJson(part);
+}
+
+/**
+ * Like {@linkcode asJson}, but only for objects that have a `toJSON()` or keep their contents in fields, unlike a
+ * `RegExp`. It is for the detail of a rejection on its way to a page.
+ */
+export function asPageJson(part: unknown): unknown {
+  if (typeof part !== "object" || part === null || part instanceof Date) return part;
+  const hasFields = Array.isArray(part) || Object.prototype.toString.call(part) === "[object Object]";
+  return hasFields || typeof (part as { toJSON?: unknown }).toJSON === "function" ? asJson(part) : part;
 }

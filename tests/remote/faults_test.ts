@@ -1,4 +1,4 @@
-import { assert, assertEquals, assertInstanceOf } from "@std/assert";
+import { assert, assertEquals, assertInstanceOf, assertStringIncludes } from "@std/assert";
 import {
   ActorFailedError,
   AskTimeoutError,
@@ -74,7 +74,10 @@ Deno.test("a Rejection keeps its text and its detail, where that is JSON", () =>
     assertEquals([arrived.message, arrived.detail], ["no", arrives]);
   }
   assertEquals((travel(new Rejection("no")) as Rejection).detail, undefined);
-  assertEquals((travel(new Rejection<unknown>("no", 1n)) as Rejection<unknown>).detail, undefined);
+  assertStringIncludes(
+    `${travel(new Rejection("no", cycle)).cause}`,
+    "Cannot send the detail of the rejection: detail.self",
+  );
 });
 
 Deno.test("a detail that is no JSON after all is given as it came", () => {

@@ -10,7 +10,7 @@ import {
   RemoteServer,
   ReplyLostError,
 } from "@cinema/cinema/remote";
-import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
@@ -31,18 +31,18 @@ Deno.test({
 });
 
 Deno.test({
-  name: "json() refuses what JSON cannot say, and bytes that are none",
+  name: "json() refuses what is no value, and bytes that are none",
   permissions: "none",
   fn() {
     const codec: Codec<unknown> = json();
     const circle: { self?: unknown } = {};
     circle.self = circle;
-    for (const value of [1n, circle, () => 1, Symbol("s")]) assertThrows(() => codec.encode(value), TypeError);
-    const nested = { items: [{ when: new Date(0) }] };
+    for (const value of [NaN, circle, () => 1, Symbol("s")]) assertThrows(() => codec.encode(value), TypeError);
+    const nested = { items: [{ when: new Date(NaN) }] };
     assertThrows(
       () => codec.encode(nested),
       TypeError,
-      "Cannot encode the value as JSON: items[0].when is an object of the",
+      "Cannot encode the value as JSON: items[0].when is an invalid Date",
     );
     const long = { ["x".repeat(1_000)]: NaN };
     assertEquals(assertThrows(() => codec.encode(long), TypeError).message.length, 33 + 300);
@@ -75,7 +75,7 @@ const seen: Store[] = [];
 class Shelf extends Actor<Store> {
   store(store: Store): number | undefined {
     seen.push(store);
-    return store.key === "bad" ? 1n as unknown as number : seen.length === 1 ? undefined : seen.length;
+    return store.key === "bad" ? NaN : seen.length === 1 ? undefined : seen.length;
   }
 }
 const keyed = json((value): { key: string; value: unknown } => {
@@ -100,13 +100,18 @@ Deno.test("A message in JSON that does not pass its check is refused, and no han
   const wrong = { type: "store", key: 7 as unknown as string, value: 1 } as const;
   const refused = await assertRejects(() => shelf.send(wrong), MessageRefusedError);
   assertEquals(refused.outcome, "not-delivered");
-  const lossy = { type: "store", key: "c", value: [{ at: new Date() }] } as const;
+  const lossy = { type: "store", key: "c", value: [{ at: /now/ }] } as const;
   const named = await assertRejects(
     () => shelf.send(lossy),
     MessageRefusedError,
     "value[0].at is an object of the class",
   );
   assertEquals(named.outcome, "not-delivered");
+  const dated = await assertRejects(
+    () => shelf.send({ type: "store", key: "d", value: new Date() }),
+    MessageRefusedError,
+  );
+  assertStringIncludes(`${dated.cause}`, "json(check) takes only plain JSON");
   assertEquals(seen.map(({ key }) => key), ["a", "b"]);
   const lost = await assertRejects(() => shelf.send({ type: "store", key: "bad", value: 1 }), ReplyLostError);
   assertEquals(lost.outcome, "handled");

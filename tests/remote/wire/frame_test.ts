@@ -304,7 +304,9 @@ Deno.test({
       assertEquals(ours.credit === undefined, !theirs.credit);
       if (ours.fault !== undefined) {
         const { code, message, name, detail, sequence } = theirs.fault;
-        assertEquals(ours.fault, { code: FAULT_CODES[code]!, message, name, detail, sequence: Number(sequence) });
+        const { value = "", cause = "", ...rest } = ours.fault;
+        assertEquals([value, cause], [theirs.fault.value, theirs.fault.cause]);
+        assertEquals(rest, { code: FAULT_CODES[code]!, message, name, detail, sequence: Number(sequence) });
       }
       if (ours.credit !== undefined) {
         const { accepted, messages, bytes } = theirs.credit;
