@@ -5,7 +5,16 @@
 
 import type { Message } from "../../mod.ts";
 import { type Codec, type Protocol, protocol } from "../../remote/mod.ts";
-import type { PeerRequest, PeerResponse, Peers, PeersListener, Push } from "../../src/spi.ts";
+import {
+  asReportedJson,
+  type PeerRequest,
+  type PeerResponse,
+  type Peers,
+  type PeersListener,
+  type Push,
+  textOfValue,
+  valueOfText,
+} from "../../src/spi.ts";
 import type { NodeStart, Service, Services } from "./services.ts";
 
 /** A request of one type, as the wire has it. */
@@ -15,11 +24,14 @@ type AnyAsked = Asked<"deliver"> | Asked<"operate"> | Asked<"owns"> | Asked<"rel
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** A JSON codec without the check for unsupported values, which the entities have done already. */
+/** Only the answers of in-memory entities need the fallback. Everything else has been checked. */
+const OPTIONS = { fallback: asReportedJson } as const;
+
+/** A node of an earlier release fails to parse a text with tags, and so refuses the request or the response. */
 function text<T>(): Codec<T> {
   return {
-    encode: (value) => encoder.encode(JSON.stringify(value)),
-    decode: (bytes) => JSON.parse(decoder.decode(bytes)) as T,
+    encode: (value) => encoder.encode(textOfValue(value, OPTIONS)),
+    decode: (bytes) => valueOfText(decoder.decode(bytes)) as T,
   };
 }
 

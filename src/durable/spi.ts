@@ -16,3 +16,4 @@ export { checkKey } from "./common/kind.ts";
 export { PRESENCE_LENGTH_MAX } from "./common/limits.ts";
 export { checkOutputKey } from "./workflow/output/actor.ts";
 export { streamOf } from "./store/turn.ts";
+export { READS_JSON } from "./sharding/json_askers.ts";

@@ -16,13 +16,14 @@ import {
   UnhandledMessageError,
 } from "../../message_errors.ts";
 import type { Outcome } from "../../outcome.ts";
+import { textOfCause, withCause } from "../../values/causes.ts";
 import { codeOf, type ErrorCode, withCode } from "../common/error_codes.ts";
 import { ActorHeldError, NotStoredError, OwnerLostError, StoreLostError } from "../common/errors.ts";
 import { codeOfOlderError } from "../common/older_errors.ts";
 import { optional } from "../common/optional.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
 
-/** What comes back for a `PeerRequest`. It travels as JSON. */
+/** What comes back for a `PeerRequest`. It travels as the text of a value. */
 export type PeerResponse =
   /** The handler's reply, or the `SendResult` of a tell. */
   | { readonly kind: "reply"; readonly value?: unknown }
@@ -36,13 +37,15 @@ type ErrorResponse =
     readonly text: string;
     /** `null` if the error has none. Only older nodes leave it out. */
     readonly code?: ErrorCode | null;
+    /** The text of the cause, with its fields. It is a string, so that earlier releases can skip it. */
+    readonly causeText?: string | undefined;
   }
   & (
     | { readonly kind: "rejection"; readonly detail?: unknown; readonly of?: ClassOfRejection }
     | { readonly kind: "error"; readonly name: string; readonly outcome: Outcome; readonly cause?: Cause }
   );
 
-/** An error's cause. Only its name and text are sent. */
+/** An error's cause, as earlier releases send and read it. */
 interface Cause {
   readonly name: string;
   readonly text: string;
@@ -67,22 +70,25 @@ export function responseOf(error: unknown): PeerResponse {
   const code = codeOf(error) ?? null;
   if (isRejection(error)) {
     const { message: text, detail } = error;
-    return { kind: "rejection", text, code, ...optional("detail", detail), ...optional("of", classOfRejection(error)) };
+    const parts = { ...optional("detail", detail), ...optional("of", classOfRejection(error)) };
+    return { kind: "rejection", text, code, ...parts, ...optional("causeText", textOfCause(error.cause)) };
   }
   if (!(error instanceof MessageError)) {
     const cause = causeOf(error);
-    return { kind: "error", name: "ActorFailedError", text: cause.text, code, outcome: "handled", cause };
+    const causes = { cause, ...optional("causeText", textOfError(error)) };
+    return { kind: "error", name: "ActorFailedError", text: cause.text, code, outcome: "handled", ...causes };
   }
   const { name, message: text, outcome } = error;
   const cause = error.cause === undefined ? undefined : causeOf(error.cause);
-  return { kind: "error", name, text, code, outcome, ...optional("cause", cause) };
+  const causes = { ...optional("cause", cause), ...optional("causeText", textOfError(error.cause)) };
+  return { kind: "error", name, text, code, outcome, ...causes };
 }
 
 /** Decodes a response into the error for the sender. */
 export function errorOf(response: ErrorResponse, about: MessageErrorOptions, timeoutMs: number): Error {
   const name = response.kind === "rejection" ? "Rejection" : response.name;
   const { code = codeOfOlderError(name, response.text) } = response;
-  const error = restoreError(response, about, timeoutMs);
+  const error = withCause(restoreError(response, about, timeoutMs), response.causeText);
   return code ? withCode(code, error) : error;
 }
 
@@ -106,6 +112,11 @@ function outcomeOfTimeout(outcome: Outcome): "not-delivered" | "unknown" {
 function causeOf(error: unknown): Cause {
   if (error instanceof Error) return { name: error.name, text: error.message };
   return { name: typeof error, text: String(error) };
+}
+
+/** Anything else that a handler throws arrives as an error with its text. */
+function textOfError(thrown: unknown): string | undefined {
+  return thrown instanceof Error ? textOfCause(thrown) : undefined;
 }
 
 function errorFrom({ name, text }: Cause): Error {

@@ -31,6 +31,8 @@ export type PeerRequest =
     readonly isTell?: boolean;
     /** Whether the last owner of the shard passes it on. */
     readonly isForwarded?: true;
+    /** Whether the asker takes any value as an answer. Earlier releases leave it out, and take only JSON. */
+    readonly readsTags?: true;
     readonly bounces?: number | undefined;
   }
   /** See `Operation`. */

@@ -4,6 +4,8 @@
  */
 
 import { reportToOwnSystem } from "../../internal/delivery.ts";
+import { InMemoryShard } from "./in_memory_shard.ts";
+import { asJsonResponse } from "./json_askers.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, type OwnShards } from "./own_shards.ts";
 import { type PeerResponse, responseOf } from "./peer_response.ts";
 import type { Call } from "./peers.ts";
@@ -39,14 +41,17 @@ export class Receiver {
     // An earlier message of its sender may have bounced, and must not be overtaken.
     if ((request.bounces ?? bounces) !== bounces) return movedTo(this.#self);
     if (this.#backlogBefore(index, request) !== undefined) return this.#bounce(index, this.#self);
+    const isForJson = shard instanceof InMemoryShard && request.type === "deliver" && !request.readsTags;
+    let response: PeerResponse;
     try {
       const value = await doHere(shard, request, call);
-      if (!(value instanceof Undelivered)) return { kind: "reply", value };
+      if (value instanceof Undelivered) return this.#bounce(index, undefined);
+      response = { kind: "reply", value };
     } catch (error) {
       reportToOwnSystem(error);
-      return responseOf(error);
+      response = responseOf(error);
     }
-    return this.#bounce(index, undefined);
+    return isForJson ? asJsonResponse(response) : response;
   }
 
   /** Answers a node that asks whether a shard is here, taking it if it is free, with the bounces so far. */

@@ -32,13 +32,15 @@ export function operationOf(stream: string, operation: Operation): ShardTask {
 }
 
 /** The task for a message. */
-export function taskOf(stream: string, received: AnyMessage, isTell: boolean): ShardTask {
+export function taskOf(stream: string, received: AnyMessage, how: "ask" | "ask for JSON" | "tell"): ShardTask {
+  const isTell = how === "tell";
   const isDelivery = received instanceof Delivery;
   const message = isDelivery ? received.message : received;
   const request = {
     ...{ type: "deliver", stream, message } as const,
     ...isDelivery ? { origin: received.origin } : {},
     ...isTell ? { isTell } : {},
+    ...how === "ask" ? { readsTags: true } as const : {},
   };
   return { stream, messageType: message.type, isTell, isRepeatable: isDelivery, request };
 }

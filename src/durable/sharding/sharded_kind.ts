@@ -19,6 +19,7 @@ import type { Mailboxes, Operation } from "../host/routes.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 import { keyOf } from "../store/turn.ts";
+import { READS_JSON } from "./json_askers.ts";
 import { Lane } from "./lane.ts";
 import { type Elsewhere, isElsewhere, type LocalShard, OwnShards } from "./own_shards.ts";
 import { errorOf, type PeerResponse } from "./peer_response.ts";
@@ -146,12 +147,12 @@ export class ShardedKind implements Mailboxes {
 
   send(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<unknown> {
     const { timeout = this.#options.askTimeoutMs } = options;
-    return this.#post(taskOf(stream, message, false), { ...options, timeout });
+    return this.#post(taskOf(stream, message, READS_JSON in options ? "ask for JSON" : "ask"), { ...options, timeout });
   }
 
   async doSend(stream: string, message: AnyMessage, options: SendOptions = {}): Promise<SendResult> {
     try {
-      return await this.#post(taskOf(stream, message, true), options) as SendResult;
+      return await this.#post(taskOf(stream, message, "tell"), options) as SendResult;
     } catch (error) {
       return resultOf(error, options.signal);
     }
@@ -168,7 +169,7 @@ export class ShardedKind implements Mailboxes {
     const most = typeof this.#find(index) === "string" ? TRIED_MAX : LANE_LENGTH_MAX;
     if (tried.size >= most || lane.length >= LANE_LENGTH_MAX) return "full";
     // The caller never learns the result, so the message must outlast a full connection or a slow handover.
-    const sent: Promise<unknown> = this.#post(taskOf(stream, message, true), {}, lane)
+    const sent: Promise<unknown> = this.#post(taskOf(stream, message, "tell"), {}, lane)
       .then((result) =>
         result === "sent" ||
         this.#dropped(stream, message, this.#obstacleTo(stream) ?? new Error(`The result was "${result}"`))
@@ -189,7 +190,7 @@ export class ShardedKind implements Mailboxes {
     const isTell = isUnawaited(received);
     let cause: unknown;
     try {
-      const result = await this.#postForwarded(taskOf(stream, received, isTell), { signal });
+      const result = await this.#postForwarded(taskOf(stream, received, isTell ? "tell" : "ask"), { signal });
       if (!isTell || result === "sent") return result;
       cause = this.#obstacleTo(stream);
     } catch (error) {

@@ -1,5 +1,6 @@
 // Nodes of a cluster as entities see them, in virtual time: with messages that take time, cut connections and deaths.
 
+import { asReportedJson, textOfValue, valueOfText } from "../../../../src/spi.ts";
 import {
   AskTimeoutError,
   type Clock,
@@ -130,11 +131,11 @@ export class Network {
     if (other === undefined || !this.#hears(from, other)) return "closed";
     const fate = this.pushFate(push);
     if (fate === "full") return fate;
-    const [text, way, now] = [JSON.stringify(push), `${from.id} pushes ${to}`, this.#clock.now()];
+    const [text, way, now] = [textOf(push), `${from.id} pushes ${to}`, this.#clock.now()];
     const arrival = Math.max(now + this.#random.next() * this.latencyMs, this.#arrivals.get(way) ?? 0);
     this.#arrivals.set(way, arrival);
     this.#clock.schedule(arrival - now, () => {
-      if (fate === "sent" && this.#hears(from, other)) other.listeners.get(isStored)?.pushed(JSON.parse(text));
+      if (fate === "sent" && this.#hears(from, other)) other.listeners.get(isStored)?.pushed(valueOfText(text) as Push);
     });
     return "sent";
   }
@@ -172,13 +173,13 @@ export class Network {
       throw new HandlerAbandonedError(`The connection to ${to} was lost`, about);
     };
     const answering = async () => {
-      const sent: PeerRequest = JSON.parse(JSON.stringify(request));
+      const sent = valueOfText(textOf(request)) as PeerRequest;
       await travel(`${from.id} ${to}`);
       if (sent.type === "owns" && this.#unversioned.has(to)) await over.promise;
       const call = { timeout, signal: signal ?? new AbortController().signal, accepted: () => {}, isAsk };
-      const answer = JSON.stringify(this.intercept?.(sent) ?? await listener.receive(sent, call));
+      const answer = textOf(this.intercept?.(sent) ?? await listener.receive(sent, call));
       await travel(`${to} ${from.id}`);
-      return JSON.parse(answer) as PeerResponse;
+      return valueOfText(answer) as PeerResponse;
     };
     try {
       return await Promise.race([answering(), over.promise]);
@@ -193,3 +194,8 @@ function pairOf(a: string, b: string): string {
 }
 
 function isNobodysConcern(): void {}
+
+/** As the codec between real nodes writes it. */
+function textOf(value: unknown): string {
+  return textOfValue(value, { fallback: asReportedJson })!;
+}
