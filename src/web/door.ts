@@ -5,7 +5,7 @@
 
 import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
 import { ActorHeldError, type Entities, type Entity, type Workflow } from "../durable/mod.ts";
-import { checkKey, CONTENT, contentHash, type EntitiesInternals, KeyedRef } from "../durable/spi.ts";
+import { checkKey, CONTENT, contentHash, type EntitiesInternals, KeyedRef, READS_JSON } from "../durable/spi.ts";
 import { type Clock, ignore } from "../spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
@@ -13,7 +13,7 @@ import { hazardIn } from "./frames.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import type { GatewayUser } from "./types.ts";
-import { jsonForPage, withoutErrors } from "./values.ts";
+import { type Receiver, resultForPage, textForPage } from "./values.ts";
 
 /** The user's function that says who a token belongs to. */
 export type Authenticate = (token: string | undefined, request: Request) => unknown;
@@ -135,11 +135,11 @@ export class Door {
   }
 
   /**
-   * Makes a call, and returns the reply as JSON; undefined if there is none.
+   * Makes a call, and returns the text of the reply; undefined if there is none.
    *
    * @throws {ClientFailure} And nothing else.
    */
-  async call(user: GatewayUser, call: Call): Promise<string | undefined> {
+  async call(user: GatewayUser, call: Call & Receiver): Promise<string | undefined> {
     const timeout = Math.min(call.timeout ?? WAIT_MS, CALL_MS_MAX);
     const endsAt = this.clock.now() + timeout;
     let isSent = false;
@@ -148,17 +148,22 @@ export class Door {
       isSent = true;
       const reply = await send({ timeout: Math.max(0, Math.ceil(endsAt - this.clock.now())) });
       // The reply of a workflow may contain errors, like its result.
-      return jsonForPage(call.op === "ask" ? withoutErrors(reply) : reply, "the reply");
+      return (call.op === "ask" ? resultForPage : textForPage)(reply, "the reply", call);
     } catch (error) {
       // A workflow may take its time to reply.
       const isPatient = call.op === "ask" && error instanceof AskTimeoutError;
-      const { status, failure } = isPatient ? failureOf(error, ignore("Nothing is wrong")) : this.failure(error, call);
-      throw new ClientFailure(status, isSent && status === 422 ? { ...failure, isAnswer: true } : failure);
+      const { status, failure, hasTags } = isPatient
+        ? failureOf(error, call, ignore("Nothing is wrong"))
+        : this.failure(error, call);
+      throw new ClientFailure(status, isSent && status === 422 ? { ...failure, isAnswer: true } : failure, hasTags);
     }
   }
 
   /** Checks a call, and returns the function that sends it. */
-  async #prepare(user: GatewayUser, call: Call): Promise<(options: { timeout: number }) => Promise<unknown>> {
+  async #prepare(
+    user: GatewayUser,
+    call: Call & Receiver,
+  ): Promise<(options: { timeout: number }) => Promise<unknown>> {
     const { op, key, value, id, isRepeat } = call;
     const listed = await this.enter(user, call);
     if (id !== undefined && !CALL_ID.test(id)) {
@@ -171,7 +176,10 @@ export class Door {
     if (!listed.isWorkflow) {
       const message = await listed.message("send", value, user);
       const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);
-      return (options) => isRepeat && id ? KeyedRef.repeat(actor, message, options) : actor.send(message, options);
+      return (timed) => {
+        const options = call.readsTags ? timed : { ...timed, [READS_JSON]: true };
+        return isRepeat && id ? KeyedRef.repeat(actor, message, options) : actor.send(message, options);
+      };
     }
     const workflow = this.entities.at(listed.kind as Workflow<unknown, unknown, AnyMessage>, key, at);
     if (op === "cancel") return (options) => workflow.cancel(undefined, options);
@@ -192,12 +200,12 @@ export class Door {
   }
 
   /** What the client is told of an error. The operator hears of the rest. */
-  failure(error: unknown, request: Call | Subscribe): ClientFailure {
-    return failureOf(error, (error) => this.report(actionOf(request), error, request));
+  failure(error: unknown, request: (Call | Subscribe) & Receiver): ClientFailure {
+    return failureOf(error, request, (error) => this.report(actionOf(request), error, request));
   }
 
   /** Why a subscription has ended; undefined if it can go on at another node. */
-  endOf(error: unknown, request: Subscribe): ClientFailure | undefined {
+  endOf(error: unknown, request: Subscribe & Receiver): ClientFailure | undefined {
     if (error === undefined || this.isClosed) return undefined;
     const failure = this.failure(error, request);
     if (!(error instanceof ActorHeldError)) return failure;

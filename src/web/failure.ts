@@ -6,18 +6,22 @@
 
 import { MessageError, Rejection } from "../../mod.ts";
 import { codeOf } from "../durable/spi.ts";
+import { TAGGED, treeOfText } from "../spi.ts";
 import type { Failure } from "./browser/wire.ts";
-import { withoutErrors } from "./values.ts";
+import { detailForPage, type Receiver } from "./values.ts";
 
 /** A failure as the client sees it, with its status in HTTP. */
 export class ClientFailure extends Error {
   readonly status: number;
   readonly failure: Failure;
+  /** Whether its detail is a tree with tags. */
+  readonly hasTags: boolean;
 
-  constructor(status: number, failure: Failure) {
+  constructor(status: number, failure: Failure, hasTags = false) {
     super(failure.message);
     this.status = status;
     this.failure = failure;
+    this.hasTags = hasTags;
   }
 }
 
@@ -40,17 +44,18 @@ export function failed(message = "The server has failed"): ClientFailure {
 const LASTING = ["ActorHeldError", "UnhandledMessageError"];
 
 /** What a client may know of an error. `report` gets those that the operator must see instead. */
-export function failureOf(error: unknown, report: (error: unknown) => void): ClientFailure {
+export function failureOf(error: unknown, receiver: Receiver, report: (error: unknown) => void): ClientFailure {
   if (error instanceof ClientFailure) return error;
   const code = codeOf(error);
   if (code === "key-conflict") return refusal(409, "The idempotency key was used before for another message");
   if (code === "workflow-deleted") return refusal(410, "The workflow was deleted");
   if (error instanceof Rejection) {
     try {
-      const detail = withoutErrors(error.detail);
-      return new ClientFailure(422, { outcome: "rejected", message: error.message, detail });
+      const text = detailForPage(error.detail, receiver);
+      const detail = text === undefined ? undefined : treeOfText(text);
+      return new ClientFailure(422, { outcome: "rejected", message: error.message, detail }, text?.[0] === TAGGED);
     } catch (cause) {
-      return failureOf(cause, report);
+      return failureOf(cause, receiver, report);
     }
   }
   const unknown = { outcome: "unknown", message: "The message may or may not have been handled" } as const;

@@ -19,7 +19,8 @@ export function parseFrame(text: string): ClientFrame | undefined {
   if (op === "ping" || op === "pong") return { op };
   if (op === "hello") {
     const { token } = fields;
-    return token === undefined || typeof token === "string" ? { op, token } : undefined;
+    const tags = fields["tags"] === 1 ? 1 : undefined;
+    return token === undefined || typeof token === "string" ? { op, token, tags } : undefined;
   }
   if (!isCount(n) || !isCount(credit)) return undefined;
   if (op === "end") return { op, n };

@@ -149,7 +149,7 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
         ? new Response(null, { status: 204, headers: PREFLIGHT })
         : await new HttpExchange(connections).answer(request);
     } catch (error) {
-      response = responseOf(failureOf(error, (error) => door.report("accept a connection", error)));
+      response = responseOf(failureOf(error, {}, (error) => door.report("accept a connection", error)));
     }
     response.headers.set("vary", "origin");
     if (origin === null) return response;

@@ -9,7 +9,7 @@ import type { Feeds, Subscription } from "../durable/spi.ts";
 import type { Clock, ClockTimer } from "../spi.ts";
 import type { ClientFailure } from "./failure.ts";
 import { LIVE_INTERVAL_MS } from "./limits.ts";
-import { jsonForPage } from "./values.ts";
+import { type Receiver, textForPage } from "./values.ts";
 
 /** Who watches a question. */
 export interface Watcher {
@@ -20,7 +20,7 @@ export interface Watcher {
 }
 
 /** A question, and what it needs from outside. */
-export interface QuestionOptions {
+export interface QuestionOptions extends Receiver {
   readonly kind: Entity<AnyMessage>;
   readonly key: string;
   readonly message: AnyMessage;
@@ -33,7 +33,7 @@ export interface QuestionOptions {
 
 /** One question to one actor. */
 export class Question {
-  /** The latest reply as JSON, which is undefined if it has no value. Each new reply is a new object. */
+  /** The text of the latest reply, which is undefined if it has no value. Each new reply is a new object. */
   reply: { readonly text: string | undefined } | undefined;
   readonly #options: QuestionOptions;
   readonly #watchers: Set<Watcher> = new Set();
@@ -72,7 +72,7 @@ export class Question {
 
   async #ask(): Promise<void> {
     const { feeds, kind, key, message, clock } = this.#options;
-    const text = jsonForPage(await feeds.query(kind, key, message), `the reply to "${message.type}"`);
+    const text = textForPage(await feeds.query(kind, key, message), `the reply to "${message.type}"`, this.#options);
     if (this.#isClosed) return;
     this.#timer = clock.schedule(LIVE_INTERVAL_MS, () => {
       this.#isBusy = false;

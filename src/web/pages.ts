@@ -4,19 +4,23 @@
  */
 
 import { type EventBatch, resetItem, textHash, withView } from "../durable/spi.ts";
+import { TAGGED, within } from "../spi.ts";
 import { PAGE_LENGTH } from "./limits.ts";
+import { errorOfUnreadable, type Receiver } from "./values.ts";
 
-/** An item as JSON, and its cursor if it has one. */
+/** The text of an item, and its cursor if it has one. */
 export interface Item {
   readonly text: string;
   readonly cursor?: string | undefined;
 }
 
-/** Items that travel together. */
+/** Items that travel together. Either all have tags or none, since a plain text does not escape names like `$Date`. */
 export class Page {
   readonly items: readonly Item[];
   /** Where the subscription resumes after them. That may be behind events that are not listed. */
   readonly after: string | undefined;
+  /** Whether a client that reads tags was found to read it. */
+  #isReadable = false;
   #fields: string | undefined;
   #events: Uint8Array | undefined;
 
@@ -25,11 +29,21 @@ export class Page {
     this.after = after;
   }
 
-  /** As the fields of a frame. */
+  /** Why a client cannot read it, if so. A page has either only items that no client can read, or none of them. */
+  errorFor(receiver: Receiver): Error | undefined {
+    const text = this.items[0]?.text;
+    if (text?.[0] !== TAGGED || (receiver.readsTags && this.#isReadable)) return undefined;
+    const error = errorOfUnreadable(text, "an event", receiver);
+    this.#isReadable ||= error === undefined;
+    return error;
+  }
+
+  /** As the fields of a frame. It begins with `$` if they have tags. */
   get fields(): string {
     if (this.#fields !== undefined) return this.#fields;
     const after = this.after === undefined ? "" : `,"after":${JSON.stringify(this.after)}`;
-    return this.#fields = `"items":[${this.items.map(({ text }) => text).join()}]${after}`;
+    const mark = this.items[0]?.text[0] === TAGGED ? TAGGED : "";
+    return this.#fields = `${mark}"items":[${this.items.map(({ text }) => text.slice(mark.length)).join()}]${after}`;
   }
 
   /** As server-sent events. */
@@ -72,15 +86,33 @@ export class EventPages {
     const pages: Page[] = [];
     let items: Item[] = [];
     let length = 0;
+    let form: Form | undefined;
+    const cut = () => {
+      pages.push(new Page(items, items.at(-1)!.cursor));
+      [items, length] = [[], 0];
+    };
     for (const { type, text, cursor: position, at } of events) {
       if (!this.#types.has(type)) continue;
+      const previous = form;
+      form = formOf(text);
+      if (items.length > 0 && form !== previous) cut();
       const cursor = withView(position, this.view);
-      items.push({ text: `{"kind":"event","event":${text},"cursor":${JSON.stringify(cursor)},"at":${at}}`, cursor });
+      const item = (json: string) => `{"kind":"event","event":${json},"cursor":${JSON.stringify(cursor)},"at":${at}}`;
+      items.push({ text: within(text, item), cursor });
       length += text.length;
-      if (length < PAGE_LENGTH) continue;
-      pages.push(new Page(items, cursor));
-      [items, length] = [[], 0];
+      if (length >= PAGE_LENGTH) cut();
     }
     return [...pages, new Page(items, withView(end, this.view))];
   }
+}
+
+/**
+ * Which clients can read a text. A page ends where this changes, so that a follower gets all events before the first
+ * that it cannot read.
+ */
+type Form = "JSON" | "tags" | "unreadable";
+
+function formOf(text: string): Form {
+  if (text[0] !== TAGGED) return "JSON";
+  return errorOfUnreadable(text, "an event", { readsTags: true }) === undefined ? "tags" : "unreadable";
 }

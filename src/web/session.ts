@@ -4,7 +4,7 @@
  */
 
 import { textHash } from "../durable/spi.ts";
-import { type ClockTimer, waitAtMost } from "../spi.ts";
+import { type ClockTimer, TAGGED, waitAtMost } from "../spi.ts";
 import {
   type Call,
   type ClientFrame,
@@ -20,6 +20,7 @@ import { isLonger, parseFrame } from "./frames.ts";
 import { DRAIN_POLL_MS, HELLO_MS, OPENING_MS, UNREAD_FRAMES_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
 import { frameOf, SocketOutlet } from "./socket_outlet.ts";
 import type { GatewaySocket, SocketListener } from "./upgrade.ts";
+import type { Receiver } from "./values.ts";
 
 /** Why a socket is closed. The codes are 4000 and the nearest status of HTTP. */
 const GOODBYES = {
@@ -50,6 +51,7 @@ export class Session extends Connection implements SocketListener {
   #state: "open" | "closing" | "closed" = "open";
   /** Until the user is known, it closes the socket. Later it looks whether a full socket has room again. */
   #timer: ClockTimer | undefined;
+  #readsTags = false;
   #silentBeats = 0;
   /** How many frames the client may send at once, as of `#heardAt`. */
   #allowance = 0;
@@ -80,7 +82,7 @@ export class Session extends Connection implements SocketListener {
     if (typeof data !== "string") return this.#close("malformed");
     if (isLonger(data, limits.frameBytes)) return this.#close("large");
     const frame = parseFrame(data);
-    if (frame?.op === "hello" && this.#request !== undefined) return this.#greet(frame.token);
+    if (frame?.op === "hello" && this.#request !== undefined) return this.#greet(frame);
     if (frame === undefined || frame.op === "hello" || this.user === undefined) return this.#close("malformed");
     const now = door.clock.now();
     const earned = (now - this.#heardAt) * limits.framesPerSecond / 1_000;
@@ -143,7 +145,11 @@ export class Session extends Connection implements SocketListener {
   /** Ends a subscription. */
   unsubscribe(n: number, failure?: ClientFailure): void {
     this.#subscriptions.get(n)?.close();
-    if (this.#subscriptions.delete(n) && failure !== undefined) this.#send({ n, error: failure.failure });
+    if (this.#subscriptions.delete(n) && failure !== undefined) this.#fail(n, failure);
+  }
+
+  #fail(n: number, { failure, hasTags }: ClientFailure): void {
+    this.write(frameOf(n, "error", (hasTags ? TAGGED : "") + JSON.stringify(failure)));
   }
 
   #send(frame: ServerFrame): void {
@@ -158,7 +164,8 @@ export class Session extends Connection implements SocketListener {
     this.#close("slow");
   }
 
-  #greet(token: string | undefined): void {
+  #greet({ token, tags }: Extract<ClientFrame, { op: "hello" }>): void {
+    this.#readsTags = tags !== undefined;
     const request = this.#request!;
     this.#request = undefined;
     this.signIn(token, request).then(({ id }) => {
@@ -188,15 +195,15 @@ export class Session extends Connection implements SocketListener {
       case "output":
       case "live":
       case "presence":
-        return this.#subscribe(frame.n, frame);
+        return this.#subscribe(frame.n, { ...frame, readsTags: this.#readsTags });
       default:
-        return this.#call(frame.n, frame);
+        return this.#call(frame.n, { ...frame, readsTags: this.#readsTags });
     }
   }
 
-  #call(n: number, call: Call): void {
+  #call(n: number, call: Call & Receiver): void {
     const { limits, isClosing } = this.connections;
-    const fail = ({ failure }: ClientFailure) => this.#send({ n, error: failure });
+    const fail = (failure: ClientFailure) => this.#fail(n, failure);
     if (isClosing || this.isFull()) {
       fail(unavailable());
       if (isClosing && this.calls === 0) this.#close("closing");
@@ -212,7 +219,7 @@ export class Session extends Connection implements SocketListener {
       });
   }
 
-  async #perform(call: Call): Promise<string | undefined> {
+  async #perform(call: Call & Receiver): Promise<string | undefined> {
     const { door, sources } = this.connections;
     const outlets = [...this.#subscriptions.values()].filter(({ request }) => {
       return request.kind === call.kind && request.key === call.key;
@@ -235,7 +242,7 @@ export class Session extends Connection implements SocketListener {
     }
   }
 
-  #subscribe(n: number, request: Subscribe): void {
+  #subscribe(n: number, request: Subscribe & Receiver): void {
     const { limits: { subscriptions: most }, door, sources } = this.connections;
     if (this.#subscriptions.has(n)) return this.#close("malformed");
     if (this.#subscriptions.size >= most || this.#checks >= 2 * most) {

@@ -1,3 +1,4 @@
+import { within } from "../spi.ts";
 import type { Subscribe } from "./browser/wire.ts";
 import type { ClientFailure } from "./failure.ts";
 import { CREDIT_MAX } from "./limits.ts";
@@ -61,7 +62,7 @@ export class SocketOutlet implements Outlet {
 
   page(page: Page): void {
     this.#credit -= page.items.length;
-    this.#session.write(`{"n":${this.#n},${page.fields}}`);
+    this.#session.write(within(page.fields, (fields) => `{"n":${this.#n},${fields}}`));
   }
 
   latest(name: string, text: string | undefined): void {
@@ -84,7 +85,7 @@ export class SocketOutlet implements Outlet {
   }
 }
 
-/** A frame with one field besides its number. `text` is JSON; without it the field is left out. */
+/** A frame with one field besides its number. `text` is that of a value; without it the field is left out. */
 export function frameOf(n: number, name: string, text: string | undefined): string {
-  return text === undefined ? `{"n":${n}}` : `{"n":${n},"${name}":${text}}`;
+  return text === undefined ? `{"n":${n}}` : within(text, (json) => `{"n":${n},"${name}":${json}}`);
 }

@@ -15,7 +15,7 @@ import {
   streamOf,
   viewOf,
 } from "../durable/spi.ts";
-import { ignore, queueRealMicrotask } from "../spi.ts";
+import { asJson, ignore, queueRealMicrotask, textOfValue } from "../spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import type { Door } from "./door.ts";
 import { type ClientFailure, refusal } from "./failure.ts";
@@ -24,7 +24,7 @@ import type { Listed } from "./listed.ts";
 import { Question, type Watcher } from "./live.ts";
 import { EventPages, Page, resetPage } from "./pages.ts";
 import type { GatewayUser } from "./types.ts";
-import { jsonForPage, withoutErrors } from "./values.ts";
+import { detailForPage, type Receiver, resultForPage, textForPage } from "./values.ts";
 
 /** Where a subscription's data goes. When it has room again, it wakes the source. */
 export interface Outlet {
@@ -33,7 +33,7 @@ export interface Outlet {
   /** How many items it takes now. */
   room(): number;
   page(page: Page): void;
-  /** Sends a value, as JSON, that the next one replaces. */
+  /** Sends the text of a value that the next one replaces. */
   latest(field: "reply" | "present", text: string | undefined): void;
   /** There are no more items. */
   finish(): void;
@@ -74,7 +74,7 @@ export class Sources {
   }
 
   /** Checks a subscription. */
-  check(user: GatewayUser, request: Subscribe): Promise<Opener> {
+  check(user: GatewayUser, request: Subscribe & Receiver): Promise<Opener> {
     return this.#door.within(WAIT_MS, this.#check(user, request));
   }
 
@@ -84,7 +84,7 @@ export class Sources {
     return presenceText(await listed.value("setPresence", call.value, user) ?? null)!;
   }
 
-  async #check(user: GatewayUser, request: Subscribe): Promise<Opener> {
+  async #check(user: GatewayUser, request: Subscribe & Receiver): Promise<Opener> {
     const { op, after, last, value } = request;
     const listed = await this.#door.enter(user, request);
     if (after !== undefined && !isCursor(after)) throw refusal(400, "after must be the cursor of an item");
@@ -111,7 +111,7 @@ export class Sources {
     return (outlet) => this.#presence(listed, request, { key, text }, outlet);
   }
 
-  #follow(listed: Listed, request: Subscribe, outlet: Outlet): Source {
+  #follow(listed: Listed, request: Subscribe & Receiver, outlet: Outlet): Source {
     const { key, after, last } = request;
     const { events: counted } = listed.options.follow!;
     /** The hash of the event list and migrations that selected the events which the client has so far. */
@@ -120,12 +120,19 @@ export class Sources {
       view = undefined;
       outlet.page(resetPage(isTruncated));
     };
+    const send = (pages: readonly Page[]) => {
+      for (const page of pages) {
+        const error = page.errorFor(request);
+        if (error !== undefined) return outlet.ended(this.#door.endOf(error, request));
+        outlet.page(page);
+      }
+    };
     const open = (after?: string): Source =>
       this.#feeds.follow(listed.kind, key, { after, last, counted }, {
         room: () => outlet.room(),
         events: (batch, version) => {
           const pages = this.#pagesOf(listed, version);
-          if ((view ??= pages.view) === pages.view) return pages.of(batch).forEach((page) => outlet.page(page));
+          if ((view ??= pages.view) === pages.view) return send(pages.of(batch));
           if (this.#feeds.isClosed) return;
           // The new one is opened first, so that the lease stays.
           const outdated = source;
@@ -146,7 +153,7 @@ export class Sources {
     return versions[version] ??= new EventPages(listed.options.follow!.events, version);
   }
 
-  #output({ kind }: Listed, request: Subscribe, outlet: Outlet): Source {
+  #output({ kind }: Listed, request: Subscribe & Receiver, outlet: Outlet): Source {
     const workflow = this.#door.entities.at(kind as Workflow<unknown, unknown>, request.key);
     const reader = workflow.output({ after: request.after }).getReader();
     let isClosed = false;
@@ -156,7 +163,7 @@ export class Sources {
         const { value: item } = await reader.read();
         while (!isClosed && item !== undefined && outlet.room() <= 0) await new Promise<void>((go) => wake = go);
         if (isClosed || item === undefined) return;
-        outlet.page(new Page([{ text: outputText(item), cursor: item.cursor }], item.cursor));
+        outlet.page(new Page([{ text: outputText(item, request), cursor: item.cursor }], item.cursor));
         if (item.type === "ended") return outlet.finish();
       }
     };
@@ -174,10 +181,12 @@ export class Sources {
     };
   }
 
-  #question({ kind }: Listed, request: Subscribe, message: AnyMessage): Question {
-    const name = JSON.stringify([kind.name, request.key, message]);
+  #question({ kind }: Listed, request: Subscribe & Receiver, message: AnyMessage): Question {
+    const { key, readsTags = false } = request;
+    // The actor's address refuses a message that needs the fallback.
+    const name = textOfValue([kind.name, key, readsTags, message], { fallback: asJson })!;
     const question = this.#questions.get(name) ?? new Question({
-      ...{ kind: kind as Entity<AnyMessage>, key: request.key, message, feeds: this.#feeds, clock: this.#door.clock },
+      ...{ kind: kind as Entity<AnyMessage>, key, message, readsTags, feeds: this.#feeds, clock: this.#door.clock },
       endOf: (error) => this.#door.endOf(error, request),
       closed: () => this.#questions.delete(name),
     });
@@ -199,7 +208,7 @@ export class Sources {
     return { wake, close: () => (isClosed = true, question.delete(watcher)) };
   }
 
-  #presence({ kind }: Listed, request: Subscribe, { key, text }: Entry, outlet: Outlet): Source {
+  #presence({ kind }: Listed, request: Subscribe & Receiver, { key, text }: Entry, outlet: Outlet): Source {
     let isBehind = false;
     const send = (change: PresenceChange) => {
       if (!this.#changes.has(change)) this.#changes.set(change, changeText(change));
@@ -234,7 +243,8 @@ function presenceKey({ kind: name, key }: Subscribe): string {
 }
 
 function presenceText(value: unknown): string | undefined {
-  const text = jsonForPage(value, "a presence");
+  // One list goes to all readers, on nodes of any release, so it is plain JSON.
+  const text = textForPage(value, "a presence", { readsTags: false });
   if (text === undefined || text.length <= PRESENCE_LENGTH_MAX) return text;
   throw refusal(413, `Cannot show a presence of ${text.length} characters: the limit is ${PRESENCE_LENGTH_MAX}`);
 }
@@ -244,6 +254,7 @@ function changeText({ isWhole, set, gone, count }: PresenceChange): string {
   return `{"isWhole":${isWhole},"joined":[${joined}],"left":${JSON.stringify(gone)},"total":${count}}`;
 }
 
-function outputText(item: OutputItem<unknown>): string {
-  return JSON.stringify(item.type === "ended" ? withoutErrors(item) : item);
+function outputText(item: OutputItem<unknown>, receiver: Receiver): string {
+  if (item.type !== "ended") return textForPage(item, "the output", receiver)!;
+  return (item.rejection ? detailForPage(item, receiver) : resultForPage(item, "the result", receiver))!;
 }

@@ -1,30 +1,84 @@
 /**
- * The server's values on their way to a page.
+ * The server's values on their way to a page. A client that reads tags gets the built-in types other than errors, whose
+ * texts stay on the server. Earlier clients and plain HTTP get only JSON.
  * @module
  */
 
-import { jsonLoss } from "../spi.ts";
-import { refuseLoss } from "./browser/json.ts";
+import {
+  asPageJson,
+  CLASS_PREFIX,
+  type EncodeOptions,
+  findTag,
+  hasJsonForm,
+  TAGGED,
+  textOfValue,
+  ValueError,
+  valueOfText,
+} from "../spi.ts";
 
-/**
- * A copy of a rejection's detail or a workflow's result without errors, which people put there as a `cause`.
- *
- * @throws {TypeError} If JSON would change it otherwise.
- */
-export function withoutErrors(value: unknown): unknown {
-  const text = JSON.stringify({ value }, function (this: Record<string, unknown>, name: string, part: unknown) {
-    return this[name] instanceof Error ? undefined : refuseLoss.call(this, name, part);
-  });
-  return JSON.parse(text).value;
+/** Whom a value is for. */
+export interface Receiver {
+  /** Whether the client has said that it reads texts with tags. */
+  readonly readsTags?: boolean | undefined;
 }
 
+/** People put errors into results and details as a `cause`. */
+const WITHOUT_ERRORS: EncodeOptions = {
+  replace: (part) => part instanceof Error ? undefined : part,
+  fallback: asPageJson,
+};
+
+/** The tags of errors, and of registered classes, which a page does not have. */
+const SERVER_TYPES = new RegExp(`^(${CLASS_PREFIX}|\\w*Error$|DOMException$|Rejection$)`);
+
 /**
- * A value as JSON; undefined stays undefined. `what` names it in the error.
+ * The text of a value; undefined stays undefined. `what` names it in the error.
  *
  * @throws {TypeError} If the page would get something else than its type says.
  */
-export function jsonForPage(value: unknown, what: string): string | undefined {
-  const loss = jsonLoss(value, { hasNegativeZero: false, length: 0 }, false);
-  if (loss === undefined) return JSON.stringify(value);
-  throw new TypeError(`Cannot send ${what} to a page: ${loss}, which JSON cannot carry; convert it to plain data`);
+export function textForPage(value: unknown, what: string, receiver: Receiver): string | undefined {
+  return checked(encode(value, what), what, receiver);
+}
+
+/** Like {@linkcode textForPage}, without errors. In JSON, `undefined` in an array has always become `null` here. */
+export function resultForPage(value: unknown, what: string, receiver: Receiver): string | undefined {
+  return withoutErrors(value, what, { ...receiver, goesAsJson: (type) => type === "undefined" });
+}
+
+/** Like {@linkcode resultForPage}. In JSON, a `Date` or the like in a rejection has always become text. */
+export function detailForPage(value: unknown, receiver: Receiver): string | undefined {
+  return withoutErrors(value, "the detail of a rejection", { ...receiver, goesAsJson: hasJsonForm });
+}
+
+/** The error for a text that a client cannot read; undefined if it can. */
+export function errorOfUnreadable(text: string | undefined, what: string, { readsTags }: Receiver): Error | undefined {
+  const loss = findTag(text, (type) => readsTags === true && !SERVER_TYPES.test(type));
+  if (loss === undefined) return undefined;
+  const why = readsTags ? "but a page gets no errors or registered classes" : "which JSON cannot carry";
+  return new TypeError(`Cannot send ${what} to a page: ${loss}, ${why}; convert it to plain data`);
+}
+
+function withoutErrors(
+  value: unknown,
+  what: string,
+  receiver: Receiver & { readonly goesAsJson: (type: string) => boolean },
+): string | undefined {
+  const text = encode(value, what, WITHOUT_ERRORS);
+  const isConverted = !receiver.readsTags && text?.[0] === TAGGED && findTag(text, receiver.goesAsJson) === undefined;
+  return isConverted ? JSON.stringify(valueOfText(text)) : checked(text, what, receiver);
+}
+
+function encode(value: unknown, what: string, options?: EncodeOptions): string | undefined {
+  try {
+    return textOfValue(value, options);
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    throw new TypeError(`Cannot send ${what} to a page: ${error.message}; convert it to plain data`);
+  }
+}
+
+function checked(text: string | undefined, what: string, receiver: Receiver): string | undefined {
+  const error = errorOfUnreadable(text, what, receiver);
+  if (error !== undefined) throw error;
+  return text;
 }

@@ -1,5 +1,5 @@
 /**
- * Keeps JSON from changing a value in silence.
+ * What a page sends. It is plain JSON, of which the schemas of the gateway make objects.
  * @module
  */
 
@@ -9,7 +9,7 @@
  *
  * @throws {TypeError} For anything else that would become `null` or `{}`, or be dropped.
  */
-export function refuseLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
+function refuseLoss(this: Record<string, unknown>, name: string, value: unknown): unknown {
   const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
   const isInvalidDate = value === null && this[name] instanceof Date;
   const isKept = typeof value === "number"

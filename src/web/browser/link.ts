@@ -3,6 +3,7 @@
  * @module
  */
 
+import { valueOfTrustedText } from "../../values/tags.ts";
 import { PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS } from "./limits.ts";
 import { type Login, Logins, NOBODY, type Token } from "./logins.ts";
 import { Pacer } from "./pacer.ts";
@@ -27,7 +28,7 @@ export interface Exchange {
   /** The frame that opens it. Called when that is written: on each socket, and after each transient failure. */
   begin(): Call | Subscribe;
   /** Gets each frame with its number, except errors. */
-  receive(frame: ServerFrame): void;
+  receive(frame: ServerFrame, text: string): void;
   /** The try is over, for this reason or with its socket. Another one may follow. */
   interrupt(failure?: Failure): void;
   /** It is over, for this reason or because the client was closed. */
@@ -142,13 +143,13 @@ export class Link {
       login = waiting.find(({ isChecked }) => !isChecked) ?? this.logins.now();
       try {
         const token = await this.logins.tokenOf(login) ?? undefined;
-        if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token }));
+        if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token, tags: 1 }));
       } catch (error) {
         login.isChecked = true;
         if (socket === this.#socket) this.#redial(`Cannot get a token: ${error}`);
       }
     };
-    socket.onmessage = ({ data }: { data: string }) => this.#receive(JSON.parse(data), login!);
+    socket.onmessage = ({ data }: { data: string }) => this.#receive(data, login!);
     socket.onclose = ({ code, reason }: { code: number; reason: string }) => {
       if (code === SERVER_FAILED) return this.#endAll({ outcome: "failed", message: reason });
       // The first token may have expired on its way.
@@ -175,7 +176,19 @@ export class Link {
     });
   }
 
-  #receive(frame: ServerFrame, login: Login): void {
+  #read(text: string): ServerFrame {
+    try {
+      return valueOfTrustedText(text) as ServerFrame;
+    } catch (error) {
+      // A browser may lack Temporal. Only the exchange that has such a value fails.
+      const { n } = JSON.parse(text.slice(1));
+      this.#pacer?.add(() => this.#send({ op: "end", n }));
+      return { n, error: { outcome: "failed", message: `Cannot read a value: ${error}`, isAnswer: true } };
+    }
+  }
+
+  #receive(text: string, login: Login): void {
+    const frame = this.#read(text);
     const { ready, ping, n = 0, error } = frame;
     this.#heardAt = this.platform.now();
     if (ready) {
@@ -188,7 +201,7 @@ export class Link {
     if (open === undefined) return;
     if (error === undefined) {
       open.failures = 0;
-      return open.exchange.receive(frame);
+      return open.exchange.receive(frame, text);
     }
     open.exchange.interrupt(error);
     if (!error.isTransient) return this.#end(n, error);

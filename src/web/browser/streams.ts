@@ -12,7 +12,7 @@ import type { Failure, ServerFrame, Subscribe } from "./wire.ts";
 /** What a kind of subscription does with its frames. */
 interface Reader {
   begin(): Subscribe;
-  receive(frame: ServerFrame): void;
+  receive(frame: ServerFrame, text: string): void;
   interrupt?(failure?: Failure): void;
   /** Whether it has a last item. If the client closes before that, the stream fails, so that it does not seem whole. */
   readonly isFinite?: boolean;

@@ -1,5 +1,6 @@
 /**
- * The frames between a client and a gateway. Each is one JSON object in a text message of a WebSocket.
+ * The frames between a client and a gateway. Each is one JSON object in a text message of a WebSocket. If a client's
+ * `hello` has `tags`, the gateway's frames may also be texts with tags, which begin with `$`. A client's never are.
  *
  * The client begins with `hello` and waits for `ready`. After that it numbers its calls and subscriptions, and every
  * frame about one of them has that number as `n`. The gateway remembers nothing of a socket that has closed, so on a
@@ -52,7 +53,7 @@ export interface Subscribe extends Target {
 
 /** What a client sends. */
 export type ClientFrame =
-  | { readonly op: "hello"; readonly token?: string | undefined }
+  | { readonly op: "hello"; readonly token?: string | undefined; readonly tags?: 1 | undefined }
   | { readonly op: "ping" | "pong" }
   | ((Call | Subscribe) & { readonly n: number })
   | { readonly op: "more"; readonly n: number; readonly credit: number }

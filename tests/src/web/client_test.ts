@@ -9,7 +9,7 @@ import {
   assertStringIncludes,
   assertThrows,
 } from "@std/assert";
-import { Actor, type Message, Rejection } from "../../../mod.ts";
+import { Actor, type Message } from "../../../mod.ts";
 import { CallError, type Client } from "../../../src/web/browser/mod.ts";
 import { gateway, type GatewayUser } from "../../../src/web/mod.ts";
 import { type Entities, entity, type StoredFields, workflow } from "../../../src/durable/mod.ts";
@@ -577,12 +577,12 @@ Deno.test("a page learns why it is not connected", async () => {
   }
 });
 
-Deno.test("what JSON would change is refused, on its way from a page and to it", async () => {
+Deno.test("what JSON would change is refused on its way from a page, and in a presence", async () => {
   let odd: unknown;
   await using site = new Site();
   await site.start("a", {
     kinds: ({ expose, accept }) => {
-      const allow = (_: unknown, key: string) => key === "t" || Promise.reject(new Rejection("No", { odd }));
+      const allow = () => true;
       return {
         tally: expose(Tallies, { allow, send: { count: accept() }, live: { count: accept() }, presence: () => [odd] }),
       };
@@ -599,16 +599,8 @@ Deno.test("what JSON would change is refused, on its way from a page and to it",
   for (odd of [new Set([1]), new Map(), NaN, -Infinity, 1n, new Uint8Array(1), new Date(NaN), () => {}]) {
     await assertRejects(() => tally.send({ ...count, odd }), TypeError, "which JSON cannot carry");
     assertThrows(() => tally.live({ ...count, odd }), TypeError, "which JSON cannot carry");
-    const tries = [
-      () => tally.send(count),
-      () => tally.live(count).getReader().read(),
-      () => tally.presence().getReader().read(),
-      () => page.at("tally", "rejected").send(count),
-    ];
-    for (const attempt of tries) {
-      assertEquals((await site.error(attempt())).outcome, "failed");
-      assertStringIncludes(`${site.reports.at(-1)!.error}`, "which JSON cannot carry");
-    }
+    assertEquals((await site.error(tally.presence().getReader().read())).outcome, "failed");
+    assertStringIncludes(`${site.reports.at(-1)!.error}`, "Cannot send a presence to a page: [0] is ");
   }
   odd = { kept: [null, 0, "", false] };
   assertEquals(await site.run(tally.send({ ...count, odd, at: new Date(0), absent: undefined })), [odd]);

@@ -1,5 +1,6 @@
 // A WebSocket between a gateway and a client, in memory.
 
+import { valueOfText } from "../../../src/spi.ts";
 import type { ClientSocket } from "../../../src/web/browser/platform.ts";
 import type { ServerFrame } from "../../../src/web/browser/wire.ts";
 import type { Gateway, SocketListener } from "../../../src/web/mod.ts";
@@ -77,7 +78,7 @@ export class Wire implements ClientSocket {
   #deliver(data: string): void {
     queueMicrotask(() => {
       if (this.code !== undefined) return;
-      this.frames.push(JSON.parse(data));
+      this.frames.push(valueOfText(data) as ServerFrame);
       this.onmessage?.({ data } as never);
     });
   }
