@@ -7,6 +7,8 @@ const DIGITS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padSta
 
 /** The same as `bytes.toHex()`, which Node.js 24 does not have. */
 export function toHex(bytes: Uint8Array): string {
+  const native = (bytes as { toHex?(): string }).toHex?.();
+  if (native !== undefined) return native;
   let text = "";
   for (const byte of bytes) text += DIGITS[byte];
   return text;

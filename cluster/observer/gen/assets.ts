@@ -6774,6 +6774,8 @@ const OPEN_LEVELS = 2;
 const OPEN_ITEMS_MAX = 12;
 /** Characters of the line that stands for a folded part. */
 const PREVIEW_CHARS = 100;
+/** The types whose values are written as in code, and need no name. */
+const LITERALS = new Set(["undefined", "number", "bigint"]);
 
 /**
  * A stored value, or why it is not shown.
@@ -6789,6 +6791,7 @@ function valueTree(excerpt, { data }, path = [], from = 0) {
   if (excerpt === undefined) return box("p", "soft value", "None.");
   const { id, omitted } = excerpt;
   const cuts = new Map(omitted.map((cut) => [JSON.stringify(cut.path), cut]));
+  const typeAt = typesOf(excerpt);
   const { view, query } = currentAddress();
 
   /**
@@ -6801,23 +6804,32 @@ function valueTree(excerpt, { data }, path = [], from = 0) {
     const cut = cuts.get(JSON.stringify(at));
     const fields = { of: query.get("of") ?? view, value: id, path: JSON.stringify(at), offset: cut?.from };
     const more = cut && html("a", { href: addressOf("value", fields, query) }, \`\${count(cut.total - cut.from)} more…\`);
+    const type = typeAt(at);
+    const badge = type !== undefined && !LITERALS.has(type) && box("span", "soft", \`\${type} \`);
     if (typeof value !== "object" || value === null) {
-      const text = typeof value === "string" ? \`"\${value}"\` : \`\${value}\`;
-      const type = value === "[hidden]" ? "soft" : \`is-\${typeof value}\`;
-      return box("div", "", label, html("bdi", { class: type }, text), more && " ", more);
+      const text = type === undefined && typeof value === "string" ? \`"\${value}"\` : plainText(value, type);
+      const style = value === "[hidden]" ? "soft" : \`is-\${type === undefined ? typeof value : "object"}\`;
+      return box("div", "", label, badge, html("bdi", { class: style }, text), more && " ", more);
     }
     const level = at.length - path.length;
     const entries = Object.entries(value);
     const total = cut?.total ?? entries.length;
-    const size = Array.isArray(value) ? plural(total, "item") : plural(total, "field");
-    if (total === 0) return box("div", "", label, JSON.stringify(value));
+    const size = type === "Map"
+      ? plural(total, "entry", "entries")
+      : plural(total, Array.isArray(value) ? "item" : "field");
+    if (total === 0) return box("div", "", label, badge, JSON.stringify(value));
     const children = entries.map(([place, part]) => {
       const name = level === 0 && Array.isArray(value) ? \`\${Number(place) + from}\` : place;
-      return keyed(name, draw(part, [...at, name], html("bdi", { class: "name" }, \`\${name}: \`)));
+      // An entry of a map is one line, unless its key needs more or it is cut short.
+      const isLine = type === "Map" && part.length === 2 && typeof part[0] !== "object" &&
+        !cuts.has(JSON.stringify([...at, name, "0"]));
+      const title = isLine ? \`\${lineOf(part[0], [...at, name, "0"], typeAt)} → \` : \`\${name}: \`;
+      const titled = html("bdi", { class: "name" }, title);
+      return keyed(name, isLine ? draw(part[1], [...at, name, "1"], titled) : draw(part, [...at, name], titled));
     });
-    if (level === 0) return box("div", "", ...children, more);
-    const preview = box("span", "preview", \` \${previewOf(value)}\`);
-    const summary = box("summary", "", label, box("span", "soft", size), preview);
+    if (level === 0) return box("div", "", badge, ...children, more);
+    const preview = box("span", "preview", \` \${shortened(partsOf(value, at, typeAt))}\`);
+    const summary = box("summary", "", label, badge, box("span", "soft", size), preview);
     const open = level < OPEN_LEVELS && total <= OPEN_ITEMS_MAX;
     return Object.assign(box("details", "", summary, box("div", "branch", ...children, more)), { open });
   };
@@ -6826,12 +6838,46 @@ function valueTree(excerpt, { data }, path = [], from = 0) {
 
 /** A value in one line. @param {Excerpt | undefined} excerpt */
 function valueLine(excerpt) {
-  return excerpt !== undefined && box("span", "preview", previewOf(excerpt.value));
+  return excerpt !== undefined && box("span", "preview", shortened(lineOf(excerpt.value, [], typesOf(excerpt))));
 }
 
-/** @param {unknown} value */
-function previewOf(value) {
-  const text = JSON.stringify(value);
+/** @typedef {(at: readonly string[]) => string | undefined} TypeAt The type that JSON lacks, of the part at a path. */
+
+/** @param {Excerpt} excerpt @returns {TypeAt} */
+function typesOf({ types = [] }) {
+  const byPath = new Map(types.map(({ path, type }) => [JSON.stringify(path), type]));
+  return (at) => byPath.get(JSON.stringify(at));
+}
+
+/** A value that has no parts, without quotes. @param {unknown} value @param {string | undefined} type */
+function plainText(value, type) {
+  return type === "undefined" ? type : type === "bigint" ? \`\${value}n\` : \`\${value}\`;
+}
+
+/**
+ * A value as JSON, with the name of each type that JSON lacks before its data.
+ * @param {unknown} value
+ * @param {readonly string[]} at
+ * @param {TypeAt} typeAt
+ * @returns {string}
+ */
+function lineOf(value, at, typeAt) {
+  const type = typeAt(at);
+  const name = type === undefined || LITERALS.has(type) ? "" : \`\${type} \`;
+  if (typeof value === "object" && value !== null) return name + partsOf(value, at, typeAt);
+  return type === undefined ? JSON.stringify(value) : name + plainText(value, type);
+}
+
+/** @param {object} value @param {readonly string[]} at @param {TypeAt} typeAt */
+function partsOf(value, at, typeAt) {
+  const parts = Object.entries(value).map(([name, part]) => {
+    return (Array.isArray(value) ? "" : \`\${JSON.stringify(name)}:\`) + lineOf(part, [...at, name], typeAt);
+  });
+  return Array.isArray(value) ? \`[\${parts.join()}]\` : \`{\${parts.join()}}\`;
+}
+
+/** @param {string} text */
+function shortened(text) {
   return text.length > PREVIEW_CHARS ? \`\${text.slice(0, PREVIEW_CHARS)}…\` : text;
 }
 

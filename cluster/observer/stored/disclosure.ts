@@ -30,12 +30,7 @@ export type ReadPiece = (at: Place & { readonly maxLength: number }) => Piece | 
 
 /** Reads a value that is at hand. */
 export function piecesOf(whole: unknown): ReadPiece {
-  return ({ path, from, maxLength }) => {
-    const part = path.reduce((value, name) => {
-      return typeof value === "object" && Object.hasOwn(value ?? {}, name) ? (value as never)[name] : undefined;
-    }, whole);
-    return excerptOf(part, path, from, maxLength);
-  };
+  return ({ path, from, maxLength }) => excerptOf(whole, path, from, maxLength);
 }
 
 /** What the observer may show of stored data. */
@@ -115,13 +110,18 @@ export class Disclosure {
   }
 
   /** Removes what is hidden from a piece. */
-  screen(id: string, { value, omitted }: Piece, { path, from }: Place = { path: [], from: 0 }): Excerpt | undefined {
+  screen(id: string, piece: Piece, { path, from }: Place = { path: [], from: 0 }): Excerpt | undefined {
+    const { value, omitted, types } = piece;
     if (!this.isOn || value === undefined) return undefined;
-    if (!this.hidesAny) return { id, value, omitted };
+    if (!this.hidesAny) return { id, value, omitted, ...types && { types } };
     const cuts = new Map(omitted.map((cut) => [JSON.stringify(cut.path), cut]));
     const kept: Piece["omitted"][number][] = [];
+    // The path of a type would give away the names of the fields in a hidden value.
+    const shownPaths = new Set<string>();
     const copy = (value: unknown, path: readonly string[], first = 0): unknown => {
-      const cut = cuts.get(JSON.stringify(path));
+      const place = JSON.stringify(path);
+      shownPaths.add(place);
+      const cut = cuts.get(place);
       if (cut !== undefined) kept.push(cut);
       if (typeof value !== "object" || value === null) return value;
       if (!Array.isArray(value)) {
@@ -138,7 +138,9 @@ export class Disclosure {
         (this.hides(value[0]) || cuts.has(JSON.stringify([...path, "0"])));
       return value.map((item, i) => isHiddenPair && i === 1 ? HIDDEN : copy(item, [...path, `${first + i}`]));
     };
-    return { id, value: copy(value, path, from), omitted: kept };
+    const shown = copy(value, path, from);
+    const shownTypes = types?.filter(({ path }) => shownPaths.has(JSON.stringify(path))) ?? [];
+    return { id, value: shown, omitted: kept, ...shownTypes.length > 0 && { types: shownTypes } };
   }
 
   /** Whether this is an object like `{ name, value }` with a hidden name. */

@@ -11,6 +11,8 @@ export interface Excerpt {
   readonly value: unknown;
   /** The part at `path` has `total` items, fields or characters, and goes on at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
+  /** The parts of `value` that stand for something that JSON lacks, such as a `Date` or a `Map`. Absent if none do. */
+  readonly types?: readonly { readonly path: readonly string[]; readonly type: string }[];
 }
 
 /** A kind that this node or another hosts. */

@@ -3,10 +3,13 @@
  * @module
  */
 
+import { toHex } from "../../internal/hex.ts";
+import { CLASS_PREFIX, typeOfValue } from "../../values/classes.ts";
+import { valueAt } from "../value/paths.ts";
 import type { InspectedState } from "./inspector.ts";
 
-/** A part of a value as JSON has it, and where it is cut short. */
-export type Excerpt = Pick<InspectedState, "value" | "omitted">;
+/** A part of a value as JSON has it, where it is cut short, and the types that JSON lacks. */
+export type Excerpt = Pick<InspectedState, "value" | "omitted" | "types">;
 
 /** Characters that an item gets while there is room, so that a long list shows a few whole items, not many stumps. */
 const SHARE = 1_000;
@@ -17,8 +20,9 @@ const SHORT = 100;
 /** No stored value is deeper. Events can build a circle, though. */
 const DEPTH_MAX = 1_000;
 
-/** About `maxLength` characters of a value, without its first `from` items. `path` is where the value stands. */
-export function excerptOf(value: unknown, path: readonly string[], from: number, maxLength: number): Excerpt {
+/** About `maxLength` characters of the part of a value at `path`, without its first `from` items. */
+export function excerptOf(root: unknown, path: readonly string[], from: number, maxLength: number): Excerpt {
+  const value = path.reduce((parent, name) => valueAt(shownAs(parent).data, [name]), root);
   const whole = new Copier(false).excerpt(value, path, from, maxLength);
   // If it does not fit, one long list must not crowd out the fields after it.
   return whole.omitted.length === 0 ? whole : new Copier(true).excerpt(value, path, from, maxLength);
@@ -27,6 +31,7 @@ export function excerptOf(value: unknown, path: readonly string[], from: number,
 class Copier {
   readonly #sharesRoom: boolean;
   readonly #omitted: Excerpt["omitted"][number][] = [];
+  readonly #types: NonNullable<Excerpt["types"]>[number][] = [];
   readonly #path: string[] = [];
   #length = 0;
 
@@ -36,11 +41,13 @@ class Copier {
 
   excerpt(value: unknown, path: readonly string[], from: number, room: number): Excerpt {
     for (const name of path) this.#path.push(name);
-    return { value: this.#copy(value, room, from), omitted: this.#omitted };
+    const copy = this.#copy(value, room, from);
+    return { value: copy, omitted: this.#omitted, ...this.#types.length > 0 && { types: this.#types } };
   }
 
   #copy(original: unknown, room: number, from = 0): unknown {
-    const value = plain(original);
+    const { data: value, type } = shownAs(original);
+    if (type !== undefined) this.#types.push({ path: [...this.#path], type });
     if (typeof value === "string") {
       const end = Math.min(value.length, from + Math.ceil(room));
       const to = value.codePointAt(end - 1)! > 0xffff ? end + 1 : end;
@@ -63,7 +70,9 @@ class Copier {
       const share = this.#sharesRoom ? Math.max(left / (total - at), Math.min(left / 2, SHARE), SHORT) : left;
       this.#length += names === undefined ? 1 : name.length + 4;
       this.#path.push(name);
-      parts.push([name, this.#copy((value as Record<string, unknown>)[name], share)]);
+      const part = (value as Record<string, unknown>)[name];
+      if (part === undefined && names === undefined) this.#types.push({ path: [...this.#path], type: "undefined" });
+      parts.push([name, this.#copy(part, share)]);
       this.#path.pop();
     }
     this.#took(at, total);
@@ -76,10 +85,20 @@ class Copier {
   }
 }
 
-/** What stands for a value that events can make, and that JSON lacks. */
-function plain(value: unknown): unknown {
-  if (value instanceof Map || value instanceof Set) return [...value];
-  if (value instanceof Date) return value.toJSON();
-  if (typeof value === "number") return Number.isFinite(value) ? value : String(value);
-  return ["bigint", "function", "symbol"].includes(typeof value) ? String(value) : value;
+/** What stands for a value in JSON, and the name of its type if JSON lacks that. Events can make any value. */
+function shownAs(value: unknown): { readonly data: unknown; readonly type?: string } {
+  if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))) {
+    return { data: `${value}`, type: typeof value };
+  }
+  if (typeof value === "function" || typeof value === "symbol") return { data: String(value) };
+  if (typeof value !== "object" || value === null) return { data: value };
+  const known = typeOfValue(value);
+  const type = known?.name.replace(CLASS_PREFIX, "");
+  if (!known?.name.startsWith(CLASS_PREFIX)) {
+    if (value instanceof Map || value instanceof Set) return { data: [...value], type: type ?? value.constructor.name };
+    if (value instanceof Date) return { data: value.toJSON(), type: "Date" };
+  }
+  if (known === undefined || type === undefined) return { data: value };
+  if (value instanceof Uint8Array || value instanceof ArrayBuffer) return { data: toHex(new Uint8Array(value)), type };
+  return { data: shownAs(known.encode(value as never)).data, type };
 }

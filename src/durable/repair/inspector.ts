@@ -86,6 +86,11 @@ export interface InspectedState {
   readonly value: unknown;
   /** Where `value` is cut short: the part at `path` has `total` items, fields or characters, and goes on at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
+  /**
+   * The parts of `value` that stand for something that JSON lacks: the text of a `"Date"`, the pairs of a `"Map"`, the
+   * hexadecimal digits of a `"Uint8Array"`, or the data of a registered class under its name. Absent if none do.
+   */
+  readonly types?: readonly { readonly path: readonly string[]; readonly type: string }[];
   /** The number of its last event; 0 if it never had one. */
   readonly seq: number;
   /** Its collections that have rows. */

@@ -10,7 +10,6 @@ import type { Shard } from "../host/shard.ts";
 import { decodeKey, END, NEXT } from "../store/row_keys.ts";
 import { isLastPage } from "../store/store.ts";
 import { kindOf, type StateRow } from "../store/turn.ts";
-import { valueAt } from "../value/paths.ts";
 import { excerptOf } from "./excerpt.ts";
 import type { InspectedEvent, InspectedRow, InspectedState } from "./inspector.ts";
 import type { Page, Read } from "./operations.ts";
@@ -29,7 +28,7 @@ export async function readState(
   return {
     kind: error !== undefined ? "held" : state === undefined ? "none" : "stored",
     ...optional("error", error),
-    ...excerptOf(valueAt(whole, path), path, from, maxLength ?? Infinity),
+    ...excerptOf(whole, path, from, maxLength ?? Infinity),
     seq,
     collections: await store.collections(stream),
     isLoaded: actors.running(stream) !== undefined,
