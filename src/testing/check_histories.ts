@@ -21,6 +21,7 @@ import {
   type ShardStore,
   type Store,
 } from "../durable/store/store.ts";
+import { readingTags } from "../durable/store/tagged_rows.ts";
 import { streamOf } from "../durable/store/turn.ts";
 import type { WorkflowCode } from "../durable/workflow/api/code.ts";
 import type { WorkflowOptions } from "../durable/workflow/api/kind.ts";
@@ -156,7 +157,7 @@ async function sourceOf(store: Store, kind: string): Promise<Source> {
   return {
     keys: (kind, range) => all.keys(kind, range),
     releases: (kind) => all.releases(kind),
-    shardOf: (key) => nodes?.shard(kind, shardOf(key, nodes.shards)) ?? exclusive!,
+    shardOf: (key) => readingTags(nodes?.shard(kind, shardOf(key, nodes.shards)) ?? exclusive!),
   };
 }
 

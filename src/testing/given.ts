@@ -278,10 +278,10 @@ class GivenTurn {
     const setTimers = [...timers.values()].filter((timer) => timer !== undefined);
     return {
       reply,
-      events: events.map(({ name, text }) => ({ type: name, ...JSON.parse(text) })) as never,
+      events: events.map(({ name, text }) => ({ type: name, ...decode<object>(text) })) as never,
       state: after === undefined ? state : initial.decode(after),
       tells: tells.map(({ target, text }) => ({ kind: kindOf(target), key: keyOf(target), message: toldIn(text) })),
-      timers: setTimers.map(({ dueAt, text }) => ({ ms: dueAt - now, message: JSON.parse(text) })),
+      timers: setTimers.map(({ dueAt, text }) => ({ ms: dueAt - now, message: decode<never>(text) })),
       isDeleted,
     };
   }
@@ -297,6 +297,6 @@ class GivenTurn {
 
 /** The message of a stored tell. One for a workflow is stored inside a message to its journal. */
 function toldIn(text: string): SentMessage {
-  const told = JSON.parse(text);
+  const told = decode<SentMessage & { readonly message: SentMessage }>(text);
   return told.type === "deliverByTell" ? told.message : told;
 }

@@ -151,6 +151,11 @@ export function typeOfValue(value: object): ValueType | undefined {
   return byName.get(value instanceof Rejection ? "Rejection" : "Error");
 }
 
+/** Whether the class of an object is itself built in or registered, so that the object comes back with it. */
+export function hasOwnType(value: object): boolean {
+  return exactType(Object.getPrototypeOf(value)) !== undefined;
+}
+
 function isUsual(prototype: object): boolean {
   return prototype === Object.prototype || prototype === Array.prototype;
 }

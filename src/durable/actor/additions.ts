@@ -6,7 +6,7 @@
  */
 
 import { fieldsIn, isWithin, type Path, pathText, valueAt } from "../value/paths.ts";
-import { copyOf, type Fields, isFields } from "../value/storable.ts";
+import { copyOf, type Fields, isEqual, isFields, uncheckedText } from "../value/storable.ts";
 import { migrateState, type Migration } from "./migration.ts";
 import { decodeFields, encodeSnapshot } from "./state_codec.ts";
 
@@ -51,7 +51,7 @@ export function addAgain(state: object, { migration, index, paths }: Addition): 
   // A conversion, such as a change of unit, removes the field or changes it each time. The events need none.
   const value = valueAt(after, conflict);
   const twice = valueAt(attempt(migration, copyOf(after), index), conflict);
-  if (value === undefined || JSON.stringify(twice) !== JSON.stringify(value)) return undefined;
+  if (value === undefined || uncheckedText(twice) !== uncheckedText(value)) return undefined;
   throw new Error(
     `migrations[${index}].state sets ${pathText(conflict)} to another value than today's methods do for the old ` +
       "events: convert those too, with `events` in the same migration",
@@ -72,7 +72,7 @@ function firstLoss(before: unknown, after: unknown, path: Path): Path | undefine
   const isAlike = Array.isArray(before)
     ? Array.isArray(after) && after.length === before.length
     : isFields(before) && isFields(after);
-  if (!isAlike) return before === after ? undefined : path;
+  if (!isAlike) return isEqual(before, after) ? undefined : path;
   for (const name of Array.isArray(before) ? before.keys() : Object.keys(before as Fields)) {
     const loss = firstLoss(valueAt(before, [name]), valueAt(after, [name]), [...path, name]);
     if (loss !== undefined) return loss;

@@ -5,10 +5,11 @@
 
 import { Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
+import { typeOfValue } from "../../values/classes.ts";
 import { codeOf, withCode } from "../common/error_codes.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
-import { decode } from "../value/storable.ts";
+import { decode, hasTags, uncheckedText } from "../value/storable.ts";
 import type { Origin } from "./delivery.ts";
 
 /** What a handler has answered. */
@@ -21,7 +22,7 @@ export const NOTHING: TurnResult = { kind: "reply", value: undefined };
 
 /** The JSON of an `AnsweredRow`. Format 1 has only `reply`, `rejection` and `detail`. */
 interface StoredAnswer {
-  /** JSON, so that `undefined` and `null` stay apart. */
+  /** A text, so that `undefined` and `null` stay apart. */
   readonly reply?: string;
   readonly rejection?: string;
   readonly detail?: unknown;
@@ -30,6 +31,8 @@ interface StoredAnswer {
   readonly content?: string;
   /** Whether the message has changed nothing. Only noted for a sender that asks. */
   readonly isRead?: true | undefined;
+  /** Set if `reply` is the tagged text of a whole `StoredAnswer`: a rejection that has more than JSON. */
+  readonly isWrapped?: true;
 }
 
 /** The only field of a reply that says that its message has changed nothing. A node of format 1 never says so. */
@@ -61,9 +64,11 @@ export function isTemporary(result: TurnResult): boolean {
 export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = false): string {
   const content = contentHash(message);
   const stored: StoredAnswer = result.kind === "reply"
-    ? { reply: JSON.stringify(result.value), content, isRead: isRead || undefined }
+    ? { reply: uncheckedText(result.value), content, isRead: isRead || undefined }
     : { rejection: result.error.message, detail: result.error.detail, of: classOfRejection(result.error), content };
-  return JSON.stringify(stored);
+  const text = uncheckedText(stored);
+  // The row must stay JSON. An earlier release takes this for a reply, and fails to parse it.
+  return hasTags(text) ? JSON.stringify({ reply: text, content, isWrapped: true } satisfies StoredAnswer) : text;
 }
 
 /** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
@@ -72,12 +77,13 @@ export function answerAgain(
   message: AnyMessage,
   origin: Extract<Origin, { kind: "key" }>,
 ): TurnResult {
-  const { reply, rejection, detail, of, content, isRead }: StoredAnswer = JSON.parse(known.answer);
-  if (known.content !== origin.content && content !== contentHash(message)) {
+  const stored: StoredAnswer = JSON.parse(known.answer);
+  if (known.content !== origin.content && stored.content !== contentHash(message)) {
     const why = "its idempotency key was used before for a message with other content";
     const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
     return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
   }
+  const { reply, rejection, detail, of, isRead } = stored.isWrapped ? decode<StoredAnswer>(stored.reply) : stored;
   if (rejection !== undefined) return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
   const result = { kind: "reply", value: decode(reply) } as const;
   return isRead && origin.marksReads ? wrapRead(result) : result;
@@ -103,7 +109,10 @@ export function contentHash(value: unknown): string {
 
 function sortedText(value: unknown): string {
   if (typeof value === "string") return `${value.length}"${value}`;
+  if (typeof value === "bigint") return `${value}n,`;
   if (typeof value !== "object" || value === null) return `${value},`;
+  const type = typeOfValue(value);
+  if (type !== undefined) return `$${sortedText(type.name)}${sortedText(type.encode(value as never))}`;
   if (Array.isArray(value)) return `[${value.map(sortedText).join("")}]`;
   let text = "{";
   for (const name of Object.keys(value).sort()) {

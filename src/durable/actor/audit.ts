@@ -7,7 +7,7 @@
 import { hash } from "../../internal/rendezvous.ts";
 import { AUDITED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import { differences, type Path, pathText } from "../value/paths.ts";
-import { copyOf, lossIn } from "../value/storable.ts";
+import { copyOf, decode, isFields, partsOf, textIfStorable, uncheckedText } from "../value/storable.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
@@ -43,11 +43,11 @@ export class EventAudit {
   }
 
   #replay(state: object): object {
-    for (const { name, text } of this.#events) applyEvent(state, name, JSON.parse(text));
+    for (const { name, text } of this.#events) applyEvent(state, name, decode(text));
     return state;
   }
 
-  /** Throws unless the events lead to the state with this JSON. */
+  /** Throws unless the events lead to the state with this text. */
   check(text: string, initial: InitialState): void {
     let expected = this.#from.text;
     if (this.#replayed !== undefined) {
@@ -55,7 +55,7 @@ export class EventAudit {
       this.#events = [];
     } else if (this.#events.length > 0) expected = textOfState(this.#replay(initial.decode(this.#from)));
     if (expected === text) return;
-    for (const path of differences(JSON.parse(expected), JSON.parse(text))) {
+    for (const path of differences(decode(expected), decode(text))) {
       throw new TypeError(
         `Cannot store the state: ${pathText(path)} is not what its events lead to. Only the method of an event may ` +
           "change it, and that must take times and random values from the event",
@@ -81,7 +81,7 @@ export class SeenParts {
   check(state: object): void {
     for (const [name, seen] of this.#parts) {
       if (Reflect.get(state, name) === seen.part) continue;
-      const content = Object.entries(seen.part).flat();
+      const content = contentOf(seen.part);
       const before = seen.content ??= content;
       if (before.length === content.length && before.every((value, at) => Object.is(value, content[at]))) continue;
       if (contains(state, seen.part, new Set())) this.#parts.delete(name);
@@ -93,6 +93,12 @@ export class SeenParts {
       }
     }
   }
+}
+
+/** What an object holds at its top. The parts of a registered object may be new each time, so its text stands for it. */
+function contentOf(part: object): readonly unknown[] {
+  if (isFields(part) || Array.isArray(part)) return Object.entries(part).flat();
+  return part instanceof Map || part instanceof Set ? partsOf(part) : [uncheckedText(part)];
 }
 
 /**
@@ -112,11 +118,12 @@ export function unshareParts(state: object, parent: object = state, path: Path =
     if (typeof part !== "object" || part === null) continue;
     const known = parts.get(part);
     if (known?.state === state || Object.getOwnPropertyDescriptor(parent, name)?.value !== part) continue;
-    if (lossIn(part) !== undefined) continue;
-    const content = hash(JSON.stringify(part));
+    const text = textIfStorable(part);
+    if (text === undefined) continue;
+    const content = hash(text);
     if (known === undefined) {
       parts.set(part, { state, hash: content });
-      if (!Array.isArray(part)) unshareParts(state, part, [...path, name]);
+      if (isFields(part)) unshareParts(state, part, [...path, name]);
     } else if (known.hash === content) {
       known.state = undefined;
       Reflect.set(parent, name, copyOf(part));
@@ -137,9 +144,9 @@ const rowParts: WeakMap<object, { readonly instance: object; readonly hash: numb
  * would carry data from one row to the next, and from a discarded run to the one that counts.
  */
 export function checkUnshared(part: unknown, instance: object, state: object, row: () => string): void {
-  if (typeof part !== "object" || part === null || lossIn(part) !== undefined) return;
-  const text = JSON.stringify(part);
-  if (text.length > SMALL_STATE_LENGTH) return;
+  if (typeof part !== "object" || part === null) return;
+  const text = textIfStorable(part);
+  if (text === undefined || text.length > SMALL_STATE_LENGTH) return;
   if (contains(state, part, new Set())) return void rowParts.delete(part);
   const known = rowParts.get(part);
   if (known === undefined) rowParts.set(part, { instance, hash: hash(text) });
@@ -149,13 +156,13 @@ export function checkUnshared(part: unknown, instance: object, state: object, ro
         "constant; set a copy, such as structuredClone(value)",
     );
   }
-  if (!Array.isArray(part)) { for (const value of Object.values(part)) checkUnshared(value, instance, state, row); }
+  if (isFields(part)) { for (const value of Object.values(part)) checkUnshared(value, instance, state, row); }
 }
 
 function contains(parent: object, part: object, seen: Set<object>): boolean {
   if (seen.has(parent)) return false;
   seen.add(parent);
-  return Object.values(parent).some((value) =>
+  return partsOf(parent).some((value) =>
     value === part || (typeof value === "object" && value !== null && contains(value, part, seen))
   );
 }

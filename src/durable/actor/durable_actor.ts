@@ -8,7 +8,7 @@ import type { AnyMessage, Reply } from "../../message.ts";
 import type { WholeValue } from "../../values/types.ts";
 import { type Entity, type JsonSafe, typeIn, type Workflow } from "../common/kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../common/limits.ts";
-import { checkLength, encode } from "../value/storable.ts";
+import { checkLength, decode, encode } from "../value/storable.ts";
 import { copyInitial } from "./state_codec.ts";
 
 /**
@@ -251,7 +251,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     if (isTrusted) checkLength(text, what);
     // What is applied is what is stored, so that it has the same effect when the actor is started again.
     try {
-      checkSynchronous(applyEvent(this.#state, type, isTrusted ? fields : JSON.parse(text)), type);
+      checkSynchronous(applyEvent(this.#state, type, isTrusted ? fields : decode(text)), type);
     } catch (error) {
       withFailedEvent.add(this);
       throw error;

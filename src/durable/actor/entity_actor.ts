@@ -16,6 +16,7 @@ import type { RowRun } from "../collection/row_run.ts";
 import { HeldBy } from "../common/errors.ts";
 import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../common/limits.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
+import { decode } from "../value/storable.ts";
 import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, isTemporary, NOTHING, type TurnResult, wrapRead } from "./answers.ts";
@@ -291,7 +292,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (origin.isGivenUp) return this.#discard(delivery);
     const kept = this.#timers!.takeFailure(timer);
     if (kept !== undefined) return this.#answer({ turn: undefined, answer: kept }, origin, delivery);
-    return this.#handle(JSON.parse(timer.text), origin, delivery);
+    return this.#handle(decode(timer.text), origin, delivery);
   }
 
   #deliverTell(delivery: Delivery, origin: TellOrigin): unknown {
@@ -344,7 +345,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
         if (isClosing && row === undefined) break;
         return this.#awaitEarlierTells(received, timer, row);
       }
-      const message: AnyMessage = JSON.parse(timer.text);
+      const message: AnyMessage = decode(timer.text);
       const due: TimerRow = timer;
       const goOn = (ran: Ran): unknown => {
         this.#timerRan(due, message, ran);

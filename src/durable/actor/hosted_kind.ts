@@ -10,7 +10,7 @@ import { type InitialRow, initialRowsOf } from "../collection/initial_row.ts";
 import { HANDLER_TIMEOUT_MS, IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
-import { copyOf } from "../value/storable.ts";
+import { copyOf, decode } from "../value/storable.ts";
 import { type AnyDurable, applyEvent, DurableActor, stateOf } from "./durable_actor.ts";
 import { checkHooks } from "./handlers.ts";
 import { InitialState } from "./initial_state.ts";
@@ -156,7 +156,7 @@ export class HostedKind {
   /** Decodes and migrates an event, which may yield any number of events. */
   readEvent({ name, text, version }: Pick<EventRow, "name" | "text" | "version">): MigratedEvent[] {
     checkVersion(version, this.#migrations);
-    let events: MigratedEvent[] = [{ ...JSON.parse(text), type: name }];
+    let events: MigratedEvent[] = [{ ...decode<object>(text), type: name }];
     for (let index = version; index < this.version; index++) {
       events = events.flatMap((event) => migrateEvent(this.#migrations[index]!, event, index));
     }
@@ -174,7 +174,7 @@ export class HostedKind {
 
   /** Applies a stored event to a state. */
   replay(state: object, row: Pick<EventRow, "name" | "text" | "version">): void {
-    if (row.version === this.version) return void applyEvent(state, row.name, JSON.parse(row.text));
+    if (row.version === this.version) return void applyEvent(state, row.name, decode(row.text));
     for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, copyOf(fields));
   }
 }

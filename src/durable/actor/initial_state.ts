@@ -7,7 +7,7 @@
 import { unixMs } from "../../clock.ts";
 import { WATCHED_FIELDS_MAX } from "../common/limits.ts";
 import { differences, fieldsIn, isWithin, type Path, setField, valueAt } from "../value/paths.ts";
-import { type Fields, isFields } from "../value/storable.ts";
+import { decode, type Fields, isFields, partsOf } from "../value/storable.ts";
 import { decodeFields, type EncodedState, encodeState, stateLike, textOfState } from "./state_codec.ts";
 
 const YEAR_MS = 365 * 86_400_000;
@@ -71,7 +71,7 @@ export class InitialState {
     if (!mayHaveChanged && usual.links === undefined && textOfState(state) === usual.text) return usual;
     const encoded = encodeState(state, "the initial state");
     if (encoded.text === usual.text) return encoded;
-    for (const path of differences(JSON.parse(usual.text), JSON.parse(encoded.text))) {
+    for (const path of differences(decode(usual.text), decode(encoded.text))) {
       if (!this.#isDrawn(path)) this.drawn.push(path);
     }
     return encoded;
@@ -155,7 +155,7 @@ export class InitialState {
       Reflect.defineProperty(parent, name, { get, set });
       restorers.push(() => Object.getOwnPropertyDescriptor(parent, name)?.get === get && setField(parent, name, value));
     }
-    Reflect.defineProperty(state, INSPECT, { value: () => JSON.parse(textOfState(state)), configurable: true });
+    Reflect.defineProperty(state, INSPECT, { value: () => decode(textOfState(state)), configurable: true });
     restorers.push(() => Reflect.deleteProperty(state, INSPECT));
     watch.hasReadDrawn = false;
     return watch;
@@ -196,6 +196,8 @@ function isPresentTime(value: unknown): boolean {
   if (Array.isArray(value)) {
     return value.some((item) => Object.values(isFields(item) ? item : [item]).some(isPresentTime));
   }
+  if (typeof value === "object" && value !== null && !isFields(value)) return isPresentTime(partsOf(value));
+  if (typeof value === "bigint") return isPresentTime(Number(value));
   const isNear = (ms: number) => Math.abs(ms - unixMs()) < 2 * YEAR_MS;
   if (typeof value === "number") return isNear(value) || isNear(value * 1_000);
   return typeof value === "string" && /^\d{4}-\d\d-\d\d/.test(value) && isNear(Date.parse(value.slice(0, 10)));

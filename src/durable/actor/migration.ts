@@ -8,7 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import { differences } from "../value/paths.ts";
-import { checkStorable, copyOf, encode, type Fields, isFields } from "../value/storable.ts";
+import { copyOf, decode, encode, type Fields, isFields, uncheckedText } from "../value/storable.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
 
 /** The fields of a state or an event, as older code has stored them. */
@@ -109,7 +109,7 @@ export function migrateEvent({ events = {} }: Migration, event: MigratedEvent, i
   if (!Object.hasOwn(events, type)) return [event];
   const what = `the result of migrations[${index}].events.${type}`;
   return [convert(events[type]!, fields, what) ?? []].flat().map((migrated) => {
-    checkStorable(checkResult(migrated, what), what);
+    encode(checkResult(migrated, what), what);
     if (typeof migrated.type === "string") return migrated;
     throw new TypeError(`Cannot use ${what}: an event needs a type, such as { type: "${type}", ...fields }`);
   });
@@ -127,11 +127,11 @@ export function migrateMessage(
   const migrated = convert(messages[type]!, fields, what);
   if (migrated === undefined) return undefined;
   const text = encode(checkResult(migrated, what), what)!;
-  if (typeof migrated.type === "string") return JSON.parse(text);
+  if (typeof migrated.type === "string") return decode(text);
   throw new TypeError(`Cannot use ${what}: a message needs a type, such as { type: "${type}", ...fields }`);
 }
 
-/** Applies the migration with this index to the JSON of a row, and checks the result. */
+/** Applies the migration with this index to the text of a row, and checks the result. */
 export function migrateRow(
   { collections = {} }: Migration,
   name: string,
@@ -141,16 +141,16 @@ export function migrateRow(
   if (!Object.hasOwn(collections, name)) return text;
   const what = `the result of migrations[${index}].collections.${name}`;
   const converter = (value: unknown): unknown => collections[name]!(value, decodeKey(key));
-  const [old, given]: unknown[] = [JSON.parse(text), JSON.parse(text)];
+  const [old, given]: unknown[] = [decode(text), decode(text)];
   const migrated = converter(given);
   if (isFields(migrated)) checkResult(migrated, what);
-  else if (migrated === undefined || (typeof migrated !== "object" && JSON.stringify(given) !== JSON.stringify(old))) {
+  else if (migrated === undefined || (typeof migrated !== "object" && uncheckedText(given) !== uncheckedText(old))) {
     throw new TypeError(`Cannot use ${what}: it is ${migrated}; return the whole new value`);
   }
   if (isFields(old)) {
     const removed = Object.keys(old).filter((field) => !isFields(migrated) || migrated[field] === undefined);
     // Encoding reads the fields of an old value that has become a part of the new one.
-    if (removed.length > 0) checkDropped((fields) => JSON.stringify(converter(fields)), old, removed, what);
+    if (removed.length > 0) checkDropped((fields) => uncheckedText(converter(fields)), old, removed, what);
   }
   return encode(migrated, what)!;
 }

@@ -8,7 +8,7 @@ import { HeldBy } from "../common/errors.ts";
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import type { EventRow, StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, valueAt } from "../value/paths.ts";
-import { copyOf } from "../value/storable.ts";
+import { copyOf, hasTags, partsOf } from "../value/storable.ts";
 import { addAgain, type Addition } from "./additions.ts";
 import { type AnyDurable, applyEvent, stateOf } from "./durable_actor.ts";
 import { EXTENSION_MAX, type HostedKind } from "./hosted_kind.ts";
@@ -40,6 +40,8 @@ export interface StoredState {
   /** The notes and the length of the last whole state. */
   readonly notes: Notes;
   readonly length: number;
+  /** Whether that has tags. */
+  readonly hasTags: boolean;
   /** Whether events come between its base and the state. */
   readonly hasEvents: boolean;
   /** See {@linkcode Upgraded.isRolledBack}. */
@@ -125,7 +127,12 @@ export async function recover(
     fresh,
     seq,
     isComplete,
-    stored: { ...stored, hasEvents: seq > base.seq, isRolledBack: start.isRolledBack === true },
+    stored: {
+      ...stored,
+      hasTags: hasTags(row.text),
+      hasEvents: seq > base.seq,
+      isRolledBack: start.isRolledBack === true,
+    },
   };
 }
 
@@ -176,7 +183,7 @@ class EventReplay {
 }
 
 /**
- * Sets new fields back to their defaults, and encodes the state; undefined if JSON would lose a part of it. A new field
+ * Sets new fields back to their defaults, and encodes the state; undefined if its text would lose a part of it. A new field
  * begins with its default, wherever the snapshot fell, so the replay must leave no trace in it.
  */
 function encodeWithDefaults(
@@ -253,7 +260,7 @@ async function checkEventFields(kind: HostedKind, state: object, history: Histor
 function hasNaN(value: unknown, seen: Set<object> = new Set()): boolean {
   if (typeof value !== "object" || value === null) return Number.isNaN(value);
   if (!addNew(seen, value)) return false;
-  return (Array.isArray(value) ? value : Object.values(value)).some((part) => hasNaN(part, seen));
+  return partsOf(value).some((part) => hasNaN(part, seen));
 }
 
 function nameOf({ seq, name }: EventRow): string {

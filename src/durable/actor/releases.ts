@@ -7,7 +7,7 @@
 import type { ReleaseStore } from "../store/store.ts";
 import type { StateRow } from "../store/turn.ts";
 import { fieldsIn, isWithin, type Path, setAt, valueAt } from "../value/paths.ts";
-import { copyOf, decode, type Fields, isFields } from "../value/storable.ts";
+import { copyOf, decode, type Fields, isFields, uncheckedText } from "../value/storable.ts";
 import { areOtherTypes, typeOf } from "../value/types.ts";
 import { addedPaths, type Addition } from "./additions.ts";
 import { hasFieldsOf, type InitialState } from "./initial_state.ts";
@@ -124,7 +124,7 @@ export class Releases {
         if (valueAt(own, path) !== undefined) defaulted ??= path;
       }
     }
-    isChanged ||= isMigrated && JSON.stringify(fields) !== row.text;
+    isChanged ||= isMigrated && uncheckedText(fields) !== row.text;
     const known = writer === undefined ? dropped.map((name) => [name]) : writer.defaults.map(({ path }) => path);
     const from = defaulted &&
       known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);

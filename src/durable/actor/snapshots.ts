@@ -4,12 +4,12 @@
  */
 
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
-import type { Fields } from "../value/storable.ts";
+import { isFields } from "../value/storable.ts";
 import { type EncodedState, encodeSnapshot, textOfState } from "./state_codec.ts";
 
 /** The result of trying to make a snapshot. */
 export interface Snapshot {
-  /** Undefined if the state is too large, or JSON would lose a part of it. */
+  /** Undefined if the state is too large, or its text would lose a part of it. */
   readonly encoded: EncodedState | undefined;
   /** About how many characters the state has. */
   readonly length: number;
@@ -22,7 +22,7 @@ export function checkedSnapshot(state: object): Snapshot {
 }
 
 /**
- * The snapshot of a built-in actor, whose state is plain JSON. For a workflow with 100,000 steps the checks would take
+ * The snapshot of a built-in actor, whose state has only values that were checked. For a workflow with 100,000 steps the checks would take
  * more memory than the state, and so would a text that turns out to be too long.
  */
 export function plainSnapshot(state: object): Snapshot {
@@ -36,13 +36,15 @@ export function plainSnapshot(state: object): Snapshot {
 function leastLength(value: unknown): number {
   if (typeof value === "string") return value.length + '""'.length;
   if (typeof value !== "object" || value === null) return 1;
+  if (ArrayBuffer.isView(value)) return value.byteLength;
   let length = 1;
   if (Array.isArray(value)) {
     for (const item of value) length += leastLength(item) + ",".length;
     return length;
   }
+  if (!isFields(value)) return length;
   for (const name of Object.keys(value)) {
-    const field = (value as Fields)[name];
+    const field = value[name];
     if (field !== undefined) length += name.length + '"":,'.length + leastLength(field);
   }
   return length;

@@ -5,11 +5,27 @@
  */
 
 import { addNew } from "../../internal/add_new.ts";
-import { LEVELS_MAX } from "../../values/json_loss.ts";
-import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
+import { hasOwnType } from "../../values/classes.ts";
+import { treeOfText, valueOfTree } from "../../values/decode.ts";
+import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts";
+import { isError } from "../../values/errors.ts";
+import { asJson } from "../../values/fallbacks.ts";
+import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
+import { ValueError } from "../../values/value_error.ts";
+import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
 import { type Path, pathText, setAt, setField, valueAt } from "../value/paths.ts";
-import { checkLength, type Fields, isFields, isKept, lossError, lossIn, membersOf } from "../value/storable.ts";
+import {
+  checkLength,
+  decode,
+  type Fields,
+  hasTags,
+  isFields,
+  isKept,
+  lossError,
+  membersOf,
+  storeError,
+} from "../value/storable.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface Links {
@@ -31,10 +47,12 @@ export interface Notes extends Links {
   readonly isOrigin?: true | undefined;
 }
 
-/** A state as JSON. */
+/** The text of a state. The paths of its links are those of the JSON, so they lead through tags. */
 export interface EncodedState {
   readonly text: string;
   readonly links: Links | undefined;
+  /** Remembers the answer of {@linkcode hidesValues}. */
+  hidesValues?: boolean;
 }
 
 /** Items up to which all keys of an array are listed. */
@@ -42,6 +60,7 @@ const LISTED_ITEMS_MAX = 32;
 
 /** The getters of initial states. Every state of their kind gets them back when it is loaded. */
 const initialGetters: WeakSet<object> = new WeakSet();
+let hasInitialGetters = false;
 
 /**
  * Encodes a state, and drops from it what JSON drops: `undefined` fields and the sign of -0. A getter that did not come
@@ -54,7 +73,7 @@ export function encodeState(state: object, what: string): EncodedState {
   return new Scan(what, "freeze").encode(state);
 }
 
-/** Encodes a state that its events can restore; undefined if only they can, because JSON would lose a part of it. */
+/** Encodes a state that its events can restore; undefined if only they can, because its text would lose a part of it. */
 export function encodeSnapshot(state: object): EncodedState | undefined {
   try {
     return new Scan("a snapshot", "refuse").encode(state);
@@ -65,16 +84,56 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
 
 /** Like {@linkcode encodeState}, but undefined if the state is the same as `before`. */
 export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
-  const text = textOfState(state);
+  if (hasTags(before.text)) return changeOf(encodeTagged(state, before.text.length), before);
+  const text = jsonOfState(state);
+  if (text === undefined) return changeOf(encodeState(state, "the state"), before);
   const isSameText = text === before.text;
-  // A large state is only read most of the time, and a Set or a Map would leave this mark.
-  if (isSameText && text.length > SMALL_STATE_LENGTH && !text.includes("{}")) return undefined;
+  // A large state is only read most of the time.
+  if (isSameText && text.length > SMALL_STATE_LENGTH && !hidesValues(before)) return undefined;
   if ((isSameText || text.length > SCANNED_LENGTH_MAX) && isOrdinary(state as Fields, undefined, 0)) {
     checkLength(text, "the state");
     return isSameText && linksText(before) === "" ? undefined : { text, links: undefined };
   }
-  const after = new Scan("the state", "freeze").encode(state, text);
-  return isSameText && linksText(after) === linksText(before) ? undefined : after;
+  return changeOf(new Scan("the state", "freeze").encode(state, text), before);
+}
+
+function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
+  return after.text === before.text && linksText(after) === linksText(before) ? undefined : after;
+}
+
+/** Whether a JSON text has the marks that `JSON.stringify` leaves for a `Map`, a `Set`, `Infinity` or `undefined`. */
+function hidesValues(encoded: EncodedState): boolean {
+  return encoded.hidesValues ??= encoded.text.includes("null") || encoded.text.includes("{}");
+}
+
+/** Encodes a state that had tags and `length` characters before. A large one is only scanned if that is needed. */
+function encodeTagged(state: object, length: number): EncodedState {
+  if (length > SCANNED_LENGTH_MAX && Object.values(state).every((part) => !Array.isArray(part) || !strayKeyOf(part))) {
+    const { encoded, hasOddParts } = write(state, "the state");
+    if (!hasOddParts) return encoded;
+  }
+  return encodeState(state, "the state");
+}
+
+/** Encodes a state by the codec, which checks it and finds its links. */
+function write(state: object, what: string): { readonly encoded: EncodedState; readonly hasOddParts: boolean } {
+  const fields = { ...state };
+  const writer = new Writer({ lengthMax: VALUE_LENGTH_MAX, isComputed: computedIn(state, fields) }, new Map());
+  try {
+    const tree = writer.tree(fields) as object;
+    const text = writer.text(fields, tree)!;
+    checkLength(text, what);
+    return { encoded: { text, links: writer.hasLinks ? linksIn(tree) : undefined }, hasOddParts: writer.hasOddParts };
+  } catch (error) {
+    throw storeError(error, what);
+  }
+}
+
+/** Tells the getters of initial states from fields. `fields` stands for `state` itself. */
+function computedIn(state: object, fields: object): EncodeOptions["isComputed"] {
+  if (!hasInitialGetters) return undefined;
+  return (parent, name) =>
+    initialGetters.has(Object.getOwnPropertyDescriptor(parent === fields ? state : parent, name)!.get!);
 }
 
 /** Whether a state is the same as `before`. */
@@ -90,26 +149,38 @@ function linksText({ links }: EncodedState): string {
   return links?.same === undefined && links?.bare === undefined ? "" : JSON.stringify([links.same, links.bare]);
 }
 
-/** The JSON of a state, unchecked. A `toJSON()` of its class is for other readers, and need not keep all fields. */
+/** The text of a state, even if it cannot be stored. Throws only for a circle. */
 export function textOfState(state: object): string {
+  const fields = { ...state };
+  try {
+    return textOfValue(fields, { fallback: asJson, isComputed: computedIn(state, fields) })!;
+  } catch (error) {
+    throw storeError(error, "the state");
+  }
+}
+
+/**
+ * The text of a state if it needs no tags; undefined for a bigint or a circle. A `toJSON()` of its class is for other
+ * readers, and need not keep all fields.
+ */
+export function jsonOfState(state: object): string | undefined {
   try {
     return JSON.stringify("toJSON" in state ? { ...state } : state);
-  } catch (error) {
-    // A bigint or a cycle. The scan says where.
-    new Scan("the state", "freeze").fields(state as Fields);
-    throw error;
+  } catch {
+    // The codec writes it, or says where the fault is.
+    return undefined;
   }
 }
 
 /** The fields of an encoded state. */
 export function decodeFields(text: string, { same, bare }: Links = {}): Fields {
-  const fields = JSON.parse(text) as Fields;
+  const fields = treeOfText(text) as Fields;
   for (const path of bare ?? []) {
     const object = valueAt(fields, path);
     if (isFields(object)) Object.setPrototypeOf(object, null);
   }
   for (const [first, other] of same ?? []) setAt(fields, other, valueAt(fields, first));
-  return fields;
+  return hasTags(text) ? valueOfTree(fields, same && new Map()) as Fields : fields;
 }
 
 /** The text for a row's `missing`. Code that knows only format 1 reads the paths, and skips the object after them. */
@@ -155,10 +226,10 @@ export function stateLike(like: object, fields: object): object {
  * @throws {TypeError} If it has a value that cannot be stored.
  */
 export function copyInitial(initial: object): object {
-  if (!isFields(initial) || !isRecord(initial)) {
+  if (typeof initial !== "object" || initial === null || !isRecord(initial)) {
     throw new TypeError("The initial state must be an object with fields, such as { items: [] }");
   }
-  return copyFields(initial, stateLike(initial, {}), []);
+  return copyFields(initial as Fields, stateLike(initial, {}), []);
 }
 
 /** `path` leads to `from`. Getters within arrays become values, because items change their places. */
@@ -167,6 +238,7 @@ function copyFields(from: Fields, to: object, path: (string | number)[]): object
     const field = Object.getOwnPropertyDescriptor(from, name)!;
     if (field.get !== undefined && path.every((step) => typeof step === "string")) {
       initialGetters.add(field.get);
+      hasInitialGetters = true;
       Object.defineProperty(to, name, { ...field, configurable: true });
     } else if (from[name] !== undefined) {
       const copy = copyPart(from[name], name, path);
@@ -183,16 +255,27 @@ function copyPart(value: unknown, name: string | number, path: (string | number)
   if (typeof value === "function" && path.length === 0) {
     throw new TypeError(`Cannot store the initial state: ${name} is a function; make it a method of the state's class`);
   }
-  if (path.push(name) === LEVELS_MAX || typeof value !== "object") throw errorAt("the initial state", path, value);
-  const prototype: unknown = Object.getPrototypeOf(value);
-  let copy: object;
+  if (path.push(name) === LEVELS_MAX) throw tooDeep("the initial state", path);
+  let copy: unknown;
   if (Array.isArray(value)) copy = [...value].map((item, at) => copyPart(item, at, path));
   // An object of a class loses nothing if the class has only fields.
-  else if (prototype === Object.prototype || (isRecord(value) && membersOf(value).next().done)) {
-    copy = copyFields(value as Fields, prototype === null ? Object.create(null) : {}, path);
-  } else throw errorAt("the initial state", path, value);
+  else if (isFields(value) && (Object.getPrototypeOf(value) === Object.prototype || hasOnlyFields(value))) {
+    copy = copyFields(value, Object.getPrototypeOf(value) === null ? Object.create(null) : {}, path);
+  } else copy = copyByText(value, path);
   path.pop();
   return copy;
+}
+
+function copyByText(value: unknown, path: Path): unknown {
+  try {
+    return decode(textOfValue(value));
+  } catch (error) {
+    throw error instanceof ValueError ? lossError("the initial state", pathText(path) + error.loss) : error;
+  }
+}
+
+function hasOnlyFields(value: object): boolean {
+  return isRecord(value) && membersOf(value).next().done === true;
 }
 
 /** Whether an object is made of its fields, unlike a `Map`, a `Date` or a promise. */
@@ -200,8 +283,7 @@ function isRecord(value: object): boolean {
   return Object.prototype.toString.call(value) === "[object Object]";
 }
 
-function errorAt(what: string, path: Path, value: unknown): TypeError {
-  if (path.length < LEVELS_MAX) return lossError(what, pathText(path) + lossIn(value));
+function tooDeep(what: string, path: Path): TypeError {
   return lossError(what, `${pathText(path.slice(0, 5))} is circular or ${LEVELS_MAX} levels deep`);
 }
 
@@ -238,7 +320,7 @@ function strayKeyOf(array: readonly unknown[]): string | undefined {
   return key === "index" && "input" in array ? undefined : key;
 }
 
-/** Walks a state, checks it and finds its links. `lossIn` decides about all but the usual values. */
+/** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
 class Scan {
   /** The total length of the strings, to refuse a huge state before it is encoded. */
   length = 0;
@@ -247,6 +329,7 @@ class Scan {
   readonly #path: (string | number)[] = [];
   #links: Links | undefined;
   #hasSame = false;
+  #isPlain = true;
   #seen: Set<object> | undefined;
 
   constructor(what: string, getters: "freeze" | "refuse") {
@@ -257,7 +340,8 @@ class Scan {
   encode(state: object, knownText?: string): EncodedState {
     this.fields(state as Fields);
     if (knownText === undefined) checkLength(this, this.#what);
-    const text = knownText ?? textOfState(state);
+    const text = this.#isPlain ? knownText ?? jsonOfState(state) : undefined;
+    if (text === undefined) return write(state, this.#what).encoded;
     checkLength(text, this.#what);
     return { text, links: this.#hasSame ? linksIn(state) : this.#links };
   }
@@ -284,9 +368,7 @@ class Scan {
     if (typeof value === "string") this.length += value.length;
     else if (typeof value === "object") value === null || this.#object(name, value);
     else if (Object.is(value, -0)) Reflect.set(parent, name, 0);
-    else if (typeof value !== "boolean" && !Number.isFinite(value)) {
-      throw errorAt(this.#what, [...this.#path, name], value);
-    }
+    else if (typeof value !== "boolean" && !Number.isFinite(value)) this.#isPlain = false;
   }
 
   #object(name: string | number, value: object): void {
@@ -295,11 +377,10 @@ class Scan {
     if (!addNew(seen, value)) this.#hasSame = true;
     const prototype: unknown = Object.getPrototypeOf(value);
     const isUsual = prototype === Object.prototype || prototype === Array.prototype || prototype === null;
-    if (path.push(name) === LEVELS_MAX || (!isUsual && lossIn(value) !== undefined)) {
-      throw errorAt(this.#what, path, value);
-    }
+    if (path.push(name) === LEVELS_MAX) throw tooDeep(this.#what, path);
     if (prototype === null) ((this.#links ??= {}).bare ??= []).push([...path]);
-    if (!Array.isArray(value)) this.fields(value as Fields);
+    if (!isUsual && !isForeign(prototype, Array.isArray(value) ? Array : Object)) this.#instance(value);
+    else if (!Array.isArray(value)) this.fields(value as Fields);
     else {
       for (let at = 0; at < value.length; at++) this.#value(value, at, value[at]);
       const stray = strayKeyOf(value);
@@ -308,6 +389,17 @@ class Scan {
       }
     }
     path.pop();
+  }
+
+  #instance(value: object): void {
+    this.#isPlain = false;
+    if (value instanceof Map || value instanceof Set) {
+      const parts = [...value.values()];
+      for (const [at, part] of parts.entries()) this.#value(parts, at, part);
+    } else if (this.#getters === "refuse" && isError(value) && !hasOwnType(value)) {
+      // The events restore its class, and a snapshot would not.
+      throw lossError(this.#what, `${pathText(this.#path)} is an error of a class that is not registered`);
+    }
   }
 }
 

@@ -13,6 +13,7 @@ import {
 import { lengthOfRows } from "../store/rows.ts";
 import { DELETED, type EventRow, type StateRow, type Turn } from "../store/turn.ts";
 import type { Path } from "../value/paths.ts";
+import { decode } from "../value/storable.ts";
 import { EventAudit, unshareParts } from "./audit.ts";
 import { hasReadState, type PersistedEvent, stateOf } from "./durable_actor.ts";
 import type { HostedKind } from "./hosted_kind.ts";
@@ -24,6 +25,7 @@ import {
   type EncodedState,
   encodeNotes,
   encodeSnapshot,
+  jsonOfState,
   type Notes,
   textOfState,
 } from "./state_codec.ts";
@@ -85,7 +87,7 @@ export class StateWriter {
     if (notes.isLoose) this.#names = "loose";
     else if (notes.release === undefined && upgrade === undefined) this.#names ??= "unknown";
     if (hasEvents) this.#names ??= kind.initial.namesIn(state);
-    else this.whole = upgrade ?? { text: textOfState(state), links: notes };
+    else this.whole = upgrade ?? { text: (!stored.hasTags && jsonOfState(state)) || textOfState(state), links: notes };
     if (upgrade?.seq !== seq) [this.#eventsSince, this.#lengthSince] = [since.events, since.length];
     if (upgrade === undefined) return;
     const row = {
@@ -184,7 +186,7 @@ export class StateWriter {
       // The base state is stored with the first event, because later code may have a different initial state.
       if (!this.isStored) turn.state = this.#initialRow();
       if (!isBuiltIn || this.#auditsEveryTurn) this.#audit = new EventAudit(base);
-      this.#names ??= initial.namesIn(JSON.parse(base.text));
+      this.#names ??= initial.namesIn(decode(base.text));
       this.#snapshotLength = base.text.length;
       this.whole = undefined;
       this.#kind.hasEvents = true;

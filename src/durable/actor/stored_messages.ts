@@ -5,6 +5,7 @@
 
 import type { AnyMessage } from "../../message.ts";
 import { timerName, type TimerRow, UNKNOWN_VERSION } from "../store/turn.ts";
+import { decode, hasTags, uncheckedText } from "../value/storable.ts";
 import { checkVersion, migrateMessage, type Migration } from "./migration.ts";
 
 /** The `messages` of a kind's migrations. */
@@ -39,15 +40,16 @@ export class StoredMessages {
   readTimers(timers: readonly TimerRow[]): Map<string, TimerRow | undefined> | undefined {
     const migrated: [old: TimerRow, renamed: TimerRow | undefined][] = [];
     for (const timer of timers) {
-      if ((timer.version ?? 0) === this.version) continue;
-      const stored: AnyMessage = JSON.parse(timer.text);
+      // A timer that this process cannot read holds its actor.
+      if ((timer.version ?? 0) === this.version && !hasTags(timer.text)) continue;
+      const stored: AnyMessage = decode(timer.text);
       const message = this.read(stored, timer.version ?? 0);
       if (message === stored) continue;
       const own = timer.name === stored.type ? undefined : timer.name.slice(stored.type.length + 1);
       const { version } = this;
       migrated.push([
         timer,
-        message && { ...timer, name: timerName(message.type, own), text: JSON.stringify(message), version },
+        message && { ...timer, name: timerName(message.type, own), text: uncheckedText(message), version },
       ]);
     }
     if (migrated.length === 0) return undefined;

@@ -5,10 +5,11 @@
 
 import { currentInstrument } from "../../internal/instrument.ts";
 import type { AnyMessage } from "../../message.ts";
+import { within } from "../../values/encode.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../common/kind.ts";
 import { TIMER_NAME_LENGTH_MAX } from "../common/limits.ts";
 import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
-import { encode } from "../value/storable.ts";
+import { encodeMessage } from "../value/storable.ts";
 import { checkSize, encodeValue } from "../value/values.ts";
 import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
 
@@ -96,7 +97,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
     const now = this.#isAsync ? this.#host.now() : this.now;
     const dueAt = Math.max(this.#dueAtMin, Math.ceil(now + Math.max(0, ms)));
     const version = this.#host.messageVersion?.(kindOf(this.#stream)) ?? 0;
-    const timer = { name, dueAt, text: encode(msg, `the message "${type}"`)!, version, tries: triesIn(options) };
+    const timer = { name, dueAt, text: encodeMessage(msg, `the message "${type}"`), version, tries: triesIn(options) };
     const turn = this.open("start a timer");
     if (!turn.isDeleted) (turn.timers ??= new Map()).set(name, timer);
   }
@@ -106,7 +107,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
    * delivery unless the handler changes something.
    */
   runAtStart(msg: AnyMessage): void {
-    const timer = { name: typeIn(msg), dueAt: AT_START, text: encode(msg, `the message "${msg.type}"`)! };
+    const timer = { name: typeIn(msg), dueAt: AT_START, text: encodeMessage(msg, `the message "${msg.type}"`) };
     (this.open("start a timer").timers ??= new Map()).set(timer.name, timer);
   }
 
@@ -134,8 +135,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   tell<T extends AnyMessage>(kind: Kind, key: string, msg: NoInfer<T>, options?: TellOptions): void {
-    let text = encode(msg, `the message "${typeIn(msg)}"`)!;
-    if (isWorkflow(kind)) text = `{"type":"deliverByTell","message":${checkSize(text, "the message")}}`;
+    let text = encodeMessage(msg, `the message "${typeIn(msg)}"`);
+    if (isWorkflow(kind)) {
+      text = within(checkSize(text, "the message"), (json) => `{"type":"deliverByTell","message":${json}}`);
+    }
     const target = streamOf(kind.name, checkKey(key));
     const version = this.#host.messageVersion?.(kind.name) ?? 0;
     const tell = { target, text, version, tries: triesIn(options), at: Math.floor(this.now) };

@@ -9,7 +9,7 @@ import { HeldBy } from "../common/errors.ts";
 import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../common/limits.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
-import { encode } from "../value/storable.ts";
+import { decode, encode } from "../value/storable.ts";
 import type { AwaitedReads } from "./awaited_reads.ts";
 import type { InitialRow } from "./initial_row.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
@@ -269,7 +269,7 @@ export class RowRun {
     if (this.length > ROWS_LENGTH_MAX) throw tooManyReads(name);
     try {
       const read = row === null ? "" : this.#codec.migrateRow(name, row);
-      const value: unknown = row === null ? undefined : JSON.parse(read);
+      const value: unknown = row === null ? undefined : decode(read);
       const filled = row === null ? undefined : this.#codec.initialRows.get(name)?.fill(value);
       if (filled?.warning !== undefined) this.onRenamed?.(name, key, filled.warning);
       used.set(key, { value, read: filled === undefined ? read : textOf(name, key, value), before: row });

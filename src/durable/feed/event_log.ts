@@ -5,11 +5,13 @@
 
 import { textOf } from "../../internal/error_text.ts";
 import type { Semaphore } from "../../internal/semaphore.ts";
+import { within } from "../../values/encode.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import { notesOf } from "../actor/state_codec.ts";
 import { FOLLOWED_EVENT_BYTES_MAX, LAST_SEARCH_MAX, PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import { isLastPage, type Loaded, type ShardStore } from "../store/store.ts";
 import { DELETED, type EventRow, type Turn } from "../store/turn.ts";
+import { hasTags, uncheckedText } from "../value/storable.ts";
 import { NO_EVENT, type Position } from "./cursor.ts";
 import { lengthOf, type Mark, type Page, type Read, type Row } from "./protocol.ts";
 
@@ -83,11 +85,11 @@ export class EventLog {
   rowOf(event: EventRow): Row {
     const { seq, at, name, text, version } = event;
     if (version !== this.#kind.version && name !== DELETED) {
-      return { seq, at, parts: this.#kind.readEvent(event).map((part) => [part.type, JSON.stringify(part)]) };
+      return { seq, at, parts: this.#kind.readEvent(event).map((part) => partOf(part.type, uncheckedText(part))) };
     }
     // The stored text is an object without the type, and need not be parsed.
-    const rest = text === "{}" ? "}" : `,${text.slice(1)}`;
-    return { seq, at, parts: [[name, `{"type":${JSON.stringify(name)}${rest}`]] };
+    const withType = (json: string) => `{"type":${JSON.stringify(name)}${json === "{}" ? "}" : `,${json.slice(1)}`}`;
+    return { seq, at, parts: [partOf(name, within(text, withType))] };
   }
 
   /** The next page for a reader. `isRemote` says that it must fit into a message. */
@@ -254,9 +256,13 @@ export class EventLog {
   }
 }
 
+function partOf(type: string, text: string): Row["parts"][number] {
+  return hasTags(text) ? [type, text, 1n] : [type, text];
+}
+
 function checkFits(row: Row): void {
   if (lengthOf(row) <= PAGE_LENGTH) return;
-  const bytes = new TextEncoder().encode(JSON.stringify(row)).length;
+  const bytes = new TextEncoder().encode(uncheckedText(row)).length;
   if (bytes <= FOLLOWED_EVENT_BYTES_MAX) return;
   throw new RangeError(`It takes ${bytes} bytes between nodes, and the limit is ${FOLLOWED_EVENT_BYTES_MAX}`);
 }

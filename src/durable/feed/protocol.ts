@@ -1,5 +1,5 @@
 /**
- * What a node that follows actors and the nodes that own them tell each other. All of it travels as JSON.
+ * What a node that follows actors and the nodes that own them tell each other.
  * @module
  */
 
@@ -7,9 +7,10 @@ import type { AnyMessage } from "../../message.ts";
 import type { Position } from "./cursor.ts";
 import type { RosterChange } from "./roster.ts";
 
-/** A stored event, as the type and the JSON of each event that migrations make of it. */
+/** A stored event, as the type and the text of each event that migrations make of it. */
 export interface Row extends Position {
-  readonly parts: readonly (readonly [type: string, text: string])[];
+  /** A text with tags has a mark that needs a tag itself, so that an earlier release refuses the whole message. */
+  readonly parts: readonly (readonly [type: string, text: string, mark?: bigint])[];
 }
 
 /** A request to the owner of a shard. It is routed like an operation on a workflow, which older nodes refuse. */

@@ -8,6 +8,7 @@ import { OPTIONS } from "../common/known_options.ts";
 import { onAbort } from "../../internal/abort_listeners.ts";
 import type { Kind } from "../common/kind.ts";
 import { PAGE_ROWS } from "../common/limits.ts";
+import { decode } from "../value/storable.ts";
 import type { FeedEvent } from "./cache.ts";
 import type { EventSubscription, Feeds } from "./feeds.ts";
 
@@ -76,7 +77,13 @@ export function followStream<E>(
   const serve = (controller: ReadableStreamDefaultController<Followed<E>>): void => {
     if (items.length > 0 && isPulled) {
       isPulled = false;
-      controller.enqueue(itemOf(items.pop()!));
+      try {
+        controller.enqueue(itemOf(items.pop()!));
+      } catch (error) {
+        // This process may lack a class that the event has.
+        stop();
+        return controller.error(error);
+      }
     }
     if (items.length > 0) return;
     if (end === undefined) return subscription!.wake();
@@ -118,5 +125,5 @@ export function followStream<E>(
 
 function itemOf<E>(event: FeedEvent | Reset): Followed<E> {
   if ("kind" in event) return event;
-  return { kind: "event", event: JSON.parse(event.text), cursor: event.cursor, at: event.at };
+  return { kind: "event", event: decode(event.text), cursor: event.cursor, at: event.at };
 }

@@ -13,7 +13,7 @@ import { Delivery, type Origin } from "../actor/delivery.ts";
 import { typeIn } from "../common/kind.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";
 import { keyOf } from "../store/turn.ts";
-import { encode, flatCopyOf } from "../value/storable.ts";
+import { decode, encode, flatCopyOf } from "../value/storable.ts";
 import type { Routes } from "./routes.ts";
 import { failCall } from "./try_scope.ts";
 
@@ -125,7 +125,7 @@ export class KeyedRef {
     return this.id;
   }
 
-  /** Copies the message through JSON, because the sender may mutate it later. */
+  /** Copies the message through its text, because the sender may mutate it later. */
   #copy(msg: AnyMessage): AnyMessage | Delivery {
     noteSend();
     let text: string;
@@ -143,7 +143,7 @@ export class KeyedRef {
         cause,
       });
     }
-    const copy: AnyMessage = JSON.parse(text);
+    const copy: AnyMessage = decode(text);
     const key = this.#idempotencyKey;
     if (key === undefined) return copy;
     const content = this.#content ?? textHash(text);

@@ -11,6 +11,7 @@ import { ActorFailedError, UnhandledMessageError } from "../../message_errors.ts
 import type { DurableEvent } from "../common/events.ts";
 import { RETRIES_LENGTH_MAX, RETRIES_MAX, RETRY } from "../common/limits.ts";
 import { keyOf, kindOf, type MessageTerms } from "../store/turn.ts";
+import { typeOfMessage } from "../value/storable.ts";
 
 /** The event of a message that has failed and has no caller. */
 export type DeliveryFailed = Extract<DurableEvent, { kind: "delivery-failed" }>;
@@ -83,7 +84,7 @@ export class Retries {
     const thrown = pending.error = error instanceof ActorFailedError ? error.cause ?? error : error;
     const isRetried = !(error instanceof Rejection) && !(isHandlerFailure(error) && isGivenUp(pending));
     if (isRetried) probe?.deliveredAgain();
-    const messageType: string = JSON.parse(pending.row.text).type;
+    const messageType = typeOfMessage(pending.row.text);
     emit(deliveryFailed(pending.stream, { source: this.#source, messageType, tries, isRetried, error: thrown }));
   }
 

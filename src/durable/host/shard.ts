@@ -29,7 +29,9 @@ import {
   TIMERS_MAX,
 } from "../common/limits.ts";
 import type { Claim, DueTimer, ShardStore } from "../store/store.ts";
+import { historyReadingTags, readingTags } from "../store/tagged_rows.ts";
 import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
+import { decode } from "../value/storable.ts";
 import { AsyncTurns } from "./async_turns.ts";
 import type { BuiltIns } from "./built_ins.ts";
 import { DueTimers } from "./due_timers.ts";
@@ -128,7 +130,8 @@ export class Shard implements EntityHost {
 
   /** Creates a shard that this process has claimed. */
   constructor(options: ShardOptions) {
-    const { store, clock, now, claim, emit, probe, shared } = options;
+    const { clock, now, claim, emit, probe, shared } = options;
+    const store = readingTags(options.store);
     const { kinds } = this;
     this.#options = options;
     this.#changes = options.features.changes;
@@ -150,7 +153,7 @@ export class Shard implements EntityHost {
     this.routes = shared?.routes ?? { to: () => this.actors };
     // A node that takes many shards at once must not tidy them at once.
     this.#tidiedAt = shared === undefined ? -Infinity : now() - HOUSEKEEPING_MS / 2;
-    this.gate = new Gate(shared?.writer ?? store, clock, claim, {
+    this.gate = new Gate(shared?.writer ?? options.store, clock, claim, {
       writing: probe && (({ turns }) => {
         const startedAt = clock.now();
         return (commit) =>
@@ -253,7 +256,7 @@ export class Shard implements EntityHost {
       this.projections.delete(name);
       stopped();
     };
-    const source = { kind: this.kinds.get(kind)!, store: shared?.history ?? store };
+    const source = { kind: this.kinds.get(kind)!, store: historyReadingTags(shared?.history ?? store) };
     const projection = new RunningProjection({ ...source, name, clock, into, start, emit, closed });
     this.projections.set(name, projection);
     return projection;
@@ -428,7 +431,7 @@ export class Shard implements EntityHost {
     const options = this.#options.shared === undefined
       ? { timeout: Infinity }
       : { timeout: DELIVERY_TIMEOUT_MS, signal: this.#ended.signal };
-    const message: AnyMessage = JSON.parse(text);
+    const message: AnyMessage = decode(text);
     const send = async () => await this.routes.to(target).send(target, new Delivery(message, origin), options);
     return await pacer.deliver(target, message, send);
   }
@@ -439,7 +442,7 @@ export class Shard implements EntityHost {
     const queued = this.#dueTimers.acquire();
     if (queued !== undefined) await queued;
     try {
-      const delivery = new Delivery(JSON.parse(text), { kind: "timer", timer, isGivenUp });
+      const delivery = new Delivery(decode<AnyMessage>(text), { kind: "timer", timer, isGivenUp });
       await this.actors.send(stream, delivery, { timeout: Infinity });
       await this.kinds.get(kindOf(stream))?.timerPassed?.(stream);
     } finally {

@@ -7,6 +7,7 @@ import type { Clock, ClockTimer } from "../../clock.ts";
 import type { DurableEvent } from "../common/events.ts";
 import { HOSTING_GRACE_MS } from "../common/limits.ts";
 import { kindOf } from "../store/turn.ts";
+import { typeOfMessage } from "../value/storable.ts";
 import { type DeliveryFailed, deliveryFailed } from "./retries.ts";
 
 /** Reports the first timer and the first tell of each kind, unless the kind is hosted a moment later. */
@@ -35,7 +36,7 @@ export class Unhosted {
     );
     const event = deliveryFailed(stream, {
       source,
-      messageType: JSON.parse(text).type,
+      messageType: typeOfMessage(text),
       tries: 1,
       isRetried: true,
       error,

@@ -13,6 +13,7 @@ import { PAGE_LENGTH, PAGE_ROWS } from "../common/limits.ts";
 import { END, NEXT } from "../store/row_keys.ts";
 import type { ShardStore } from "../store/store.ts";
 import { keyOf } from "../store/turn.ts";
+import { decode } from "../value/storable.ts";
 import { describe, HeldError } from "../workflow/api/errors.ts";
 import { replayHistory } from "../workflow/code/replay_history.ts";
 import { removedUndoError } from "../workflow/code/undo_step.ts";
@@ -55,7 +56,7 @@ export function actorMisfit(kind: HostedKind): Judge {
       return `Its constructor or started() fails on its state: ${describe(cause)}`;
     }
     for (const { text, version = 0 } of loaded.timers) {
-      const message = kind.messages.read(JSON.parse(text), version);
+      const message = kind.messages.read(decode(text), version);
       if (message !== undefined && !isHandled(sample, message)) {
         return `It has no handler for its timer "${message.type}"`;
       }
@@ -90,7 +91,7 @@ async function unreadableRow(
     if (rows.length === 0) return undefined;
     for (const row of rows) {
       try {
-        const value: unknown = JSON.parse(kind.migrateRow(name, row));
+        const value: unknown = decode(kind.migrateRow(name, row));
         const warning = kind.initialRows.get(name)?.fill(value)?.warning;
         if (warning !== undefined) return describe(new HeldBy(rowName(name, row.key), new Error(warning)));
       } catch (cause) {

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { treeOfText } from "../../values/decode.ts";
 import { notesOf } from "../actor/state_codec.ts";
 import { PAGE_LENGTH } from "../common/limits.ts";
 import { optional } from "../common/optional.ts";
@@ -10,6 +11,7 @@ import type { Shard } from "../host/shard.ts";
 import { decodeKey, END, NEXT } from "../store/row_keys.ts";
 import { isLastPage } from "../store/store.ts";
 import { kindOf, type StateRow } from "../store/turn.ts";
+import { decode } from "../value/storable.ts";
 import { excerptOf } from "./excerpt.ts";
 import type { InspectedEvent, InspectedRow, InspectedState } from "./inspector.ts";
 import type { Page, Read } from "./operations.ts";
@@ -79,11 +81,14 @@ export async function readRows(
   return { items: rows.map((row) => ({ key: decodeKey(row.key), value: parsed(row) })), next: rows.at(-1)?.key };
 }
 
-/** The value of a row; its text if that is damaged. */
+/** The value of a row. If a tag cannot be read here, it is the row's JSON; if that is damaged too, its text. */
 export function parsed(row: Pick<StateRow, "text"> | undefined): unknown {
-  try {
-    return row && JSON.parse(row.text);
-  } catch {
-    return row!.text;
+  for (const read of [decode, treeOfText]) {
+    try {
+      return row && read(row.text);
+    } catch {
+      // Whoever repairs an actor must see what holds it.
+    }
   }
+  return row!.text;
 }

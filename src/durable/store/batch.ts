@@ -6,6 +6,7 @@
 import { EVENT_ID_STEP } from "../common/limits.ts";
 import { mergeRows, type RowWrites } from "./rows.ts";
 import type { RunRow } from "./runs.ts";
+import { storedRow, storedRows } from "./tagged_rows.ts";
 import {
   type AnsweredId,
   type AnsweredRow,
@@ -68,7 +69,7 @@ export class Batch {
     this.length += turn.length;
     const { stream, state, snapshot, events, answered, spent, timers, tells, handled } = turn;
     if (tells !== undefined) {
-      for (const [n, tell] of tells.entries()) this.tells.push(placeTell(tell, position, n));
+      for (const [n, tell] of tells.entries()) this.tells.push(placeTell(storedRow(tell), position, n));
     }
     if (handled !== undefined) this.handled.push(handled);
     const writes = this.#writesOf(stream);
@@ -90,19 +91,20 @@ export class Batch {
       writes.answered.set(answered.id, answered);
     }
     if (spent !== undefined) { for (const one of spent) this.spent.push(one); }
-    if (state !== undefined) writes.state = state;
-    if (snapshot !== undefined) writes.snapshot = snapshot;
+    if (state !== undefined) writes.state = storedRow(state);
+    if (snapshot !== undefined) writes.snapshot = storedRow(snapshot);
     if (turn.run !== undefined) writes.run = turn.run;
-    if (turn.collections !== undefined) mergeRows(writes.collections ??= new Map(), turn.collections);
+    if (turn.collections !== undefined) mergeRows(writes.collections ??= new Map(), storedRows(turn.collections));
     if (events !== undefined) {
       let id = position * EVENT_ID_STEP;
-      for (const { seq, version, name, text, at } of events) {
+      for (const event of events) {
+        const { seq, version, name, text, at } = storedRow(event);
         writes.events.push({ id: id++, seq, version, name, text, at });
       }
     }
     if (timers !== undefined) {
       if (writes.timers === NO_TIMERS) writes.timers = new Map();
-      for (const [name, timer] of timers) writes.timers.set(name, timer);
+      for (const [name, timer] of timers) writes.timers.set(name, storedRow(timer));
     }
     return position;
   }

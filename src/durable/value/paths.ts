@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Fields, isFields } from "./storable.ts";
+import { type Fields, isEqual, isFields } from "./storable.ts";
 
 /** The names that lead from a state to one of its fields, with numbers for the items of arrays. */
 export type Path = readonly (string | number)[];
@@ -61,9 +61,4 @@ export function* differences(a: unknown, b: unknown, path: Path = []): IterableI
   const hasSameNames = names.size === Object.keys(a).length && names.size === Object.keys(b).length;
   if (path.length > 0 && !hasSameNames) return yield path;
   for (const name of names) yield* differences(valueAt(a, [name]), valueAt(b, [name]), [...path, name]);
-}
-
-function isEqual(a: unknown, b: unknown): boolean {
-  if (!Array.isArray(a) || !Array.isArray(b)) return a === b;
-  return a.length === b.length && a.every((item, at) => differences(item, b[at]).next().done);
 }

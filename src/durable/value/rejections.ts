@@ -5,8 +5,10 @@
 
 import { Rejection } from "../../errors.ts";
 import { classesStoodInFor, standInFor } from "../../internal/brand.ts";
+import { registeredName, registeredPrototype, typeOfValue } from "../../values/classes.ts";
+import { asJson } from "../../values/fallbacks.ts";
 import { setField } from "./paths.ts";
-import { copyForSender, type Fields } from "./storable.ts";
+import { decode, encode, type Fields, withoutState } from "./storable.ts";
 
 /** What a subclass adds to the message and the detail of a rejection. */
 export interface ClassOfRejection {
@@ -14,6 +16,10 @@ export interface ClassOfRejection {
   readonly classes: readonly string[];
   /** Its `name`, and its other fields. */
   readonly fields: Fields;
+  /** The name under which its class is registered. */
+  readonly registered?: string | undefined;
+  /** The rejection itself, if its class is registered with `encode` and `decode`. */
+  readonly whole?: Rejection<unknown> | undefined;
 }
 
 /** The prototypes of the subclasses that this process has described; undefined for names that several have. */
@@ -24,34 +30,44 @@ export function classOfRejection(error: Rejection<unknown>): ClassOfRejection | 
   const classes = classesStoodInFor(error) ?? learnClassOf(error);
   const { detail: _, ...fields } = fieldsOf(error);
   const isPlain = classes.length === 0 && error.name === "Rejection" && Object.keys(fields).length === 1;
-  return isPlain ? undefined : { classes, fields };
+  const registered = registeredName(Object.getPrototypeOf(error));
+  if (registered === undefined) return isPlain ? undefined : { classes, fields };
+  return { classes, fields, registered, whole: typeOfValue(error)!.hasCodec && error };
 }
 
 /**
- * The rejection that was described, with its class if this process has seen that. Otherwise it is an `instanceof`
+ * The rejection that was described, with its class if this process has registered or seen
+ * that. Otherwise it is an `instanceof`
  * each class that has one of the described names.
  */
 export function restoreRejection(message: string, detail: unknown, of?: ClassOfRejection): Rejection<unknown> {
+  if (of?.whole !== undefined) return of.whole;
   const error = new Rejection<unknown>(message, detail);
   if (of === undefined) return error;
   for (const [name, value] of Object.entries(of.fields)) setField(error, name, value);
-  standInFor(error, of.classes, prototypes.get(of.classes.join()));
+  standInFor(error, of.classes, prototypeOf(of));
   return error;
 }
 
 /** Whether {@linkcode restoreRejection} has the class itself, and not only its name. */
-export function isKnownClass({ classes }: ClassOfRejection): boolean {
-  return classes.length === 0 || prototypes.get(classes.join()) !== undefined;
+export function isKnownClass(of: ClassOfRejection): boolean {
+  return of.classes.length === 0 || prototypeOf(of) !== undefined;
+}
+
+function prototypeOf({ classes, registered }: ClassOfRejection): object | undefined {
+  return registeredPrototype(registered ?? "") ?? prototypes.get(classes.join());
 }
 
 /**
- * Replaces the detail and the other fields of a rejection by checked copies, because they may be parts of `state`.
+ * Replaces the detail and the other fields of a rejection by copies, because they may be parts of `state`. A refusal
+ * must not become a failure, so an object of a class that is not registered is copied as JSON would write it.
  *
- * @throws {TypeError} If one of them cannot be stored.
+ * @throws {TypeError | RangeError} If they are circular or too large.
  */
 export function detachRejection(error: Rejection<unknown>, state: object): void {
   if (classesStoodInFor(error) === undefined) learnClassOf(error);
-  const copies = copyForSender(fieldsOf(error), `the rejection "${error.message}"`, state) as Fields;
+  const what = `the rejection "${error.message}"`;
+  const copies = decode<Fields>(encode(withoutState(fieldsOf(error), state), what, asJson));
   for (const [name, value] of Object.entries(copies)) setField(error, name, value);
 }
 

@@ -1,68 +1,140 @@
 /**
- * What can be stored: a value that JSON brings back unchanged. Messages, events, replies, rejections and states all
- * pass the check in this module.
+ * The codec of `src/values/` with the limit and the errors of a store, and the ways to copy and compare what it carries.
  * @module
  */
 
-import { jsonLoss } from "../../values/json_loss.ts";
+import { typeOfValue } from "../../values/classes.ts";
+import { treeOfText, valueOfText } from "../../values/decode.ts";
+import { type EncodeOptions, textOfValue } from "../../values/encode.ts";
+import { isError } from "../../values/errors.ts";
+import { asJson, type Fallback } from "../../values/fallbacks.ts";
+import { TAGGED } from "../../values/tags.ts";
+import { ValueError, ValueTooLongError } from "../../values/value_error.ts";
 import { VALUE_LENGTH_MAX } from "../common/limits.ts";
 
 /** Characters of names and strings that stay far below `VALUE_LENGTH_MAX` however they are escaped. */
 const FLAT_LENGTH_MAX = 65_536;
 
+const STRICT: EncodeOptions = { lengthMax: VALUE_LENGTH_MAX };
+const LENIENT: EncodeOptions = { fallback: asJson };
+
 /** An object by its fields. */
 export type Fields = Record<string, unknown>;
 
 /**
- * Writes a value as JSON; `undefined` stays `undefined`. `what` names it in errors.
+ * The text of a value; `undefined` stays `undefined`. `what` names it in errors.
  *
- * @throws {TypeError} If the value would not survive a JSON round trip.
+ * @throws {TypeError} If the value would not come back as it is.
  * @throws {RangeError} When it is too large.
  */
-export function encode(value: unknown, what: string): string | undefined {
-  checkStorable(value, what);
-  const text: string | undefined = JSON.stringify(value);
+export function encode(value: unknown, what: string, fallback?: Fallback): string | undefined {
+  let text: string | undefined;
+  try {
+    text = textOfValue(value, fallback === undefined ? STRICT : { ...STRICT, fallback });
+  } catch (error) {
+    throw storeError(error, what);
+  }
   if (text !== undefined) checkLength(text, what);
   return text;
 }
 
+/** Like {@linkcode encode}, for a message that waits in the store. Its type must be readable without any class. */
+export function encodeMessage(message: object, what: string): string {
+  const type = typeOfValue(message);
+  if (type === undefined) return encode(message, what)!;
+  throw new TypeError(`Cannot store ${what}: it has the type ${type.name}; put it into a field of a plain message`);
+}
+
 /** The inverse of {@linkcode encode}. */
-export function decode(text: string | undefined): unknown {
-  return text === undefined ? undefined : JSON.parse(text);
+export function decode<T = unknown>(text: string | undefined): T {
+  return (text === undefined ? undefined : valueOfText(text)) as T;
 }
 
-/** Throws if a value would not survive a JSON round trip, or is clearly too large. */
-export function checkStorable(value: unknown, what: string): void {
-  const scan = { hasNegativeZero: false, length: 0 };
-  const loss = jsonLoss(value, scan, false);
-  if (loss !== undefined) throw lossError(what, loss);
-  checkLength(scan, what);
+/** The type of an encoded message, even if the rest of it cannot be read here. */
+export function typeOfMessage(text: string): string {
+  return (treeOfText(text) as { readonly type: string }).type;
 }
 
-/** Why a part of a value cannot be stored, as in ` is NaN` or `.when is a bigint`; `undefined` if it can. */
-export function lossIn(part: unknown): string | undefined {
-  return jsonLoss([part], { hasNegativeZero: false, length: 0 }, false)?.slice("[0]".length);
+/** Whether a text has more than JSON. */
+export function hasTags(text: string): boolean {
+  return text[0] === TAGGED;
+}
+
+/** The text of a value that was checked before, or that is only compared. */
+export function uncheckedText(value: unknown): string {
+  return textOfValue(value, LENIENT)!;
+}
+
+/** The text of a value; undefined if it cannot be stored. */
+export function textIfStorable(value: unknown): string | undefined {
+  try {
+    return textOfValue(value);
+  } catch (error) {
+    if (error instanceof ValueError) return undefined;
+    throw error;
+  }
+}
+
+/** Turns an error of the codec into one that says what could not be stored. Any other error is returned as it is. */
+export function storeError(error: unknown, what: string): unknown {
+  if (error instanceof ValueTooLongError) return lengthError(error.length, what);
+  return error instanceof ValueError ? lossError(what, error.message) : error;
 }
 
 /** The error for a value that cannot be stored. `loss` begins with the path of the field. */
 export function lossError(what: string, loss: string): TypeError {
-  return new TypeError(`Cannot store ${what}: ${loss}, which JSON cannot carry; convert it to plain data`);
+  const remedy = "use plain data, a built-in type such as Date or Map, or a class that is passed to registerClass()";
+  return new TypeError(`Cannot store ${what}: ${loss}; ${remedy}`);
 }
 
 /** Throws if a text is too long for a row of the store. */
 export function checkLength({ length }: { readonly length: number }, what: string): void {
-  if (length <= VALUE_LENGTH_MAX) return;
-  const remedy = what === "the state" ? ". Move the part that grows into a Collection" : "";
-  throw new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}${remedy}`);
+  if (length > VALUE_LENGTH_MAX) throw lengthError(length, what);
 }
 
-/** A deep copy of a storable value. Strings are shared, so it is cheaper than a round trip through JSON. */
+function lengthError(length: number, what: string): RangeError {
+  const remedy = what === "the state" ? ". Move the part that grows into a Collection" : "";
+  return new RangeError(`Cannot store ${what} of ${length} characters: the limit is ${VALUE_LENGTH_MAX}${remedy}`);
+}
+
+/** A deep copy of a storable value. Strings are shared, so it is cheaper than a round trip through its text. */
 export function copyOf<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(copyOf) as T;
+  if (typeOfValue(value) !== undefined) return decode(uncheckedText(value));
   const copy = { ...value } as Fields;
   for (const name in copy) if (typeof copy[name] === "object") copy[name] = copyOf(copy[name]);
   return copy as T;
+}
+
+/** Compares two storable values, whatever the order of their fields. The order within a `Map` or a `Set` counts. */
+export function isEqual(a: unknown, b: unknown): boolean {
+  if (a === b || Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
+  const [type, otherType] = [typeOfValue(a), typeOfValue(b)];
+  // Earlier releases have stored errors without their class.
+  if (isError(a) && isError(b) && !type?.hasCodec) return isEqual(fieldsOfError(a), fieldsOfError(b));
+  if (type !== otherType) return false;
+  if (type !== undefined) return isEqual(type.encode(a as never), type.encode(b as never));
+  if (Array.isArray(a) || Array.isArray(b)) {
+    return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, at) => isEqual(item, b[at]));
+  }
+  const [fields, others] = [a, b].map((value) => Object.entries(value).filter(([, field]) => field !== undefined));
+  return fields!.length === others!.length &&
+    fields!.every(([name, field]) => Object.hasOwn(b, name) && isEqual(field, (b as Fields)[name]));
+}
+
+function fieldsOfError(error: Error): Fields {
+  return { ...error, name: error.name, message: error.message, cause: error.cause, errors: undefined };
+}
+
+/** What an object holds: its fields or items, or the data that stands for it, such as the keys and values of a map. */
+export function partsOf(value: object): readonly unknown[] {
+  const type = typeOfValue(value);
+  if (type === undefined) return Array.isArray(value) ? value : Object.values(value);
+  if (value instanceof Date) return [value.getTime()];
+  const data = type.encode(value as never);
+  return isFields(data) ? Object.values(data) : [data].flat(type.name === "Map" ? 2 : 1);
 }
 
 /**
@@ -97,17 +169,22 @@ export function copyForSender(value: unknown, what: string, state: object): unkn
   try {
     return decode(encode(value, what));
   } catch (error) {
-    const withFields = replaceState(value, state, new Set());
+    const withFields = withoutState(value, state);
     if (withFields === value) throw error;
     return decode(encode(withFields, what));
   }
 }
 
-/** Returns `value` itself unless it contains `state`. */
+/** Replaces `state` within a value by its fields and getters. Returns `value` itself unless it contains `state`. */
+export function withoutState(value: unknown, state: object): unknown {
+  return replaceState(value, state, new Set());
+}
+
 function replaceState(value: unknown, state: object, seen: Set<unknown>): unknown {
   if (value === state) return Object.fromEntries(readableNames(state).map((name) => [name, Reflect.get(state, name)]));
   if (typeof value !== "object" || value === null || seen.has(value)) return value;
   seen.add(value);
+  if (typeOfValue(value) !== undefined) return value;
   const entries = Object.entries(value).map(([name, part]) => [name, replaceState(part, state, seen), part] as const);
   if (entries.every(([, replaced, part]) => Object.is(replaced, part))) return value;
   return Array.isArray(value) ? entries.map(([, replaced]) => replaced) : Object.fromEntries(entries);
@@ -128,7 +205,7 @@ export function* membersOf(value: object): Generator<[string, PropertyDescriptor
   }
 }
 
-/** Whether a value is an object other than an array. */
+/** Whether a value is an object that is made of fields, unlike an array, a `Date` or a `Map`. */
 export function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
+  return typeof value === "object" && value !== null && !Array.isArray(value) && typeOfValue(value) === undefined;
 }

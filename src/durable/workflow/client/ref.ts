@@ -16,7 +16,7 @@ import { QUEUE_JOIN_MS } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import { failCall } from "../../host/try_scope.ts";
 import { streamOf } from "../../store/turn.ts";
-import { encode } from "../../value/storable.ts";
+import { decode, encodeMessage } from "../../value/storable.ts";
 import { checkSize, decodeValue, encodeValue, reasonOf } from "../../value/values.ts";
 import type { EarlyOptions, WorkflowRef } from "../api/kind.ts";
 import type { OutputOptions } from "../api/output.ts";
@@ -43,7 +43,7 @@ export function workflowRef(
   const deliver = <R>(type: "deliver" | "ask", msg: AnyMessage, options: EarlyOptions | undefined): Promise<R> => {
     // As for actors, the key counts for each type of message.
     const id = `${JSON.stringify(typeIn(msg))} ${idempotencyKey}`;
-    const message = JSON.parse(checkSize(encode(msg, "the message"), "the message")!);
+    const message = decode<AnyMessage>(checkSize(encodeMessage(msg, "the message"), "the message"));
     const early = options?.early || undefined;
     return client.send(
       stream,

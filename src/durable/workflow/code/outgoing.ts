@@ -9,7 +9,7 @@ import { randomUuid } from "../../../random.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../../common/kind.ts";
 import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
 import { streamOf } from "../../store/turn.ts";
-import { encode } from "../../value/storable.ts";
+import { encodeMessage } from "../../value/storable.ts";
 import { checkSize, encodeValue, reasonOf } from "../../value/values.ts";
 import type { CallOptions } from "../api/code.ts";
 import type { Outgoing } from "../history/commands.ts";
@@ -40,7 +40,7 @@ export function start(sink: CommandSink, kind: Kind, key: string, input: unknown
 
 /** See `WorkflowContext.tell`. */
 export function tell(sink: CommandSink, kind: Kind, key: string, message: AnyMessage): Promise<never> {
-  const text = checkSize(encode(message, `the message "${typeIn(message)}"`), "the message");
+  const text = checkSize(encodeMessage(message, `the message "${typeIn(message)}"`), "the message");
   return issue(sink, "tell", kind, key, { text, toWorkflow: isWorkflow(kind) || undefined });
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { VALUE_LENGTH_MAX } from "../../common/limits.ts";
+import { uncheckedText } from "../../value/storable.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Entry, lengthOfEntry } from "../history/commands.ts";
 
@@ -28,7 +29,7 @@ export function tooLarge(entries: readonly Entry[]): HeldError | undefined {
 }
 
 function exactLength(entries: readonly Entry[]): number {
-  return entries.reduce((length, entry) => length + JSON.stringify(entry).length + ",".length, 0);
+  return entries.reduce((length, entry) => length + uncheckedText(entry).length + ",".length, 0);
 }
 
 /** The error for code that has asked for `count` commands at once, which are too many. */

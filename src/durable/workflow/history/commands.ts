@@ -45,7 +45,7 @@ export interface Outgoing {
   readonly id: string;
   readonly noUndo?: true | undefined;
   readonly to: Address;
-  /** The input, the message as JSON, or the reason of a cancel. */
+  /** The input, the text of the message, or the reason of a cancel. */
   readonly text?: string | undefined;
   /** Ms after which a call cancels its child. */
   readonly timeout?: number | undefined;

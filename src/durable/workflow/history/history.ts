@@ -6,6 +6,7 @@
 import type { AnyMessage } from "../../../message.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
 import { optional } from "../../common/optional.ts";
+import { uncheckedText } from "../../value/storable.ts";
 import {
   type Arrival,
   COMMANDS,
@@ -191,7 +192,7 @@ export class History {
   taken({ places, now }: { places: { name: string; at: number }[]; now?: number }): void {
     for (const { name, at } of places) {
       const { message, ticket } = envelopeOf(this.inbox[at]!);
-      addEntries(this, [{ settled: { name, value: JSON.stringify(message), ticket } }], now);
+      addEntries(this, [{ settled: { name, value: uncheckedText(message), ticket } }], now);
       if (ticket !== undefined) (this.unanswered ??= []).push(ticket);
     }
     const gone = new Set(places.map(({ at }) => at));

@@ -12,7 +12,7 @@ import { HeldError } from "../api/errors.ts";
 /** The tags of a workflow, by name. */
 export type Tags = Readonly<Record<string, string>>;
 
-/** The stored labels of a workflow. `shown` is JSON. */
+/** The stored labels of a workflow. `shown` is the text of a value. */
 export interface Labels {
   readonly shown?: string | undefined;
   readonly tags?: Tags | undefined;
@@ -27,7 +27,7 @@ export interface LabelChanges {
 /**
  * The changes for a call of `show`.
  *
- * @throws {TypeError | RangeError} If the value is not JSON, or too large.
+ * @throws {TypeError | RangeError} If the value cannot be stored, or is too large.
  */
 export function showing(value: unknown): LabelChanges {
   const shown = encode(value, "the argument of show()") ?? "";

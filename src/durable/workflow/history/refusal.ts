@@ -4,8 +4,11 @@
  */
 
 import { isRejection, Rejection } from "../../../errors.ts";
+import { typeOfValue } from "../../../values/classes.ts";
+import { asJson } from "../../../values/fallbacks.ts";
+import { carriedError } from "../../../values/thrown.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
-import { RESULT_LENGTH_MAX } from "../../common/limits.ts";
+import { ERROR_FIELDS_LENGTH_MAX, RESULT_LENGTH_MAX } from "../../common/limits.ts";
 import {
   type ClassOfRejection,
   classOfRejection,
@@ -13,6 +16,7 @@ import {
   membersOf,
   restoreRejection,
 } from "../../value/rejections.ts";
+import { decode, uncheckedText } from "../../value/storable.ts";
 import { decodeValue, encodeValue } from "../../value/values.ts";
 import { AgainError, CancelledError, causesOf, describe, isSuppressedError, StepGivenUpError } from "../api/errors.ts";
 import { lengthOf } from "./commands.ts";
@@ -25,6 +29,8 @@ export interface Refusal {
   readonly subclass?: string | undefined;
   /** The text of its cause. */
   readonly cause?: string | undefined;
+  /** Its cause with name and fields, from {@linkcode encodeCause}. */
+  readonly thrown?: string | undefined;
   /** Marks a step that ran out of tries. */
   readonly isGivenUp?: boolean;
   /** Marks a refusal by the library that other code must recognize. Read it with `codeOfRefusal`. */
@@ -61,15 +67,17 @@ export function asRejection(error: unknown): Rejection<unknown> | undefined {
 /**
  * A `Rejection` as it is stored.
  *
- * @throws {TypeError} If its detail cannot be stored.
+ * @throws {TypeError} If its detail is circular.
  * @throws {RangeError} If it is too large.
  */
 export function refusalOf(error: Rejection<unknown>): Refusal {
   const text = `${error.message}`;
   const { cause = causeIn(error.detail) } = error;
+  const causeText = cause === undefined ? undefined : describe(cause);
   const refusal: Refusal = {
     text,
-    cause: cause === undefined ? undefined : describe(cause),
+    cause: causeText,
+    thrown: causeText === undefined ? undefined : encodeCause(cause, causeText),
     ...error instanceof StepGivenUpError ? { isGivenUp: true } : {
       detail: encodeDetail(error.detail),
       subclass: encodeSubclass(error),
@@ -77,11 +85,13 @@ export function refusalOf(error: Rejection<unknown>): Refusal {
   };
   const length = lengthOf({ refusal });
   if (length <= RESULT_LENGTH_MAX) return refusal;
+  const shorter = { ...refusal, thrown: undefined };
+  if (lengthOf({ refusal: shorter }) <= RESULT_LENGTH_MAX) return shorter;
   throw new RangeError(`Cannot store a rejection of ${length} characters: the limit is ${RESULT_LENGTH_MAX}`);
 }
 
 /** The `Rejection` that was stored. */
-export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refusal): Rejection<unknown> {
+export function rejectionFrom({ text, detail, subclass, cause, thrown, isGivenUp }: Refusal): Rejection<unknown> {
   const of = decodeValue(subclass) as Subclass | undefined;
   const error = isGivenUp ? new StepGivenUpError(text) : restoreRejection(text, decodeValue(detail), of);
   if (of?.lost !== undefined) lostFields.set(error, of.lost);
@@ -96,8 +106,27 @@ export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refu
   if (of?.members !== undefined && !isKnownClass(of)) {
     for (const name of of.members) refuseToRead(Object.getPrototypeOf(error), name, UNKNOWN_CLASS);
   }
-  if (cause !== undefined) error.cause = new Error(cause);
+  if (cause !== undefined) error.cause = causeFrom(cause, thrown);
   return error;
+}
+
+/**
+ * The text of an error with the fields that can be stored, and with `message` as its message: programs look there for
+ * the texts of its causes. Undefined if `message` says all. Never throws.
+ */
+export function encodeCause(thrown: unknown, message: string): string | undefined {
+  const error = carriedError(thrown, ERROR_FIELDS_LENGTH_MAX, message);
+  if (error === undefined) return undefined;
+  const text = uncheckedText(error);
+  return text === uncheckedText(new Error(message)) ? undefined : text;
+}
+
+function causeFrom(message: string, thrown: string | undefined): Error {
+  const error = decode<Error | undefined>(thrown);
+  // An earlier release replaces only the text when another try fails.
+  return error !== undefined && (error.message === message || typeOfValue(error)!.hasCodec)
+    ? error
+    : new Error(message);
 }
 
 /** The text of a refusal with that of its cause. */
@@ -115,11 +144,12 @@ function encodeDetail(detail: unknown): string | undefined {
   const what = "the detail of a rejection";
   try {
     return encodeValue(detail, what);
-  } catch (error) {
+  } catch {
+    // The errors of HTTP clients carry sockets and circular references.
     const cause = causeIn(detail);
-    if (cause === undefined) throw error;
-    // The errors of HTTP clients carry sockets and circular references. Their text is enough.
-    return encodeValue({ ...detail as object, cause: new Error(describe(cause)) }, what);
+    const carried = cause &&
+      (carriedError(cause, ERROR_FIELDS_LENGTH_MAX, describe(cause)) ?? new Error(describe(cause)));
+    return encodeValue(carried ? { ...detail as object, cause: carried } : detail, what, asJson);
   }
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { optional } from "../../common/optional.ts";
+import { decode } from "../../value/storable.ts";
 import type { WorkflowStatus } from "../api/kind.ts";
 import type { Hold } from "./history.ts";
 import { cancelReasonOf, isPaused, isTerminated, type Life, outcomeOf, phaseOf } from "./lifecycle.ts";
@@ -28,7 +29,7 @@ export function statusOf(summary: Summary, held: Hold | undefined): WorkflowStat
     ...optional("isPaused", isPaused(summary) || undefined),
     ...optional("isTerminated", isTerminated(summary) || undefined),
     ...optional("parent", summary.parent),
-    ...optional("shown", summary.shown && JSON.parse(summary.shown)),
+    ...optional("shown", summary.shown && decode(summary.shown)),
     ...optional("tags", summary.tags && { ...summary.tags }),
   };
 }

@@ -11,6 +11,8 @@ export interface Tries {
   readonly failures?: number | undefined;
   /** Why the last one failed. */
   readonly error?: string | undefined;
+  /** That error with its name and fields, from `encodeCause`. */
+  readonly thrown?: string | undefined;
   /** The stack of that error, unless the try before has had the same one. */
   readonly stack?: string | undefined;
   /** How often a process has resumed it after another had died. */

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { hasTags, uncheckedText } from "../../value/storable.ts";
 import { type Entry, isExtension, type LateCall, type Settlement } from "../history/commands.ts";
 import type { Labels } from "../history/labels.ts";
 import { isClosed, ruleOf } from "../history/lifecycle.ts";
@@ -25,7 +26,9 @@ export function storeReaction(turn: JournalTurn, reaction: Advance): void {
     extendFor(turn, entries);
     storeRule(turn, reaction);
     if (reaction.lateCalls?.length) storeLateCalls(turn, reaction.lateCalls);
-    turn.persistImmutable("advanced", { entries, end, seen: reaction.seen, now: turn.ctx.now });
+    const fields = { entries, end, seen: reaction.seen, now: turn.ctx.now };
+    if (entries.some(hasTaggedMatch)) turn.persist({ type: "advanced", ...fields });
+    else turn.persistImmutable("advanced", fields);
     if (entries.some(isOutgoing)) sendCommands(turn, entries);
     // The end of the code withdraws all calls.
     if (end === undefined) withdrawn?.forEach((calls) => withdrawCalls(turn, calls));
@@ -72,4 +75,10 @@ export function storeLabels(turn: JournalTurn, { shown, tags }: Labels): void {
 /** Keeps nodes of format 1 from the history if they would misread one of these entries. */
 function extendFor(turn: JournalTurn, entries: readonly Entry[]): void {
   if (!turn.history.isExtended && entries.some(isExtension)) turn.persist({ type: "extended" });
+}
+
+/** The `match` of a `receive` is the only value of a program that an entry has as it is, and not as a text. */
+function hasTaggedMatch(entry: Entry): boolean {
+  const match = "asked" in entry && entry.asked.kind === "receive" ? entry.asked.match : undefined;
+  return match !== undefined && hasTags(uncheckedText(match));
 }

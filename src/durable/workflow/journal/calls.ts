@@ -5,6 +5,7 @@
  */
 
 import { streamOf } from "../../store/turn.ts";
+import { decode } from "../../value/storable.ts";
 import { type Entry, lengthOfOutcome, type Outgoing, pageEnd, type Settlement } from "../history/commands.ts";
 import { beforeNextMessage, overdue } from "../history/inbox.ts";
 import { type HistoryView, phaseOf, withdrawalOf, withdrawalReasonOf } from "../history/lifecycle.ts";
@@ -63,7 +64,7 @@ function send({ ctx, self, history }: JournalTurn, command: Outgoing, order: num
     case "start":
       return ctx.tell<Request.Start>(target, to.key, { type: "start", ...from, ...start, parent: self });
     case "tell":
-      return ctx.tell({ ...target, ...command.toWorkflow && { "~workflow": true } }, to.key, JSON.parse(text!));
+      return ctx.tell({ ...target, ...command.toWorkflow && { "~workflow": true } }, to.key, decode<never>(text!));
     case "cancel":
       return cancelByTell(ctx, to, { reason: text!, source });
   }

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { uncheckedText } from "../../value/storable.ts";
 import { lengthOfEntry, pageEnd } from "../history/commands.ts";
 import { nextExpired } from "../history/inbox.ts";
 import { hasCodeEnded, type HistoryView, holdOf, mayRunCode, wakeAt } from "../history/lifecycle.ts";
@@ -39,7 +40,7 @@ export function isUpToDate(history: HistoryView, { round, after, unconfirmed }: 
   // The store may have refused a start or a message, and then accepted another in the same position.
   return unconfirmed.beginning!.input === input && entries.slice(heard).every((entry, at) => {
     const seen = unconfirmed.entries[heard + at];
-    return entry === seen || JSON.stringify(entry) === JSON.stringify(seen);
+    return entry === seen || uncheckedText(entry) === uncheckedText(seen);
   });
 }
 

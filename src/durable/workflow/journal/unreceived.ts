@@ -5,6 +5,7 @@
 
 import { deliveryFailed } from "../../host/retries.ts";
 import { streamOf } from "../../store/turn.ts";
+import { decode } from "../../value/storable.ts";
 import type { Entry } from "../history/commands.ts";
 import { type Envelope, envelopeOf, type Inbox, selects } from "../history/inbox.ts";
 import { type HistoryView, phaseOf } from "../history/lifecycle.ts";
@@ -34,7 +35,7 @@ function takenInVain({ entries, heard }: HistoryView): Envelope[] {
   const { name, value, ticket } = next.settled;
   const isItsReceive = (entry: Entry) =>
     "asked" in entry && entry.asked.name === name && entry.asked.kind === "receive";
-  return entries.some(isItsReceive) ? [{ message: JSON.parse(value), ticket }] : [];
+  return entries.some(isItsReceive) ? [{ message: decode(value), ticket }] : [];
 }
 
 /** Warns if the latest message stays in the inbox, although the code has a callback for it, as for a stop flag. */

@@ -67,7 +67,7 @@ export class OutputState {
 
 class Output extends DurableActor<Write | Identify | Expire | WorkflowEnded, OutputState> {
   constructor() {
-    // The writer has checked that the chunks are JSON.
+    // The writer has checked that the chunks can be stored.
     super(new OutputState() as never);
   }
 

@@ -13,7 +13,7 @@ import { MessageError } from "../../../message_errors.ts";
 import { FOLLOW_RETRY, OUTPUT_BUFFER_LENGTH, OUTPUT_FLUSH_MS, OUTPUT_TRIES_MAX } from "../../common/limits.ts";
 import type { Shard } from "../../host/shard.ts";
 import { streamOf } from "../../store/turn.ts";
-import { encode } from "../../value/storable.ts";
+import { decode, encode } from "../../value/storable.ts";
 import { checkSize } from "../../value/values.ts";
 import { describe, HeldError } from "../api/errors.ts";
 import type { WriteToken } from "../history/history.ts";
@@ -129,7 +129,7 @@ export class OutputWriter {
     try {
       const token = this.#token ??= await this.#takeToken();
       do {
-        const chunks: unknown[] = JSON.parse(`[${this.#chunks}]`);
+        const chunks = this.#chunks.map(decode);
         this.#chunks = [];
         this.#length = 0;
         this.#makeRoom();
@@ -186,9 +186,6 @@ export class OutputWriter {
 }
 
 function encodeChunk(chunk: unknown, what: string): string {
-  if (chunk instanceof Uint8Array) {
-    throw new TypeError(`Cannot store ${what}: it is bytes; pipe them through a TextDecoderStream first`);
-  }
   const text = checkSize(encode(chunk, what), what);
   if (text === undefined) throw new TypeError(`Cannot store ${what}: it is undefined`);
   return text;

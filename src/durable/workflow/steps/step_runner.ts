@@ -526,7 +526,8 @@ export class StepRunner implements TaskHost {
         : undefined;
       const count = Math.min(triesMax, this.#retriesOf(name) === "all" ? Infinity : tries?.failures ?? 1);
       const text = isAborted() ? `"${name}" was aborted` : `"${name}" got no answer after ${count} tries`;
-      result = { refusal: tries?.refusal ?? { text, cause: tries?.error, isGivenUp: true }, isUndoSkipped };
+      const givenUp = { text, cause: tries?.error, thrown: tries?.thrown, isGivenUp: true };
+      result = { refusal: tries?.refusal ?? givenUp, isUndoSkipped };
     }
     this.#abortable?.delete(name);
     this.#ended.push({ outcome: { name, ...result }, kept });

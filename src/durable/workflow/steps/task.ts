@@ -25,6 +25,7 @@ import type { StepContext, StepOptions } from "../api/code.ts";
 import { describe, HeldError, stackOf } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { StepResult } from "../history/commands.ts";
+import { encodeCause } from "../history/refusal.ts";
 import type { Tries } from "../history/tries.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";
 import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result.ts";
@@ -447,8 +448,9 @@ export class Task implements TryOwner {
     const mayLackResult = this.#options.hasNoResult && error instanceof TypeError;
     const text = mayLackResult ? `${describe(error)}. ${noResultRemark(this.step)}` : describe(error);
     const stack = text === this.#tries.error ? undefined : stackOf(error);
+    const failure = { failures: this.#failures + 1, error: text, thrown: encodeCause(error, text), stack };
     const noted = this.note(
-      { ...tries, failures: this.#failures + 1, error: text, stack, crashes: undefined, retryAt, bookedAt: undefined },
+      { ...tries, ...failure, crashes: undefined, retryAt, bookedAt: undefined },
       spent,
     );
     this.#host.tryFailed(this, error);

@@ -1,0 +1,96 @@
+/**
+ * How a store keeps a text with tags: without its `$`, in a row whose version is raised by `TAGGED_VERSION`. So SQL and
+ * exports see JSON in every row, and an earlier release takes such a row for one of newer code, and holds it.
+ * @module
+ */
+
+import { TAGGED } from "../../values/tags.ts";
+import type { RowWrites } from "./rows.ts";
+import type { ShardStore } from "./store.ts";
+import { UNKNOWN_VERSION } from "./turn.ts";
+
+/** More migrations than any kind has. The sum still fits into a column of 32 bits. */
+const TAGGED_VERSION = 1_000_000_000;
+
+interface Row {
+  readonly text: string;
+  readonly version?: number;
+}
+
+/** A row as it is stored. */
+export function storedRow<R extends Row | undefined | null>(row: R): R {
+  if (row?.text[0] !== TAGGED) return row;
+  return { ...row, text: row.text.slice(1), version: (row.version ?? 0) + TAGGED_VERSION };
+}
+
+/** The writes to collections as they are stored. */
+export function storedRows(writes: ReadonlyMap<string, RowWrites>): ReadonlyMap<string, RowWrites> {
+  if (!hasTags(writes)) return writes;
+  const stored = new Map<string, RowWrites>();
+  for (const [name, { isCleared, rows }] of writes) {
+    stored.set(name, { isCleared, rows: new Map([...rows].map(([key, row]) => [key, storedRow(row)])) });
+  }
+  return stored;
+}
+
+function hasTags(writes: ReadonlyMap<string, RowWrites>): boolean {
+  for (const { rows } of writes.values()) {
+    for (const row of rows.values()) if (row?.text[0] === TAGGED) return true;
+  }
+  return false;
+}
+
+function isTagged(row: Row | undefined): boolean {
+  return (row?.version ?? 0) >= TAGGED_VERSION + UNKNOWN_VERSION;
+}
+
+/** The inverse of {@linkcode storedRow}. */
+function readRow<R extends Row | undefined>(row: R): R {
+  return isTagged(row) ? { ...row, text: TAGGED + row!.text, version: row!.version! - TAGGED_VERSION } : row;
+}
+
+function readRows<R extends Row>(rows: readonly R[]): readonly R[] {
+  return rows.some(isTagged) ? rows.map(readRow) : rows;
+}
+
+/** The same store, with reads that undo {@linkcode storedRow}. */
+export function readingTags(store: ShardStore): ShardStore {
+  return {
+    ...historyReadingTags(store),
+    forgets: store.forgets,
+    name: store.name,
+    get isContested(): boolean {
+      return store.isContested ?? false;
+    },
+    load: (stream) =>
+      store.load(stream).then(({ state, snapshot, events, timers }) => (
+        { state: readRow(state), snapshot: readRow(snapshot), events: readRows(events), timers: readRows(timers) }
+      )),
+    eventsAfter: (...args) => store.eventsAfter(...args).then(readRows),
+    dueTimers: (...args) => store.dueTimers(...args).then(readRows),
+    tells: (...args) => store.tells(...args).then(readRows),
+    rowsAt: (...args) => store.rowsAt(...args).then(readRows),
+    rowsIn: (...args) => store.rowsIn(...args).then(readRows),
+    commit: (...args) => store.commit(...args),
+    settle: (...args) => store.settle(...args),
+    answered: (...args) => store.answered(...args),
+    nextTimerAt: (...args) => store.nextTimerAt(...args),
+    countRuns: (...args) => store.countRuns(...args),
+    runs: (...args) => store.runs(...args),
+    journals: (...args) => store.journals(...args),
+    markIndexed: (...args) => store.markIndexed(...args),
+    collections: (...args) => store.collections(...args),
+    tidy: (...args) => store.tidy(...args),
+  };
+}
+
+type HistoryStore = Pick<ShardStore, "history" | "cursor" | "moveCursor">;
+
+/** Like {@linkcode readingTags}, for what a projection reads. */
+export function historyReadingTags(store: HistoryStore): HistoryStore {
+  return {
+    history: (...args) => store.history(...args).then((page) => ({ ...page, events: readRows(page.events) })),
+    cursor: (...args) => store.cursor(...args),
+    moveCursor: (...args) => store.moveCursor(...args),
+  };
+}
