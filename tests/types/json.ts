@@ -49,7 +49,7 @@ types("json() is a codec of messages of which a function does not know the types
   });
 });
 
-class Money {
+export class Money {
   #cents = 0n;
   cents(): bigint {
     return this.#cents;

@@ -6,7 +6,9 @@
 import { Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
 import { typeOfValue } from "../../values/classes.ts";
+import { carriedError } from "../../values/thrown.ts";
 import { codeOf, withCode } from "../common/error_codes.ts";
+import { ERROR_FIELDS_LENGTH_MAX } from "../common/limits.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
 import { decode, hasTags, uncheckedText } from "../value/storable.ts";
@@ -27,6 +29,8 @@ interface StoredAnswer {
   readonly rejection?: string;
   readonly detail?: unknown;
   readonly of?: ClassOfRejection | undefined;
+  /** The text of the rejection's cause, if that is an error. */
+  readonly cause?: string | undefined;
   /** The {@linkcode contentHash} of the message. */
   readonly content?: string;
   /** Whether the message has changed nothing. Only noted for a sender that asks. */
@@ -65,10 +69,20 @@ export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = f
   const content = contentHash(message);
   const stored: StoredAnswer = result.kind === "reply"
     ? { reply: uncheckedText(result.value), content, isRead: isRead || undefined }
-    : { rejection: result.error.message, detail: result.error.detail, of: classOfRejection(result.error), content };
+    : { ...storedRejection(result.error), content };
   const text = uncheckedText(stored);
   // The row must stay JSON. An earlier release takes this for a reply, and fails to parse it.
   return hasTags(text) ? JSON.stringify({ reply: text, content, isWrapped: true } satisfies StoredAnswer) : text;
+}
+
+function storedRejection(error: Rejection<unknown>): StoredAnswer {
+  const cause = carriedError(error.cause, ERROR_FIELDS_LENGTH_MAX);
+  return {
+    rejection: error.message,
+    detail: error.detail,
+    of: classOfRejection(error),
+    cause: cause && uncheckedText(cause),
+  };
 }
 
 /** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
@@ -83,8 +97,14 @@ export function answerAgain(
     const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
     return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
   }
-  const { reply, rejection, detail, of, isRead } = stored.isWrapped ? decode<StoredAnswer>(stored.reply) : stored;
-  if (rejection !== undefined) return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
+  const { reply, rejection, detail, of, cause, isRead } = stored.isWrapped
+    ? decode<StoredAnswer>(stored.reply)
+    : stored;
+  if (rejection !== undefined) {
+    const error = restoreRejection(rejection, detail, of);
+    if (cause !== undefined) error.cause = decode(cause);
+    return { kind: "rejection", error };
+  }
   const result = { kind: "reply", value: decode(reply) } as const;
   return isRead && origin.marksReads ? wrapRead(result) : result;
 }

@@ -155,7 +155,7 @@ export type AnyDurable = DurableActor<never, object>;
  * DurableHandlers}. Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
- * @typeParam S The state: fields that JSON can carry.
+ * @typeParam S The state: fields that can be stored.
  *
  * @example With a history
  * ```ts
@@ -213,7 +213,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   /**
    * Takes the initial state. It is copied, so many actors can be given the same object.
    *
-   * @throws {TypeError} If it has a value that JSON cannot represent, such as `Infinity` or a `Set`.
+   * @throws {TypeError} If it has a value that cannot be stored, such as `NaN` or an unregistered class.
    */
   constructor(initial: unknown extends StateCheck<S> ? S : StateCheck<S>) {
     this.#state = (loadedState ?? copyInitial(initial as S)) as S;
@@ -230,7 +230,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
    * Records an event, and applies it by calling the state's method of that name. `state` changes at once; the change is
    * visible outside the actor once the turn is stored.
    *
-   * @throws {TypeError} When the state has no method of this name, the event has something that JSON cannot carry, or
+   * @throws {TypeError} When the state has no method of this name, the event has something that cannot be stored, or
    * no message is being handled.
    * @throws {RangeError} When there are too many events in one turn, or this one is too large.
    */

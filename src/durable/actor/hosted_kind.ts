@@ -163,7 +163,7 @@ export class HostedKind {
     return events;
   }
 
-  /** The JSON of a row after the migrations that it needs. Throws if this code cannot read it. */
+  /** The text of a row after the migrations that it needs. Throws if this code cannot read it. */
   migrateRow(name: string, { key, text, version }: CollectionRow): string {
     checkVersion(version, this.#migrations);
     for (let index = version; index < this.version; index++) {

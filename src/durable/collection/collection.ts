@@ -79,7 +79,7 @@ export function declaredBy(actor: object): Declared | undefined {
  * about 500 characters and when a turn reads or writes more than its limits allow.
  *
  * @typeParam K The keys: strings, finite numbers, or arrays of those.
- * @typeParam V The values: anything that JSON can carry.
+ * @typeParam V The values: anything that can be stored.
  *
  * @example
  * ```ts
@@ -186,8 +186,8 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   /**
-   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if JSON cannot
-   * carry it, or needs more than 1,048,576 characters for it.
+   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if it cannot
+   * be stored, or has more than 1,048,576 characters as JSON.
    *
    * @throws {TypeError} If the value is `undefined`.
    */

@@ -58,7 +58,7 @@ const UNWRITTEN: CollectionRow = { key: "", version: 0, text: "" };
 interface Used {
   /** Undefined if there is no such row. */
   value: unknown;
-  /** The JSON that the run has read, or "" for no row; undefined once it has written the key. */
+  /** The text that the run has read, or "" for no row; undefined once it has written the key. */
   read: string | undefined;
   readonly before: KnownRow;
 }

@@ -138,7 +138,7 @@ export interface Workflow<in out I, in out R, in out M extends AnyMessage = neve
 }
 
 /**
- * Declares a kind of workflow. Its input, result and messages are stored as JSON, which the compiler checks.
+ * Declares a kind of workflow. The compiler checks that its input, result and messages can be stored.
  *
  * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
  *

@@ -14,7 +14,7 @@ export interface FeedEvent {
   /** When it happened, in ms since 1970. */
   readonly at: number;
   readonly type: string;
-  /** The whole event as JSON, with its type. */
+  /** The text of the whole event, with its type. */
   readonly text: string;
 }
 

@@ -38,12 +38,12 @@ test("a kind and a key that could be another one's are refused, and too long one
     assertThrows(() => entities.host(Plain, () => new PlainAccount()), TypeError, "twice");
   }));
 
-test("what JSON would change is refused before anything has happened, and says where it is", () =>
+test("what cannot be stored is refused before anything has happened, and says where it is", () =>
   live(new MemoryStore(), async (entities) => {
     const ada = entities.at(Plain, "ada");
     const refused = await assertRejects(() => ada.send(add(NaN)), MessageRefusedError, "n is NaN");
     assertEquals(refused.outcome, "not-delivered");
-    await assertRejects(() => ada.send({ type: "add", n: 1n } as never), MessageRefusedError, "n is a bigint");
+    await assertRejects(() => ada.send({ type: "add", n: /a/ } as never), MessageRefusedError, "n is an object");
     await assertRejects(() => ada.send("add" as never), MessageRefusedError, "A message must be an object");
     await assertRejects(() => ada.send({ type: "\0" } as never), MessageRefusedError, "A message must be an object");
     await assertRejects(() => ada.send({ type: "toString" } as never), UnhandledMessageError, "no handler");
@@ -58,8 +58,8 @@ const Odd: Entity<Do> = entity<Do>("odd");
 class Doer extends DurableActor<Do, { value?: unknown; text: string }> {
   do({ what }: Do, ctx: DurableContext<Do>): unknown {
     switch (what) {
-      case "date":
-        this.state.value = new Date(0);
+      case "pattern":
+        this.state.value = /a/;
         break;
       case "circle":
         this.state.value = this.state;
@@ -80,7 +80,7 @@ class Doer extends DurableActor<Do, { value?: unknown; text: string }> {
         this.#later!();
         break;
       case "infinite":
-        ctx.runLater(Infinity, { type: "do", what: "date" });
+        ctx.runLater(Infinity, { type: "do", what: "pattern" });
     }
     return this.state.text;
   }
@@ -102,9 +102,10 @@ test("a state or a reply that cannot be kept fails its turn, which has changed n
       return `${cause}`;
     };
     assertEquals(
-      [await causeOf("date"), await causeOf("large"), await causeOf("infinite")],
+      [await causeOf("pattern"), await causeOf("large"), await causeOf("infinite")],
       [
-        "TypeError: Cannot store the state: value is an object of the class Date, which JSON cannot carry; convert it to plain data",
+        "TypeError: Cannot store the state: value is an object of the class RegExp, which is not registered; " +
+        "use plain data, a built-in type such as Date or Map, or a class that is passed to registerClass()",
         "RangeError: Cannot store the state of 17000011 characters: the limit is 16777216. Move the part that grows into a Collection",
         'RangeError: Cannot run "do" later: the delay must be a finite number of ms, but is Infinity',
       ],

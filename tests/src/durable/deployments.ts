@@ -100,7 +100,7 @@ function actorOf(release: Release): () => any {
         else change(release, this.state, changes.shift());
       }
       if (end === "reject") throw new Declined("Declined", { state: view(release, this.state, false) });
-      if (end === "lose") return { lowest: Infinity };
+      if (end === "lose") return { lowest: NaN };
       return view(release, this.state, false);
     }
     read = ({ hasTokens }: any): unknown => view(release, this.state, hasTokens);
@@ -224,7 +224,7 @@ export async function playDeployments(storage: Storage, random: Seeded, lives = 
       const idempotencyKey = random.below(2) === 0 ? `key ${++ids}` : undefined;
       const answer = await answerOf(at(key, idempotencyKey).send(message));
       assertEquals(await again, retry?.answer, "A duplicate gets the first answer");
-      if (end === "lose") return assert(`${answer}`.includes("lowest is Infinity"), `${answer}`);
+      if (end === "lose") return assert(`${answer}`.includes("lowest is NaN"), `${answer}`);
       if (end === "reject") assertEquals((answer as unknown[])[0], "declined");
       else assertEquals(answer, model.change(release, changes));
       if (idempotencyKey !== undefined) retries.push({ key, idempotencyKey, message, answer });

@@ -79,9 +79,9 @@ test("host() refuses an initial state that would change, and names the field", a
     }
   }
   const wrong = {
-    "lowest is Infinity": { lowest: Infinity },
-    "deep.list[1] is an object of the class Set": { deep: { list: [0, new Set()] } },
-    '["a b"] is an object of the class Date': { "a b": new Date() },
+    "lowest is NaN": { lowest: NaN },
+    'deep.list[1].get("a") is an object of the class RegExp': { deep: { list: [0, new Map([["a", /a/]])] } },
+    '["a b"] is an invalid Date': { "a b": new Date(NaN) },
     "price is an object of the class Money": { price: new Money() },
     "paid is a function; make it a method": { paid: () => {} },
     "must be an object with fields": new Map(),
@@ -91,9 +91,9 @@ test("host() refuses an initial state that would change, and names the field", a
   }
 });
 
-test("a value that JSON would lose fails the turn even if the JSON stays the same, in small and large states", async () => {
+test("a value that cannot be stored fails the turn even if the JSON stays the same, in small and large states", async () => {
   for (const padding of ["", "x".repeat(10_000)]) {
-    for (const [value, lost] of [[{}, new Set([1])], [padding === "" ? null : 0, NaN], [0, 1n]] as const) {
+    for (const [value, lost] of [[{}, new WeakSet()], [null, NaN], [null, new Date(NaN)]] as const) {
       const make = actorWith(() => ({ padding, in: { value } }), (state) => void (state.in.value = lost));
       assertStringIncludes(await new World().run(make), "Cannot store the state: in.value is");
     }
@@ -130,7 +130,7 @@ test("what only events can restore gets no snapshot, and stays right through a n
   class Visitors {
     seen: any = null;
     counted(): void {
-      (this.seen ??= new Set()).add(this.seen.size);
+      (this.seen ??= new (class Seen extends Set {})()).add(this.seen.size);
     }
   }
   const handler: Handler = (state, actor) => count(state, actor, {}) ?? [state.seen.size, state.token ?? ""];
@@ -165,14 +165,17 @@ test("a handler can reply with a state of a class, or reject with it", async (wo
   assertEquals((await assertRejects(() => world.live(rejecting, send), Rejection)).detail, fields as any);
 });
 
-test("the detail of a rejection is a copy, and must be storable", async (world) => {
+test("the detail of a rejection is a copy, in which a class that is not registered is flattened", async (world) => {
   const make = actorWith(() => ({ free: [1, 2] }), (state, _, { at }) => {
-    throw new Rejection("Taken", at ? { at: new Date() } : state.free);
+    throw new Rejection("Taken", at ? { at: new Date(1), issue: new Tally() } : state.free);
   });
   await world.live(make, async (entities) => {
     assertEquals(await send(entities).catch(({ detail }) => detail.splice(0)), [1, 2]);
     assertEquals(await send(entities).catch(({ detail }) => detail), [1, 2]);
-    assertStringIncludes(await send(entities, "a", { at: true }).catch(({ cause }) => cause.message), "detail.at is");
+    for (const once of ["", "once", "once"]) {
+      const detail = await send(entities, "a", { at: true }, once).catch(({ detail }) => detail);
+      assertEquals(detail, { at: new Date(1), issue: { n: 0 } });
+    }
   });
 });
 

@@ -136,7 +136,7 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
    */
   readonly reply: <T extends M>(message: T, ...reply: ReplyArgs<Reply<T>>) => void;
   /**
-   * Shows the progress of the workflow as `status().shown`: JSON of at most 16,384 characters. It is stored with what
+   * Shows the progress of the workflow as `status().shown`: at most 16,384 characters as JSON. It is stored with what
    * the code asks for next. Calls may be added to, and removed from, the code of running workflows.
    */
   readonly show: <V>(value: V & JsonSafe<V>) => void;
@@ -316,13 +316,13 @@ export interface StepContext {
    */
   readonly saved: unknown;
   /**
-   * Stores progress as JSON, which the next try gets as `saved`, and starts the `timeout` of this try anew. The next
+   * Stores progress, which the next try gets as `saved`, and starts the `timeout` of this try anew. The next
    * try must go on from there: messages that were sent through `at` before the call would be handled again.
    * Resolves once it is stored, and rejects if the try is over.
    */
   readonly save: <P>(progress: P & JsonSafe<P>) => Promise<void>;
   /**
-   * Takes JSON values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What a try
+   * Takes values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What a try
    * writes replaces what earlier tries of the step have written. It is stored before the result of the step.
    */
   readonly output: WritableStream<unknown>;

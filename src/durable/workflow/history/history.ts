@@ -118,7 +118,7 @@ export class History {
   declare unanswered: number[] | undefined;
   /** The tickets whose replies are on their way to the table of answers. */
   declare filing: number[] | undefined;
-  /** What the code has last passed to `show`, as JSON, and its tags. Both outlive the entries, and `again`. */
+  /** What the code has last passed to `show`, as text, and its tags. Both outlive the entries, and `again`. */
   declare shown: string | undefined;
   declare tags: Tags | undefined;
   /** Who is told when the workflow is over, by `watcherId`. They outlast `again`. */

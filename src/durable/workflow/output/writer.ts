@@ -43,11 +43,11 @@ export class OutputWriter {
   readonly stream: WritableStream<unknown>;
   readonly #home: OutputHome;
   readonly #owner: OutputOwner;
-  /** For each chunk in the stream's own queue, its JSON or why it has none. */
+  /** For each chunk in the stream's own queue, its text or why it has none. */
   readonly #queued: Queue<Encoded> = new Queue();
   #controller!: WritableStreamDefaultController;
   #token: WriteToken | undefined;
-  /** The JSON of the chunks that wait, and their characters. */
+  /** The texts of the chunks that wait, and their characters. */
   #chunks: string[] = [];
   #length = 0;
   #written = 0;

@@ -163,11 +163,10 @@ Deno.test("a step writes the first output of its process while that waits for it
   }
 });
 
-Deno.test("a chunk that is not JSON holds the workflow, even if the step goes on", async () => {
+Deno.test("a chunk that cannot be stored holds the workflow, even if the step goes on", async () => {
   const bad: [unknown, string][] = [
-    [new Uint8Array(1), "TextDecoderStream"],
     [undefined, "undefined"],
-    [{ at: new Map() }, "Map"],
+    [{ at: new WeakMap() }, "WeakMap"],
     ["x".repeat(2 ** 20), "the limit is"],
   ];
   for (const [chunk, hint] of bad) {

@@ -207,7 +207,7 @@ test("a held workflow keeps its slot, and the queue says how long the others hav
   await killEverywhere({
     before: () => seen = undefined,
     run: async (entities) => {
-      entities.host(Jobs, (_, { key, step }) => step("work", () => key === "a" ? new Map() as never : key), {
+      entities.host(Jobs, (_, { key, step }) => step("work", () => key === "a" ? new WeakMap() as never : key), {
         queue: { limit: 1 },
       });
       for (const key of "ab") await at(entities, key).start(null);

@@ -153,7 +153,7 @@ story("a child that is cancelled before its first step wakes its parent", async 
 }, "Not wanted");
 
 story("a held child wakes its parent when it is repaired or terminated", async (entities) => {
-  entities.host(Parcels, (_, { step }) => step("weigh", () => new Map() as never));
+  entities.host(Parcels, (_, { step }) => step("weigh", () => new WeakMap() as never));
   entities.host(Orders, (n, { key, call }) => call(Parcels, key, n));
   for (const key of "12") await entities.at(Orders, key).start(1);
   await alarmOf(entities)(1);
@@ -336,7 +336,7 @@ story("a workflow tells an actor, which tells the workflow", (entities) => {
 test("a parent waits for a held child until that is repaired, and skip() completes a call", async () => {
   await live(async (n, { call, step }) => {
     if (n === 1) return [await call(Jobs, "b", 2), await call(Jobs, "c", 3)];
-    return n === 2 ? await step("bad", () => new Map() as never) : await step("hang", hang);
+    return n === 2 ? await step("bad", () => new WeakMap() as never) : await step("hang", hang);
   }, async (job, clock, entities) => {
     await job.start(1);
     await clock.advance(1_000);
@@ -478,7 +478,7 @@ test("bad arguments hold the workflow before anything is sent", async () => {
     [(_, { call }) => call(Counters as never, "b", 1), `Cannot call "counter": the first argument must be a kind from`],
     [(_, { start }) => start(Jobs, 17 as never, 1), "A key must be a well-formed string"],
     [(_, { call }) => call(Jobs, "b", 1, { timeout: NaN }), "Cannot wait NaN ms for /job/b"],
-    [(_, { call }) => call(Jobs, "b", new Map()), "Cannot store the input"],
+    [(_, { call }) => call(Jobs, "b", new WeakMap()), "Cannot store the input"],
     [(_, { tell }) => tell(Jobs, "b", "note" as never), "A message must be an object"],
     [(_, { step, call }) => step("a", () => call(Jobs, "b", 1) as never), `calls "call job/b" within a step`],
   ];

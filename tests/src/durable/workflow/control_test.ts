@@ -82,7 +82,7 @@ test("again() waits for a step that the code does not await, also after a restar
 test("skip() is stored when it resolves, and only the first of two counts", async () => {
   const world = newWorld();
   let charged = 0;
-  const code: Code = (_, { step }) => step("charge", () => (charged++, new Map() as never));
+  const code: Code = (_, { step }) => step("charge", () => (charged++, new WeakMap() as never));
   await live(code, async (job, clock) => {
     await job.start(1);
     await clock.advance(1);
@@ -109,7 +109,7 @@ test("skip() rejects if the entities close before it is stored", async () => {
 });
 
 test("a workflow stays held until each of its held steps is skipped", async () => {
-  const bad = () => new Map() as never;
+  const bad = () => new WeakMap() as never;
   await live((_, { step }) => Promise.all([step("a", bad), step("b", bad)]), async (job, clock) => {
     await job.start(1);
     await clock.advance(1);

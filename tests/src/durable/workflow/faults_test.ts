@@ -443,8 +443,9 @@ test("what makes no sense is refused with a reason", async () => {
       'Cannot receive "note": match.text is undefined',
     ],
     [
-      () => Promise.resolve(new Map()),
-      "Cannot store its result: it is an object of the class Map, which JSON cannot carry; convert it to plain data",
+      () => Promise.resolve(new WeakMap()),
+      "Cannot store its result: it is an object of the class WeakMap, which is not registered; " +
+      "use plain data, a built-in type such as Date or Map, or a class that is passed to registerClass()",
     ],
     [
       () => Promise.resolve("x".repeat(2_000_000)),
@@ -461,7 +462,7 @@ test("what makes no sense is refused with a reason", async () => {
   await live(async (_, { receive }) => (await receive("note", { timeout: Infinity }))?.text, async (job, clock) => {
     const large = "x".repeat(2_000_000);
     await assertRejects(() => job.start(large), RangeError, "Cannot store the input of 2000002 characters");
-    await assertRejects(() => job.start(new Date()), TypeError, "Cannot store the input");
+    await assertRejects(() => job.start(new Date(NaN)), TypeError, "Cannot store the input");
     await job.start(1);
     await assertRejects(() => job.send({ type: "note", text: large }), RangeError, "Cannot store the message");
     await assertRejects(() => job.send(undefined as never), TypeError, "must be an object");

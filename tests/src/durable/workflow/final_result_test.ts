@@ -31,7 +31,7 @@ test("a cancel ends strict code that is held after its return, and undoes nothin
       shield(async () => {
         await sleep(1_000);
         if (fault === "bug") throw new TypeError("A bug");
-        await step("log", () => new Map() as never);
+        await step("log", () => new WeakMap() as never);
       });
       return "result";
     };

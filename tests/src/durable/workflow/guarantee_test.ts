@@ -70,7 +70,7 @@ class World {
     if (count <= failures) throw new Error(`The answer for ${name} was lost`);
     this.#answered.add(name);
     if (answer === "no") throw new Rejection(`No ${name}`);
-    return answer === "nonsense" ? new Map() : idempotencyKey;
+    return answer === "nonsense" ? new WeakMap() : idempotencyKey;
   }
 
   undo({ name, failures, canUndo }: Service, receipt: string | undefined, { idempotencyKey }: StepContext): void {
@@ -148,7 +148,7 @@ Deno.test({
           const left = [...world.done.values()].sort();
           if (kind === "done") assertEquals(left, all.map(({ name }) => name).sort());
           else if (kind === "undone") assertEquals(left, []);
-          else assert(kind === "held" && /cannot be undone|JSON cannot carry/.test(error!), `${kind}: ${error}`);
+          else assert(kind === "held" && /cannot be undone|is not registered/.test(error!), `${kind}: ${error}`);
           for (const [what, keys] of world.keys) assertEquals(keys.size, 1, `the keys for ${what}`);
           assertEquals(new Set([...world.keys.values()].flatMap((keys) => [...keys])).size, world.keys.size);
           // Only what was under way when the process was killed comes again.

@@ -196,7 +196,7 @@ export class Scene {
     if (trouble === "fails") throw new Error("The service is down");
     if (trouble === "rejects") throw new Rejection("rejection");
     // A result that cannot be stored holds the step.
-    if (trouble === "holds") return new Map() as never;
+    if (trouble === "holds") return new WeakMap() as never;
     this.effects.push(place);
     return null;
   }

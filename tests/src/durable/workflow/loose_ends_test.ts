@@ -67,7 +67,7 @@ test("a call of a step that the library rejects is reported, and does not end th
   await live(code, async (job, _, entities) => {
     calls = (ctx) => [
       delay(clock, 10).then(() => ctx.at(Counters, "a").doSend(ADD)),
-      ctx.at(Counters, "a").send({ type: "add", n: 1n as never }),
+      ctx.at(Counters, "a").send({ type: "add", n: NaN }),
       entities.at(Counters, "a").send({ type: "unknown" } as never),
       at(entities, "unborn").send(NOTE),
     ];

@@ -84,14 +84,14 @@ test("a refusal keeps its class, fields, detail and cause", async () => {
   class OutOfStock extends Rejection<{ cause: Error; left: number }> {
     override name = "OutOfStock";
     sku = "tea";
-    response = new Map();
+    response = new WeakMap();
   }
   await live(
     (_, { step }) => step("a", () => Promise.reject(new OutOfStock("None", { cause: new Error("422"), left: 0 }))),
     async (job) => {
       await job.start(1);
       const error = await assertRejects(() => job.result(), OutOfStock, "None");
-      assertThrows(() => error.response, TypeError, "the class Map");
+      assertThrows(() => error.response, TypeError, "the class WeakMap");
       const { name, sku, detail, cause } = error;
       assertEquals([name, sku, detail.left, detail.cause.message, `${cause}`], [
         "OutOfStock",

@@ -102,8 +102,9 @@ test("a failure between steps, and a result that cannot be kept, hold the workfl
       return (undefined as unknown as { x: number }).x;
     }, "held: its code has failed: Cannot read properties of undefined (reading 'x')"],
     [
-      async (_, { step }) => await step("a", () => new Date(0) as unknown as string),
-      'held: Cannot store the result of "a": it is an object of the class Date, which JSON cannot carry; convert it to plain data',
+      async (_, { step }) => await step("a", () => new Date(NaN) as unknown as string),
+      'held: Cannot store the result of "a": it is an invalid Date; ' +
+      "use plain data, a built-in type such as Date or Map, or a class that is passed to registerClass()",
     ],
     [
       async (_, { step }) => await step("a", () => "x".repeat(10_000_000)),

@@ -270,7 +270,7 @@ test("a save starts the timeout anew, and a try that has timed out saves nothing
     await clock.advance(60_000);
     assertEquals([await job.result({ timeout: 0 }), errors], [802, ["There was no answer within 1000 ms"]]);
   }, world);
-  const unstorable: Code = (_, { step }) => step("copy", ({ save }) => void save(new Date() as never));
+  const unstorable: Code = (_, { step }) => step("copy", ({ save }) => void save(new Date(NaN)));
   assertStringIncludes(await outcomeOf(unstorable), 'held: Cannot store the progress of "copy"');
 });
 

@@ -1,0 +1,63 @@
+// Values beyond JSON in stores, in exports, and before the eyes of an earlier release.
+
+import { assertEquals } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../src/durable/mod.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { checkOut } from "../../../support/check_out.ts";
+import { isLong } from "../../../support/long.ts";
+import { needs } from "../../../support/permissions.ts";
+import { inFolder } from "../engines.ts";
+import { assertWritten, write } from "./program.ts";
+
+needs("read", "write", "run");
+
+async function life(store: Store, act: typeof assertWritten): Promise<void> {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  await act(entities, (ms) => clock.advance(ms));
+}
+
+const fixture = async () => (await Deno.open(new URL("stored.jsonl", import.meta.url))).readable;
+
+Deno.test("Every kind of value comes back from every kind of row after a restart", async () => {
+  await using store = new MemoryStore();
+  await life(store, (entities, pass) => write(entities, () => pass(500)));
+  await life(store, assertWritten);
+});
+
+Deno.test("The values that were stored once are read, also after another export, which is JSON on every line", () =>
+  inFolder(async (folder) => {
+    await using first = await SqliteStore.open(`${folder}/first.db`, { durability: "crash" });
+    await first.import(await fixture());
+    const exported = await new Response(first.export()).text();
+    for (const line of exported.trim().split("\n")) JSON.parse(line);
+    await using second = await SqliteStore.open(`${folder}/second.db`, { durability: "crash" });
+    await second.import(new Response(exported).body!);
+    await life(second, assertWritten);
+  }));
+
+if (isLong) {
+  Deno.test("b955204 holds what it cannot read, and loses none of it", () =>
+    inFolder(async (folder) => {
+      const [path, here] = [`${folder}/store.db`, "tests/src/durable/values"];
+      {
+        await using store = await SqliteStore.open(path);
+        await store.import(await fixture());
+      }
+      await Deno.mkdir(`${folder}/${here}`, { recursive: true });
+      await checkOut("b955204", folder, [`${here}/program.ts`, `${here}/older_release.ts`]);
+      const args = ["run", "--no-check", "--allow-read", "--allow-write", `${here}/older_release.ts`, path];
+      const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: folder, stderr: "inherit" }).output();
+      const held = "ActorHeldError";
+      assertEquals(JSON.parse(new TextDecoder().decode(stdout)), {
+        ...{ steps: [], state: held, row: held, timer: held, event: held, snapshot: held, tell: null },
+        ...{ input: "held", step: "SyntaxError", inbox: held, match: "held", refusal: "held" },
+        // It reads these as it always has: errors without their class, and a cause as its text.
+        ...{ error: "running", cause: "running" },
+      });
+      await using store = await SqliteStore.open(path);
+      await life(store, assertWritten);
+    }));
+}
