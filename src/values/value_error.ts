@@ -5,8 +5,9 @@
 
 import { stepTo } from "./json_loss.ts";
 
-/** Steps at the start of a long path that are shown, and as many at its end. */
-const STEPS_SHOWN = 8;
+/** Of a path with more steps, only the first few and the last are shown. */
+const STEPS_MAX = 20;
+const FIRST_STEPS = 5;
 
 /** A part of a value cannot be written or read. The message is its path and the reason: `items[2].total is NaN`. */
 export class ValueError extends TypeError {
@@ -26,8 +27,7 @@ export class ValueError extends TypeError {
   /** The path and the reason, to follow the name of a field: `.total is NaN`, or ` is NaN`. */
   get loss(): string {
     const steps = this.#steps;
-    const isLong = steps.length > 2 * STEPS_SHOWN;
-    const shown = isLong ? [...steps.slice(0, STEPS_SHOWN), "…", ...steps.slice(-STEPS_SHOWN)] : steps;
+    const shown = steps.length > STEPS_MAX ? [steps[0], "…", ...steps.slice(-FIRST_STEPS)] : steps;
     return `${shown.toReversed().join("")} ${this.#reason}`;
   }
 

@@ -101,6 +101,94 @@ test("a value that cannot be stored fails the turn even if the JSON stays the sa
   assertStringIncludes(await new World().run(actorWith(() => ({}), (state) => void (state.me = state))), "circular");
 });
 
+test("a change that leaves the JSON the same is stored, in small and large states", async () => {
+  const changes = [[null, Infinity], [[null], [undefined]], [{}, new Set([1])], [new Date(0), new Date(0).toJSON()]];
+  for (const padding of ["", "x".repeat(100_000)]) {
+    for (const [first, second] of changes) {
+      const world = new World();
+      const make = actorWith(() => ({ padding, in: { value: 0 } }), (state, _, { value = state.in.value }) => {
+        return state.in.value = value;
+      });
+      await world.live(make, async (entities) => {
+        for (const value of [first, first, second]) await send(entities, "a", { value });
+      });
+      assertEquals(await world.run(make), second);
+    }
+  }
+});
+
+test("what is in a map or a set is tidied, linked and checked like the rest of a state", async () => {
+  for (const padding of ["", "x".repeat(100_000)]) {
+    const world = new World();
+    const make = actorWith(() => ({ padding, by: new Map(), open: new Set(), list: [] }), (state, _, { isBad }) => {
+      if (isBad) return void (state.by.get("a").n = NaN);
+      const item = state.by.get("a") ?? Object.assign(Object.create(null), { n: 0, $n: 0 });
+      const seen = [++item.n, Object.keys(item), state.open.has(item), "toString" in item];
+      if (item.n === 2) state.open.add(item);
+      else item.gone = undefined;
+      state.by.set("a", item);
+      return seen;
+    });
+    assertEquals(await world.run(make, 2), [2, ["n", "$n"], false, false]);
+    assertEquals(await world.run(make, 2), [4, ["n", "$n"], true, false]);
+    const failure = await world.live(make, (entities) => send(entities, "a", { isBad: true }).catch((e) => e.cause));
+    assertStringIncludes(failure.message, 'by.get("a").n is NaN');
+  }
+});
+
+test("a getter of the initial state is never refused, and makes no tags", async () => {
+  for (const at of [0, new Date(0)]) {
+    const world = new World();
+    const initial = () => ({
+      at,
+      n: 0,
+      get shown() {
+        return [this.n / 0, 0 / 0, new Date(this.n), /a/];
+      },
+    });
+    const make = actorWith(initial, (state) => (state.n++, state.shown[2]));
+    assertEquals([await world.run(make), await world.run(make)], [new Date(1), new Date(2)]);
+    assertEquals((await engineOf(world.store).load("thing/a")).state!.version === 0, at === 0);
+  }
+});
+
+test("a date in the initial state that is the present time is stored once it is read", async (world) => {
+  let now = Date.now();
+  const make = actorWith(() => ({ since: new Date(now) }), (state) => state.since);
+  const first = await world.run(make);
+  now += 1_000;
+  assertEquals(await world.run(make), first);
+});
+
+test("an idempotency key tells messages apart by their dates, maps and bigints", async (world) => {
+  const values = [new Date(0), new Date(1), new Date(0).toJSON(), {}, new Map(), new Map([[1, 2]]), new Set(), 1, 1n];
+  await world.live(actorWith(() => ({ n: 0 }), (state) => ++state.n), async (entities) => {
+    for (const [at, value] of values.entries()) {
+      const reply = await send(entities, "a", { value, other: 0 }, `key ${at}`);
+      assertEquals(await send(entities, "a", { other: 0, value }, `key ${at}`), reply);
+      for (const other of values.toSpliced(at, 1)) {
+        assert(isKeyConflict(await send(entities, "a", { value: other, other: 0 }, `key ${at}`).catch((e) => e)));
+      }
+    }
+  });
+});
+
+test("a map or a date that is changed beside the events fails the turn", async () => {
+  for (const change of [(state: any) => state.by.set(1, 2), (state: any) => state.at.setTime(5)]) {
+    const initial = () => Object.assign(new Tally(), { by: new Map(), at: new Date(0) });
+    const make = actorWith(initial, (state, actor) => (count(state, actor, {}), change(state), 0));
+    assertStringIncludes(await new World().run(make), "is not what its events lead to");
+  }
+});
+
+test("migrations get and return dates and maps", async (world) => {
+  await world.run(actorWith(() => ({ at: 0, tags: new Set(["a"]) }), (state) => state.at = 5));
+  const migrations = [{ state: ({ at, tags }: any) => ({ at: new Date(at), tags: new Map(tags.entries()) }) }];
+  const make = actorWith(() => ({ at: new Date(0), tags: new Map() }), (state) => state);
+  assertEquals(await world.run(make, 1, { migrations }), { at: new Date(5), tags: new Map([["a", "a"]]) });
+  assertEquals(world.failures, []);
+});
+
 test("undefined fields, -0 and later getters are the same before and after a restart", async (world) => {
   const make = actorWith(() => ({ map: {}, n: 0 }), (state) => {
     const seen = [Object.keys(state.map), Object.is(state.zero, -0), state.late?.twice];

@@ -63,6 +63,7 @@ export class Box extends DurableActor<Do, { value: unknown; same: unknown }> {
       if (same instanceof Map && same.get("value") !== value) throw new Error("One object has become two");
       return this.rows.get("a")?.value ?? value;
     }
+    return undefined;
   }
 }
 

@@ -1,14 +1,15 @@
 // Values beyond JSON in stores, in exports, and before the eyes of an earlier release.
 
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../src/durable/mod.ts";
+import { describe } from "../../../../src/durable/workflow/api/errors.ts";
 import { ManualClock } from "../../../../src/testing/mod.ts";
 import { checkOut } from "../../../support/check_out.ts";
 import { isLong } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
 import { inFolder } from "../engines.ts";
-import { assertWritten, write } from "./program.ts";
+import { assertWritten, Box, Boxes, host, Jobs, Late, Logs, READ, Values, write } from "./program.ts";
 
 needs("read", "write", "run");
 
@@ -61,3 +62,37 @@ if (isLong) {
       await life(store, assertWritten);
     }));
 }
+
+Deno.test("A class that this process lacks, or a damaged tag, holds what has it, and nothing is lost", () =>
+  inFolder(async (folder) => {
+    const stored = await new Response(await fixture()).text();
+    const damages = [
+      ["$class Money", "$class Coins", "[11] is an object of the class Coins; call registerClass()"],
+      ["00:00:00.005Z", "00:00:99.005Z", "[3] cannot be read as Date"],
+    ] as const;
+    for (const [at, [whole, damaged, reason]] of damages.slice(0, isLong ? 2 : 1).entries()) {
+      await using store = await SqliteStore.open(`${folder}/${at}.db`, { durability: "crash" });
+      await store.import(new Response(stored.replaceAll(whole, damaged)).body!);
+      await life(store, async (entities, pass) => {
+        host(entities);
+        entities.host(Late, () => new Box());
+        await pass(1_500);
+        const reads = [
+          ...["state", "row", "timer"].map((key) => () => entities.at(Boxes, key).send(READ)),
+          ...["event", "snapshot"].map((key) => () => entities.at(Logs, key).send(READ)),
+          () => Array.fromAsync(entities.follow(Logs, "event", Values)),
+        ];
+        for (const read of reads) assertStringIncludes(describe(await assertRejects(read)), reason);
+        for (const place of ["input", "refusal", "cause"]) {
+          const { kind, error } = await entities.at(Jobs, place).status() as { kind: string; error: string };
+          assertEquals([place, kind, error.includes(reason)], [place, "held", true], error);
+        }
+        assertEquals((await entities.inspect(Boxes, "state").state()).kind, "held");
+        assertEquals((await Array.fromAsync(entities.inspect(Late, "tell").pending())).length, 1);
+      });
+      const kept = await new Response(store.export()).text();
+      await using mended = await SqliteStore.open(`${folder}/mended ${at}.db`, { durability: "crash" });
+      await mended.import(new Response(kept.replaceAll(damaged, whole)).body!);
+      await life(mended, assertWritten);
+    }
+  }));
