@@ -7,6 +7,7 @@
 import { Actor, type ActorSystem, type Message } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
 import {
+  Collection,
   DurableActor,
   type DurableContext,
   type DurableHandlers,
@@ -241,6 +242,12 @@ types("a state has fields that can be stored, and events that take one object", 
   class Summed extends DurableActor<never, Sum> {}
   // @ts-expect-error: an event is one object
   new Summed(new Sum());
+});
+
+types("an initial row has every field of the rows", (actor: DurableActor<never, object>) => {
+  new Collection<string, { n: number; note?: string }>(actor, "rows", { n: 0 });
+  // @ts-expect-error: a field was added to the type only
+  new Collection<string, { n: number; added: number }>(actor, "rows", { n: 0 });
 });
 
 types("given() returns a promise only for an async handler", async () => {

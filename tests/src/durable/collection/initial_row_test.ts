@@ -1,8 +1,16 @@
 // With an initial row, every row has its fields and their types.
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ActorFailedError } from "../../../../mod.ts";
-import { ActorHeldError, MemoryStore, type Migration } from "../../../../src/durable/mod.ts";
+import { ActorFailedError, ActorSystem, type Message } from "../../../../mod.ts";
+import {
+  ActorHeldError,
+  Collection,
+  DurableActor,
+  Entities,
+  type Entity,
+  MemoryStore,
+  type Migration,
+} from "../../../../src/durable/mod.ts";
 import { checkHistories, given } from "../../../../src/testing/mod.ts";
 import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
 
@@ -118,6 +126,23 @@ Deno.test("A field of rows that seems renamed is reported once, and keeps its va
   }];
   await using box = await open(store, { initial, migrations });
   assertEquals([await box.run((inside) => all(inside).map(({ cents }) => cents)), box.events], [[500, 700], []]);
+});
+
+Deno.test("An async handler gets filled rows too, and cannot catch a row of another type", async () => {
+  type Read = Message<unknown> & { type: "read"; key: number };
+  class Reader extends DurableActor<Read, object> {
+    readonly rows: Collection<number, { n: number; added: string }> = new Collection(this, "rows", { n: 0, added: "" });
+    async read({ key }: Read): Promise<unknown> {
+      return await this.rows.read(key).catch(() => "caught");
+    }
+  }
+  const Readers = Boxes as unknown as Entity<Read>;
+  await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store: await storeWith({ n: 1 }, { n: "1" }) });
+  entities.host(Readers, () => new Reader({}));
+  const reader = entities.at(Readers, "a");
+  assertEquals(await reader.send({ type: "read", key: 0 }), { n: 1, added: "" });
+  await assertRejects(() => reader.send({ type: "read", key: 1 }), ActorHeldError, "Its field n is a string");
 });
 
 Deno.test("host() refuses an initial row that cannot be stored", async () => {

@@ -89,7 +89,7 @@ for (const method of ["send", "doSend", "trySend"] as const) {
   });
 }
 
-Deno.test("The start of a workflow counts as a send, and what a hook or a kind without rows sends does not", async () => {
+Deno.test("The start of a workflow is reported too, but not in a hook, an async handler or a kind without rows", async () => {
   await using box = await open(new MemoryStore());
   const sent: unknown[] = [];
   const Jobs = workflow<void>("job");
@@ -102,12 +102,19 @@ Deno.test("The start of a workflow counts as a send, and what a hook or a kind w
     started = start;
     ping(): void {}
   }
+  class Awaiting extends DurableActor<Ping, object> {
+    readonly rows: Collection<number, number> = new Collection(this, "rows");
+    async ping(): Promise<void> {
+      start();
+      await this.rows.read(1);
+    }
+  }
   box.entities.host(Jobs, () => Promise.resolve(), { strict: true });
-  for (const type of [Plain, Hooked]) {
+  for (const type of [Plain, Hooked, Awaiting]) {
     box.entities.host(entity<Ping>(type.name), () => new type({}));
     await box.entities.at(entity<Ping>(type.name), "a").send(ping);
   }
-  assertEquals([sent.length, await adviceOf(box)], [2, []]);
+  assertEquals([sent.length, await adviceOf(box)], [3, []]);
   await box.run(start);
   await Promise.all(sent);
   assertEquals((await adviceOf(box)).length, 1);
