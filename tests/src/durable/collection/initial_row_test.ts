@@ -1,7 +1,8 @@
 // With an initial row, every row has its fields and their types.
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ActorFailedError, ActorSystem, type Message } from "../../../../mod.ts";
+import { Buffer } from "node:buffer";
+import { ActorFailedError, ActorSystem, type Message, registerClass } from "../../../../mod.ts";
 import {
   ActorHeldError,
   Collection,
@@ -21,6 +22,14 @@ async function storeWith(...values: unknown[]): Promise<MemoryStore> {
   await box.run(({ rows }) => values.forEach((value, key) => rows.set(key, value)));
   return store;
 }
+
+class Size {
+  readonly mm: number;
+  constructor(mm: number) {
+    this.mm = mm;
+  }
+}
+registerClass("Size", Size, { encode: ({ mm }) => mm, decode: (mm) => new Size(mm) });
 
 const all = ({ rows }: Inside) => rows.range({ limit: 10 }).map(([, value]) => value);
 
@@ -47,6 +56,15 @@ Deno.test("A stored row gets its own copy of each field that it lacks, and keeps
   assertEquals(await box.run(all), expected);
 });
 
+Deno.test("An initial row may have any value, and an error or bytes of a subclass fit it", async () => {
+  const initial = { at: new Date(1), by: new Map([["ada", 1n]]), size: new Size(2), max: Infinity };
+  await using box = await open(await storeWith({}, { max: 5 }), { initial });
+  await box.run(({ rows }) => void rows.get(0).by.clear());
+  assertEquals(await box.run(all), [{ ...initial, by: new Map() }, { ...initial, max: 5 }]);
+  await using other = await open(new MemoryStore(), { initial: { error: new Error(), bytes: new Uint8Array() } });
+  await other.run(({ rows }) => rows.set(0, { error: new RangeError(), bytes: Buffer.from("a") }));
+});
+
 Deno.test("A field may have the name of a member of Object.prototype", async () => {
   const initial = JSON.parse('{ "constructor": 1, "__proto__": { "toString": 2 } }');
   await using box = await open(await storeWith({}), { initial });
@@ -61,6 +79,10 @@ const RETYPED: [stored: unknown, initial: unknown, text: string][] = [
     "Its field a.list is an object, but the initial row has an array",
   ],
   ["tea", { name: "" }, "It is a string, but the initial row is an object"],
+  [{ at: "1970" }, { at: new Date(0) }, "Its field at is a string, but the initial row has a Date there"],
+  [{ by: { ada: 1 } }, { by: new Map() }, "Its field by is an object, but the initial row has a Map there"],
+  [{ cents: 5 }, { cents: 0n }, "Its field cents is a number, but the initial row has a bigint there"],
+  [{ size: { mm: 5 } }, { size: new Size(0) }, "is an object, but the initial row has an object of the class Size"],
   [false, 0, "It is a boolean, but the initial row is a number"],
 ];
 
@@ -78,7 +100,7 @@ Deno.test("A row of another type holds the messages that read it, until a migrat
       await using box = await open(store);
       assertEquals(await box.run(all), [stored, initial], "Without an initial row, nothing is held");
     }
-    const migrations: Migration[] = [{ collections: { rows: (old) => (JSON.stringify(old), initial) } }];
+    const migrations: Migration[] = [{ collections: { rows: (old) => (structuredClone(old), initial) } }];
     assertEquals(await misfitsOf(store, initial, migrations), []);
     await using box = await open(store, { initial, migrations });
     assertEquals(await box.run(all), [initial, initial]);

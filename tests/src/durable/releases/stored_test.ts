@@ -1,0 +1,74 @@
+// Releases whose defaults need tags: in a store that was written once, and as an earlier version of Cinema reads them.
+
+import { assertEquals } from "@std/assert";
+import { SqliteStore } from "../../../../src/durable/mod.ts";
+import { checkHistories } from "../../../../src/testing/mod.ts";
+import { checkOut } from "../../../support/check_out.ts";
+import { isLong } from "../../../support/long.ts";
+import { needs } from "../../../support/permissions.ts";
+import { inFolder } from "../engines.ts";
+import { ADDED, deploy, Plan, Plans, Price } from "./program.ts";
+
+needs("read", "write", "run");
+
+async function openFixture(path: string, edit = (text: string) => text): Promise<SqliteStore> {
+  const store = await SqliteStore.open(path, { durability: "crash" });
+  await store.import(new Response(edit(await Deno.readTextFile(new URL("stored.jsonl", import.meta.url)))).body!);
+  return store;
+}
+
+Deno.test("An actor that slept through a release gets its defaults, whatever their types", () =>
+  inFolder(async (folder) => {
+    await using store = await openFixture(`${folder}/store.db`);
+    const today = { ...ADDED, since: new Date(7), perks: new Map(), dates: [], price: new Price(1), note: "" };
+    const state = { ...ADDED, uses: 2, note: "" };
+    assertEquals(await deploy(store, today, ["asleep", "awake"]), { states: [state, state], reports: [] });
+  }));
+
+Deno.test("The stored types of defaults are compared with today's", () =>
+  inFolder(async (folder) => {
+    await using store = await openFixture(`${folder}/store.db`);
+    const today = { ...ADDED, since: "", quota: { bytes: 0, seats: 1, name: "" }, perks: {}, price: { cents: 0 } };
+    const misfits = await checkHistories(store, Plans, () => new Plan({ uses: 0, ...today }));
+    assertEquals(misfits.map(({ key }) => key), ["awake"]);
+    const { reports } = await deploy(store, today, ["asleep", "awake"]);
+    assertEquals(reports.map((text) => /stored field (.*) there/.exec(text)?.[1]).sort(), [
+      "perks is a Map, but the initial state now has an object",
+      "price is an object of the class Price, but the initial state now has an object",
+      "quota.bytes is a bigint, but the initial state now has a number",
+      "since is a Date, but the initial state now has a string",
+    ]);
+  }));
+
+Deno.test("A default of a class that is gone with its field holds only the actors that have stored it", () =>
+  inFolder(async (folder) => {
+    await using store = await openFixture(`${folder}/store.db`, (text) => text.replaceAll("class Price", "class Gone"));
+    const { price: _, ...today } = ADDED;
+    assertEquals((await deploy(store, today, ["asleep", "awake"])).states, [{ ...today, uses: 2 }, "ActorHeldError"]);
+  }));
+
+Deno.test("A new field that begins with the present date is drawn when its actor is loaded", () =>
+  inFolder(async (folder) => {
+    await using store = await openFixture(`${folder}/store.db`);
+    const [earlier, now] = [new Date(Date.now() - 60_000), new Date()];
+    await deploy(store, { ...ADDED, seenAt: earlier }, []);
+    const [state] = (await deploy(store, { ...ADDED, seenAt: now }, ["awake"])).states as { seenAt: Date }[];
+    assertEquals(state!.seenAt, now);
+  }));
+
+if (isLong) {
+  Deno.test("b955204 reads these releases, and runs the actors that have only plain values", () =>
+    inFolder(async (folder) => {
+      const [path, here] = [`${folder}/store.db`, "tests/src/durable/releases"];
+      await (await openFixture(path)).close();
+      await Deno.mkdir(`${folder}/${here}`, { recursive: true });
+      await checkOut("b955204", folder, [`${here}/program.ts`, `${here}/older_release.ts`]);
+      const args = ["run", "--no-check", "--allow-read", "--allow-write", `${here}/older_release.ts`, path];
+      const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: folder, stderr: "inherit" }).output();
+      const states = JSON.parse(new TextDecoder().decode(stdout));
+      assertEquals(states.map((state: { uses?: number }) => state.uses ?? state), [2, "ActorHeldError", 1, 2]);
+      await using store = await SqliteStore.open(path);
+      const expected = [{ ...ADDED, uses: 3 }, { ...ADDED, uses: 2 }];
+      assertEquals(await deploy(store, ADDED, ["asleep", "awake"]), { states: expected, reports: [] });
+    }));
+}
