@@ -25,6 +25,7 @@ import {
   textOfValue,
   typeOfValue,
   valueOfText,
+  warnOfLostClass,
   withCause,
 } from "../src/spi.ts";
 import { NoRouteError, RemoteFailure, ReplyLostError } from "./errors.ts";
@@ -111,7 +112,9 @@ function rejected(error: Rejection<unknown>): FaultReason {
   let cause = causeOf(error);
   let value: string | undefined;
   try {
-    value = textOfValue(isRegistered(error) ? { error } : { detail: error.detail }, { fallback: asReportedJson });
+    const isWhole = isRegistered(error);
+    if (!isWhole && Object.getPrototypeOf(Object.getPrototypeOf(error)) instanceof Rejection) warnOfLostClass(error);
+    value = textOfValue(isWhole ? { error } : { detail: error.detail }, { fallback: asReportedJson });
   } catch (why) {
     // The rejection's message is still sent.
     cause = new TypeError(`Cannot send the detail of the rejection: ${textOf(why)}`, { cause });

@@ -70,7 +70,7 @@ export { textOfCause, withCause } from "./values/causes.ts";
 export { CLASS_PREFIX, registeredName, typeOfValue } from "./values/classes.ts";
 export { treeOfText, valueOfText, valueOfTree } from "./values/decode.ts";
 export { type EncodeOptions, textOfValue, within } from "./values/encode.ts";
-export { asJson, asPageJson, asReportedJson, type Fallback } from "./values/fallbacks.ts";
+export { asJson, asPageJson, asReportedJson, type Fallback, warnOfLostClass } from "./values/fallbacks.ts";
 export { findTag, hasJsonForm } from "./values/find_tag.ts";
 export { isTag, TAGGED } from "./values/tags.ts";
 export { carriedError } from "./values/thrown.ts";

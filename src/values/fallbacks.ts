@@ -39,21 +39,24 @@ export function asFields(part: unknown): unknown {
   return { ...part };
 }
 
-/** The classes that {@linkcode asReportedJson} has warned of. */
-const reported: WeakSet<object> = new WeakSet();
-
-/** Like {@linkcode asJson}, and warns once of each class that it flattens. */
+/** Like {@linkcode asJson}, and warns of each class that it flattens. */
 export function asReportedJson(part: unknown): unknown {
   const prototype: object | null = typeof part === "object" && part !== null ? Object.getPrototypeOf(part) : null;
-  const isUnregistered = prototype !== null && prototype !== Object.prototype && !typeOfValue(part as object);
-  if (isUnregistered && !reported.has(prototype)) {
-    reported.add(prototype);
-    console.warn(
-      `An object of ${classOf(part as object)} is sent to another process as plain data, and arrives without its ` +
-        "class. Call registerClass() for it in every process, or convert it to plain data yourself",
-    );
-  }
+  if (prototype !== null && prototype !== Object.prototype && !typeOfValue(part as object)) warnOfLostClass(part!);
   return asJson(part);
+}
+
+const warnedOf: Set<string> = new Set();
+
+/** Warns that an object reaches another process without its class, once for each class. */
+export function warnOfLostClass(value: object): void {
+  const name = classOf(value);
+  if (warnedOf.has(name)) return;
+  warnedOf.add(name);
+  console.warn(
+    `An object of ${name} is sent to another process, where it arrives without its class. ` +
+      "Call registerClass() for it in every process, or convert it to plain data yourself",
+  );
 }
 
 /**

@@ -19,7 +19,10 @@ export function asJsonResponse(response: PeerResponse): PeerResponse {
   try {
     const text = textOfValue(response, { fallback: asReportedJson });
     const isLost = response.kind === "reply" && findTag(text, hasJsonForm) !== undefined;
-    return isLost ? response : JSON.parse(JSON.stringify(response));
+    if (isLost) return response;
+    // Only the object of its class can stand for a whole rejection.
+    const of = response.kind === "rejection" && response.of ? { of: { ...response.of, whole: undefined } } : {};
+    return JSON.parse(JSON.stringify({ ...response, ...of }));
   } catch {
     // The codec between nodes refuses it too, and says why.
     return response;
