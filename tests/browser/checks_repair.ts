@@ -300,6 +300,24 @@ export const REPAIR_CHECKS: readonly Check[] = [
     },
   },
   {
+    name: "repair: dates, maps and bytes are shown with their types",
+    observer: OPEN,
+    async run(world) {
+      await using entities = await Entities.open(world.system, { store: new MemoryStore() });
+      entities.host(Boxes, () => new Box({ value: null }));
+      const value = new Map<unknown, unknown>([["since", new Date(0)], [7n, new Uint8Array([1, 255])], ["card", CARD]]);
+      await entities.at(Boxes, "1").send({ type: "put", value });
+      const state = (await enter(world, "actor?kind=box&key=1")).getByRole("region", { name: "State" });
+      await state.getByText("3 entries").waitFor();
+      assertEquals((await state.locator(".value").innerText()).trim().split("\n"), [
+        "value: Map 3 entries",
+        '"since" → Date 1970-01-01T00:00:00.000Z',
+        "7n → Uint8Array 01ff",
+        '"card" → "[hidden]"',
+      ]);
+    },
+  },
+  {
     name: "repair: a workflow of 10,000 steps and an actor of 10 MB stall neither the browser nor the service",
     observer: OPEN,
     async run(world) {

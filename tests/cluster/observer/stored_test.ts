@@ -233,6 +233,51 @@ Deno.test("no route gives stored data away that is switched off or hidden", asyn
   }
 });
 
+Deno.test("values that JSON lacks are shown with their types, can be read in parts, and keep their secrets", async () => {
+  await using one = await shop({ ...OPEN, hide: ["password"] });
+  const secret = { [SECRET]: new Date(0) };
+  const item = {
+    users: new Map<string, unknown>([["ada", [1n, undefined, Infinity]], ["password", secret]]),
+    bytes: new Uint8Array([1, 255]),
+    error: Object.assign(new RangeError("No"), { password: secret }),
+  };
+  await one.entities.at(Carts, "ada").send({ type: "add", item });
+  await one.entities.at(Orders, "1").start(item as Order);
+  await one.clock.advance(1_500);
+  const [order, cart] = ["workflow.json?kind=order&key=1", "actor.json?kind=cart&key=ada"];
+  const value = {
+    users: [["ada", ["1", null, "Infinity"]], ["password", "[hidden]"]],
+    bytes: "01ff",
+    error: { name: "RangeError", message: "No", password: "[hidden]" },
+  };
+  const types = [
+    "users Map",
+    "users.0.1.0 bigint",
+    "users.0.1.1 undefined",
+    "users.0.1.2 number",
+    "bytes Uint8Array",
+    "error RangeError",
+  ];
+  const [{ input, result, entries }, { state, rows, events, pending }] = [await one.read(order), await one.read(cart)];
+  for (const excerpt of [input, result, entries[0].result, rows[0].value]) {
+    assertEquals(excerpt.value, value);
+    assertEquals(
+      excerpt.types.map(({ path, type }: { path: string[]; type: string }) => `${path.join(".")} ${type}`),
+      types,
+    );
+  }
+  assertEquals([state.value.items[0], events[0].event.value.item, pending[0].message.value.item], [
+    value,
+    value,
+    value,
+  ]);
+  for (const route of [order, cart]) assertFalse((await one.ask(route)).text.includes(SECRET));
+  for (const route of [`${order}&value=input&path=[`, `${cart}&value=state&path=["items",0,`]) {
+    assertEquals((await one.read(`${route}"users",0,1]&offset=2`)).value, ["Infinity"]);
+    assertEquals((await one.ask(`${route}"users",1,1]`)).status, 403);
+  }
+});
+
 Deno.test("workflows are listed in pages and counted, by status, tag and error", async () => {
   await using one = await shop();
   await one.start("ends", "a");
