@@ -1,5 +1,5 @@
 /**
- * Runs `released.ts` in a released commit, or in this checkout.
+ * Runs `released.ts`, or another program, in a released commit, or in this checkout.
  * @module
  */
 
@@ -7,11 +7,23 @@ import { checkOut } from "../../support/check_out.ts";
 import { toLines } from "../../support/to_lines.ts";
 
 const PROGRAM = "tests/postgres/chaos/released.ts";
+const CONFIG = "tests/postgres/deno.json";
 
 /** A temporary folder with a commit in it. */
-export async function releaseOf(commit: string): Promise<{ readonly folder: string } & AsyncDisposable> {
+export async function releaseOf(
+  commit: string,
+  program: string = PROGRAM,
+): Promise<{ readonly folder: string } & AsyncDisposable> {
   const folder = await Deno.makeTempDir({ prefix: "cinema-" });
-  await checkOut(commit, folder, [PROGRAM, "tests/support/to_lines.ts"]);
+  await checkOut(commit, folder, [program, "tests/support/to_lines.ts"]);
+  // The program may import any entry of the package, wherever that commit has it.
+  const [{ exports }, config] = await Promise.all(
+    ["deno.json", CONFIG].map(async (path) => JSON.parse(await Deno.readTextFile(`${folder}/${path}`))),
+  );
+  for (const [entry, path] of Object.entries(exports)) {
+    config.imports[`@cinema/cinema${entry.slice(1)}`] = `../../${path}`;
+  }
+  await Deno.writeTextFile(`${folder}/${CONFIG}`, JSON.stringify(config));
   return { folder, [Symbol.asyncDispose]: () => Deno.remove(folder, { recursive: true }) };
 }
 
@@ -23,9 +35,10 @@ export class ReleasedProcess implements AsyncDisposable {
   readonly #input: WritableStreamDefaultWriter<Uint8Array>;
   #hasEnded = false;
 
-  constructor(cwd: string, ...args: readonly string[]) {
-    const flags = ["--quiet", "--allow-all", "--config", "tests/postgres/deno.json"];
-    const all = ["run", ...flags, PROGRAM, ...args];
+  constructor(place: string | { readonly cwd: string; readonly program: string }, ...args: readonly string[]) {
+    const { cwd, program } = typeof place === "string" ? { cwd: place, program: PROGRAM } : place;
+    const flags = ["--quiet", "--allow-all", "--config", CONFIG];
+    const all = ["run", ...flags, program, ...args];
     this.#child = new Deno.Command(Deno.execPath(), { cwd, args: all, stdin: "piped", stdout: "piped" }).spawn();
     this.#lines = toLines(this.#child.stdout)[Symbol.asyncIterator]();
     this.#input = this.#child.stdin.getWriter();
