@@ -12,6 +12,7 @@ import {
   MemoryStore,
   type Migration,
 } from "../../../../src/durable/mod.ts";
+import { feedsOf } from "../../../../src/durable/feed/feeds.ts";
 import { checkHistories, given } from "../../../../src/testing/mod.ts";
 import { Box, Boxes, doing, type Inside, open } from "./boxes.ts";
 
@@ -54,6 +55,11 @@ Deno.test("A stored row gets its own copy of each field that it lacks, and keeps
   }
   await using box = await open(store, { initial: { ...initial, box: { open: false } } });
   assertEquals(await box.run(all), expected);
+});
+
+Deno.test("Filling a row is not a change, so a live question may read it", async () => {
+  await using box = await open(await storeWith({}), { initial: { n: 1 } });
+  assertEquals(await feedsOf(box.entities).query(Boxes, "a", doing(all)), [{ n: 1 }]);
 });
 
 Deno.test("An initial row may have any value, and an error or bytes of a subclass fit it", async () => {

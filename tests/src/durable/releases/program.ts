@@ -35,7 +35,7 @@ export const ADDED: Readonly<Record<string, unknown>> = {
   $Date: "only looks like a tag",
 };
 
-/** Deploys a release with these fields besides `uses`. Returns the state of each actor after a message, and all reports. */
+/** Deploys a release with these fields besides `uses`. Returns the states after a message, and all reports. */
 export async function deploy(
   store: Store,
   fields: object,
