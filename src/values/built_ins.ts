@@ -71,8 +71,31 @@ export const TEMPORAL_TYPES: readonly ValueType[] = TEMPORAL_CLASSES.map((name) 
   typeWith(`Temporal.${name}`, String, isText)
 );
 
+const DAY_MS = 86_400_000;
+/** The codes of `0`, `-`, `T`, `:`, `.` and `Z`. */
+const [ZERO, DASH, T, COLON, DOT, Z] = [48, 45, 84, 58, 46, 90] as const;
+
+/** The same as `toISOString()`, which in V8 takes longer than all else that is done to write a `Date`. */
 function isoTextOf(date: Date): string {
-  return date.toISOString();
+  const year = date.getUTCFullYear();
+  if (!(year >= 0 && year <= 9_999)) return date.toISOString();
+  const month = date.getUTCMonth() + 1;
+  const day = date.getUTCDate();
+  const ms = date.getTime() - Math.floor(date.getTime() / DAY_MS) * DAY_MS;
+  const hour = ms / 3_600_000 | 0;
+  const minute = (ms / 60_000 | 0) % 60;
+  const second = (ms / 1_000 | 0) % 60;
+  // deno-fmt-ignore
+  return String.fromCharCode(
+    digit(year, 1_000), digit(year, 100), digit(year, 10), digit(year, 1), DASH,
+    digit(month, 10), digit(month, 1), DASH, digit(day, 10), digit(day, 1), T,
+    digit(hour, 10), digit(hour, 1), COLON, digit(minute, 10), digit(minute, 1), COLON,
+    digit(second, 10), digit(second, 1), DOT, digit(ms, 100), digit(ms, 10), digit(ms, 1), Z,
+  );
+}
+
+function digit(number: number, place: number): number {
+  return ZERO + (number / place | 0) % 10;
 }
 
 /** `Date` parses many texts, and moves 30 February into March. */

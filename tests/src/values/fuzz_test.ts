@@ -102,6 +102,17 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a Date is written as toISOString() writes it",
+  permissions: "none",
+  fn: () =>
+    forSeeds(SEEDS, (random) => {
+      const edge = Date.parse(pick(random, ["0000-01-01", "1970-01-01", "2000-03-01", "+010000-01-01"]));
+      const date = new Date(edge + (random.next() - 0.5) * 10 ** random.below(16));
+      assertEquals(textOfValue(date), `\${"$Date":"${date.toISOString()}"}`);
+    }),
+});
+
+Deno.test({
   name: "a damaged text is refused with a clear error, or gives a value that can be stored again",
   permissions: "none",
   async fn() {
