@@ -25,6 +25,9 @@ const byName: Map<string, ValueType> = new Map(
 
 const registered: Map<string, object> = new Map();
 
+/** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */
+let untyped: WeakSet<object> = new WeakSet();
+
 /**
  * The classes that the compiler accepts as values. Add each class with methods that you pass to
  * {@linkcode registerClass}: `declare module "@cinema/cinema" { interface RegisteredClasses { Money: Money } }`.
@@ -82,6 +85,7 @@ export function registerClass(name: string, type: { readonly prototype: object }
   const { prototype } = type;
   const tag = CLASS_PREFIX + name;
   const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, codec);
+  untyped = new WeakSet();
   registered.set(name, prototype);
   byName.set(tag, entry);
   byPrototype.set(prototype, entry);
@@ -141,8 +145,11 @@ export function typeNamed(name: string): ValueType | undefined {
 export function typeOfValue(value: object): ValueType | undefined {
   let prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === null || isUsual(prototype)) return undefined;
+  const known = byPrototype.get(prototype);
+  if (known !== undefined || untyped.has(prototype)) return known;
   const type = exactType(prototype);
-  if (type !== undefined || !isError(value)) return type;
+  if (type !== undefined) return type;
+  if (!isError(value)) return void untyped.add(prototype);
   for (; prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
     const inherited = byPrototype.get(prototype);
     // A rejection from another copy of the library has no prototype of this copy.

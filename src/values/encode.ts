@@ -143,7 +143,9 @@ export class Writer {
       const [name] = Object.keys(value);
       if (name !== undefined) return this.#replaced(value, `is a ${type.name} with a field "${name}"`, level);
     }
-    if (type === DATE && Number.isNaN((value as Date).getTime())) return this.#replaced(value, "is an invalid Date", level);
+    if (type === DATE && Number.isNaN((value as Date).getTime())) {
+      return this.#replaced(value, "is an invalid Date", level);
+    }
     return this.#tagged(type, value, level);
   }
 

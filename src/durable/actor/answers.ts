@@ -5,10 +5,9 @@
 
 import { Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
+import { textOfCause, withCause } from "../../values/causes.ts";
 import { typeOfValue } from "../../values/classes.ts";
-import { carriedError } from "../../values/thrown.ts";
 import { codeOf, withCode } from "../common/error_codes.ts";
-import { ERROR_FIELDS_LENGTH_MAX } from "../common/limits.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
 import { decode, hasTags, uncheckedText } from "../value/storable.ts";
@@ -29,7 +28,7 @@ interface StoredAnswer {
   readonly rejection?: string;
   readonly detail?: unknown;
   readonly of?: ClassOfRejection | undefined;
-  /** The text of the rejection's cause, if that is an error. */
+  /** The text of the rejection's cause. */
   readonly cause?: string | undefined;
   /** The {@linkcode contentHash} of the message. */
   readonly content?: string;
@@ -76,13 +75,8 @@ export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = f
 }
 
 function storedRejection(error: Rejection<unknown>): StoredAnswer {
-  const cause = carriedError(error.cause, ERROR_FIELDS_LENGTH_MAX);
-  return {
-    rejection: error.message,
-    detail: error.detail,
-    of: classOfRejection(error),
-    cause: cause && uncheckedText(cause),
-  };
+  const { message, detail, cause } = error;
+  return { rejection: message, detail, of: classOfRejection(error), cause: textOfCause(cause) };
 }
 
 /** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
@@ -101,9 +95,7 @@ export function answerAgain(
     ? decode<StoredAnswer>(stored.reply)
     : stored;
   if (rejection !== undefined) {
-    const error = restoreRejection(rejection, detail, of);
-    if (cause !== undefined) error.cause = decode(cause);
-    return { kind: "rejection", error };
+    return { kind: "rejection", error: withCause(restoreRejection(rejection, detail, of), cause) };
   }
   const result = { kind: "reply", value: decode(reply) } as const;
   return isRead && origin.marksReads ? wrapRead(result) : result;

@@ -229,7 +229,10 @@ export function copyInitial(initial: object): object {
   if (typeof initial !== "object" || initial === null || !isRecord(initial)) {
     throw new TypeError("The initial state must be an object with fields, such as { items: [] }");
   }
-  return copyFields(initial as Fields, stateLike(initial, {}), []);
+  if (!isFields(initial)) {
+    throw new TypeError("The class of a state must not be passed to registerClass(): its fields are stored one by one");
+  }
+  return copyFields(initial, stateLike(initial, {}), []);
 }
 
 /** `path` leads to `from`. Getters within arrays become values, because items change their places. */

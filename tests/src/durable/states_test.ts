@@ -2,7 +2,7 @@
 
 // deno-lint-ignore-file no-explicit-any
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ActorSystem, Rejection } from "../../../mod.ts";
+import { ActorSystem, registerClass, Rejection } from "../../../mod.ts";
 import { contentHash, isKeyConflict, textHash } from "../../../src/durable/actor/answers.ts";
 import {
   ActorHeldError,
@@ -78,11 +78,14 @@ test("host() refuses an initial state that would change, and names the field", a
       return 0;
     }
   }
+  class Registered {}
+  registerClass("states.Registered", Registered, { encode: () => 0, decode: () => new Registered() });
   const wrong = {
     "lowest is NaN": { lowest: NaN },
     'deep.list[1].get("a") is an object of the class RegExp': { deep: { list: [0, new Map([["a", /a/]])] } },
     '["a b"] is an invalid Date': { "a b": new Date(NaN) },
     "price is an object of the class Money": { price: new Money() },
+    "must not be passed to registerClass()": new Registered(),
     "paid is a function; make it a method": { paid: () => {} },
     "must be an object with fields": new Map(),
   };

@@ -28,6 +28,10 @@ export class Closed extends cinema.Rejection<unknown> {
 cinema.registerClass?.("Money", Money, { encode: ({ cents }) => cents, decode: (cents) => new Money(cents) });
 cinema.registerClass?.("Closed", Closed);
 
+function closed(detail: unknown): Closed {
+  return Object.defineProperty(new Closed("Closed", detail), "cause", { value: new RangeError("Late") });
+}
+
 /** One value of each type, and data that only looks like a tag. */
 export function everything(): unknown {
   return [
@@ -56,7 +60,7 @@ export class Box extends DurableActor<Do, { value: unknown; same: unknown }> {
     else if (what === "row") this.rows.set("a", { value });
     else if (what === "timer") ctx.runLater(1_000, { type: "do", what: "state", value });
     else if (what === "tell") ctx.tell(Late, ctx.key, { type: "do", what: "state", value });
-    else if (what === "refuse") throw Object.assign(new Closed("Closed", value), { cause: new RangeError("Late") });
+    else if (what === "refuse") throw closed(value);
     else if (what === "echo") return (this.state.value = "echoed", value);
     else {
       const { value, same } = this.state;
@@ -145,7 +149,7 @@ export async function assertWritten(entities: Entities, pass: (ms: number) => Pr
   const refusal = await entities.at(Boxes, "refuse", { idempotencyKey: "once" }).send(message("refuse")).catch((e) =>
     e
   );
-  deepStrictEqual(refusal, Object.assign(new Closed("Closed", everything()), { cause: new RangeError("Late") }));
+  deepStrictEqual(refusal, closed(everything()));
   for (const key of ["event", "snapshot"]) check(await entities.at(Logs, key).send(READ), key);
   await entities.at(Jobs, "match").send({ type: "go", value: [new Date(6)] });
   await entities.at(Jobs, "match").send({ type: "go", value: everything() });
