@@ -1,6 +1,6 @@
 /**
- * What tags cost: turns of an actor whose state is a `Map` of 3,000 dated entries, beside those of one that has the same
- * as plain data. The store is in memory, so nearly all of the time goes into encoding the state.
+ * What tags cost: turns of an actor whose state is a `Map` of 3,000 dated entries, beside those of one that has the
+ * same as plain data. The store is in memory, so nearly all of the time goes into encoding the state.
  *
  * @module
  */

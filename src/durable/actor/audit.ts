@@ -95,7 +95,7 @@ export class SeenParts {
   }
 }
 
-/** What an object holds at its top. The parts of a registered object may be new each time, so its text stands for it. */
+/** What an object holds at its top. A registered object may give new parts each time, so its text stands for it. */
 function contentOf(part: object): readonly unknown[] {
   if (isFields(part) || Array.isArray(part)) return Object.entries(part).flat();
   return part instanceof Map || part instanceof Set ? partsOf(part) : [uncheckedText(part)];

@@ -183,8 +183,8 @@ class EventReplay {
 }
 
 /**
- * Sets new fields back to their defaults, and encodes the state; undefined if its text would lose a part of it. A new field
- * begins with its default, wherever the snapshot fell, so the replay must leave no trace in it.
+ * Sets new fields back to their defaults, and encodes the state; undefined if its text would lose a part of it. A new
+ * field begins with its default, wherever the snapshot fell, so the replay must leave no trace in it.
  */
 function encodeWithDefaults(
   kind: HostedKind,

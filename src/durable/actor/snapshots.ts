@@ -22,8 +22,8 @@ export function checkedSnapshot(state: object): Snapshot {
 }
 
 /**
- * The snapshot of a built-in actor, whose state has only values that were checked. For a workflow with 100,000 steps the checks would take
- * more memory than the state, and so would a text that turns out to be too long.
+ * The snapshot of a built-in actor, whose values were all checked. For a workflow with 100,000 steps another check
+ * would take more memory than the state, and so would a text that turns out to be too long.
  */
 export function plainSnapshot(state: object): Snapshot {
   const least = leastLength(state);

@@ -73,7 +73,7 @@ export function encodeState(state: object, what: string): EncodedState {
   return new Scan(what, "freeze").encode(state);
 }
 
-/** Encodes a state that its events can restore; undefined if only they can, because its text would lose a part of it. */
+/** Encodes a state that its events can restore; undefined if only they can, because its text would lose a part. */
 export function encodeSnapshot(state: object): EncodedState | undefined {
   try {
     return new Scan("a snapshot", "refuse").encode(state);

@@ -286,7 +286,7 @@ export const INDEXED_COMMANDS_MIN = 32;
 /** Characters of the text of an error that are stored with a workflow. A few lines say what went wrong. */
 export const ERROR_LENGTH_MAX = 2_000;
 
-/** Characters of the fields and causes of such an error. They are stored with each failed try; larger ones are left out. */
+/** Characters of the fields and causes of such an error, which are stored with each failed try. */
 export const ERROR_FIELDS_LENGTH_MAX = 8_192;
 
 /** Ms for which an operator's call waits for the node of a shard: long enough for another to take it over. */

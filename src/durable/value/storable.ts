@@ -1,5 +1,5 @@
 /**
- * The codec of `src/values/` with the limit and the errors of a store, and the ways to copy and compare what it carries.
+ * The codec of `src/values/` with the limit and the errors of a store, and ways to copy and compare values.
  * @module
  */
 

@@ -16,7 +16,7 @@ import {
   membersOf,
   restoreRejection,
 } from "../../value/rejections.ts";
-import { decode, uncheckedText } from "../../value/storable.ts";
+import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
 import { decodeValue, encodeValue } from "../../value/values.ts";
 import { AgainError, CancelledError, causesOf, describe, isSuppressedError, StepGivenUpError } from "../api/errors.ts";
 import { lengthOf } from "./commands.ts";
@@ -40,6 +40,8 @@ export interface Refusal {
 /** A subclass, and why each of its fields that is missing could not be stored. */
 interface Subclass extends ClassOfRejection {
   readonly lost?: Readonly<Record<string, string>> | undefined;
+  /** The texts of the fields that have tags. They are also in `lost`, so that earlier releases can read the rest. */
+  readonly tagged?: Readonly<Record<string, string>> | undefined;
   /** The names of its getters and methods. */
   readonly members?: readonly string[] | undefined;
 }
@@ -92,7 +94,7 @@ export function refusalOf(error: Rejection<unknown>): Refusal {
 
 /** The `Rejection` that was stored. */
 export function rejectionFrom({ text, detail, subclass, cause, thrown, isGivenUp }: Refusal): Rejection<unknown> {
-  const of = decodeValue(subclass) as Subclass | undefined;
+  const of = decodeSubclass(subclass);
   const error = isGivenUp ? new StepGivenUpError(text) : restoreRejection(text, decodeValue(detail), of);
   if (of?.lost !== undefined) lostFields.set(error, of.lost);
   const refuseToRead = (holder: object, name: string, why: string) => {
@@ -158,9 +160,13 @@ function encodeSubclass(error: Rejection<unknown>): string | undefined {
   const subclass = classOfRejection(error);
   if (subclass === undefined) return undefined;
   let lost = lostFields.get(error);
+  let tagged: Subclass["tagged"];
   for (const [name, value] of Object.entries(subclass.fields)) {
     try {
-      encodeValue(value, "it");
+      const text = encodeValue(value, "it");
+      if (text === undefined || !hasTags(text)) continue;
+      tagged = { ...tagged, [name]: text };
+      lost = { ...lost, [name]: "Only a later version of Cinema can read it" };
     } catch (why) {
       lost = { ...lost, [name]: describe(why) };
     }
@@ -170,9 +176,22 @@ function encodeSubclass(error: Rejection<unknown>): string | undefined {
   );
   const members = membersOf(error).filter((name) => !PROBED_MEMBERS.includes(name));
   return encodeValue(
-    { ...subclass, fields, lost, members: members.length > 0 ? members : undefined },
+    { ...subclass, fields, lost, tagged, members: members.length > 0 ? members : undefined },
     "the fields of a rejection",
   );
+}
+
+function decodeSubclass(text: string | undefined): Subclass | undefined {
+  const subclass = decodeValue(text) as Subclass | undefined;
+  if (subclass?.tagged === undefined) return subclass;
+  const { fields, lost = {}, tagged } = subclass;
+  const decoded = Object.entries(tagged).map(([name, text]) => [name, decodeValue(text)]);
+  const stillLost = Object.entries(lost).filter(([name]) => !Object.hasOwn(tagged, name));
+  return {
+    ...subclass,
+    fields: { ...fields, ...Object.fromEntries(decoded) },
+    lost: stillLost.length === 0 ? undefined : Object.fromEntries(stillLost),
+  };
 }
 
 /** Whether an error of the code is a bug: neither a refusal, nor the result of a cancel or of `again`. */

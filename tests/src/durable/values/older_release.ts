@@ -1,4 +1,4 @@
-// Runs in a checkout of an earlier release, on the SQLite file that is named. Prints what it makes of each stored value.
+// Runs in a checkout of an earlier release, on the SQLite file that is named. Prints what it makes of each value.
 
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
@@ -18,7 +18,7 @@ const nameOf = (error: Error) => error.name;
 for (const key of ["state", "row", "timer"]) seen[key] = await entities.at(Boxes, key).send(READ).catch(nameOf);
 for (const key of ["event", "snapshot"]) seen[key] = await entities.at(Logs, key).send(READ).catch(nameOf);
 seen["tell"] = await entities.at(Late, "tell").send(READ).catch(nameOf);
-for (const place of [...PLACES, "error"]) {
+for (const place of [...PLACES, "error", "field"]) {
   seen[place] = await entities.at(Jobs, place).status().then((status) => status!.kind, nameOf);
 }
 console.log(JSON.stringify(seen));

@@ -1,5 +1,5 @@
-// A program that has stored every kind of value in every kind of row. It stays as it is, because `stored.jsonl` came from
-// it. It also loads in releases that lack `registerClass`, which must hold what it has stored.
+// A program that has stored every kind of value in every kind of row. It stays as it is, because `stored.jsonl` came
+// from it. It also loads in releases that lack `registerClass`, which must hold its data.
 
 import { deepStrictEqual } from "node:assert";
 import { Buffer } from "node:buffer";
@@ -91,7 +91,7 @@ interface Go extends cinema.Message {
   readonly type: "go";
   readonly value: unknown;
 }
-type Place = "input" | "step" | "inbox" | "match" | "refusal" | "cause" | "error";
+type Place = "input" | "step" | "inbox" | "match" | "refusal" | "cause" | "error" | "field";
 export const Jobs: ReturnType<typeof workflow<unknown, unknown, Go>> = workflow<unknown, unknown, Go>("job");
 
 /** Hosts all but `Late`. The key of a job says where it keeps its value while it waits. */
@@ -103,13 +103,17 @@ export function host(entities: Entities, steps: string[] = []): void {
     const value = await step<unknown, 1>("make", async ({ output }) => {
       steps.push(key);
       if (place === "refusal") throw new Closed("Closed", everything());
+      if (place === "field") throw new Closed("Closed", 0);
       if (place === "cause") throw Object.assign(new TypeError("Declined"), { value: everything() });
       if (place === "error") return [new RangeError("Too far"), NaN];
       if (place === "step") await output.getWriter().write(everything());
       return place === "step" ? everything() : input;
-    }, { tries: 1 }).catch((error) => error instanceof Closed ? error.detail : error.cause.value);
+    }, { tries: 1 }).catch((error) =>
+      error instanceof Closed ? place === "field" ? error : error.detail : error.cause.value
+    );
     if (place === "step") show(value);
     await sleep(1_000);
+    if (place === "field") return (await receive("go"), (value as Closed).since);
     if (place === "match") return (await receive("go", { match: { value: everything() } })).value;
     if (place === "cause" || place === "error") await receive("go");
     return place === "inbox" ? (await receive("go")).value : value;
@@ -128,7 +132,9 @@ export async function write(entities: Entities, settle: () => Promise<void>): Pr
   await entities.at(Boxes, "refuse", { idempotencyKey: "once" }).send(message("refuse")).catch(String);
   for (const key of ["event", "snapshot"]) await entities.at(Logs, key).send(message("event"));
   for (let n = 0; n < 100; n++) await entities.at(Logs, "snapshot").send({ type: "do", what: "event", value: n });
-  for (const place of [...PLACES, "error"]) await entities.at(Jobs, place).start(place === "input" ? everything() : 0);
+  for (const place of [...PLACES, "error", "field"]) {
+    await entities.at(Jobs, place).start(place === "input" ? everything() : 0);
+  }
   await entities.at(Jobs, "inbox").send({ type: "go", value: everything() });
   await settle();
 }
@@ -153,9 +159,10 @@ export async function assertWritten(entities: Entities, pass: (ms: number) => Pr
   for (const key of ["event", "snapshot"]) check(await entities.at(Logs, key).send(READ), key);
   await entities.at(Jobs, "match").send({ type: "go", value: [new Date(6)] });
   await entities.at(Jobs, "match").send({ type: "go", value: everything() });
-  for (const place of ["cause", "error"]) await entities.at(Jobs, place).send({ type: "go", value: 0 });
+  for (const place of ["cause", "error", "field"]) await entities.at(Jobs, place).send({ type: "go", value: 0 });
   for (const place of PLACES) check(await entities.at(Jobs, place).result(), place);
   deepStrictEqual(await entities.at(Jobs, "error").result(), [new RangeError("Too far"), NaN]);
+  deepStrictEqual(await entities.at(Jobs, "field").result(), new Date(1));
   check((await entities.at(Jobs, "step").status())!.shown, "shown");
   const items = await Array.fromAsync(entities.at(Jobs, "step").output());
   check(items.flatMap((item) => "chunks" in item ? item.chunks : [])[0], "output");

@@ -55,8 +55,8 @@ if (isLong) {
       assertEquals(JSON.parse(new TextDecoder().decode(stdout)), {
         ...{ steps: [], state: held, row: held, timer: held, event: held, snapshot: held, tell: null },
         ...{ input: "held", step: "SyntaxError", inbox: held, match: "held", refusal: "held" },
-        // It reads these as it always has: errors without their class, and a cause as its text.
-        ...{ error: "running", cause: "running" },
+        // It reads these as it always has: an error without its class, a cause as its text, a refusal without a Date.
+        ...{ error: "running", cause: "running", field: "running" },
       });
       await using store = await SqliteStore.open(path);
       await life(store, assertWritten);

@@ -1,4 +1,4 @@
-// Writes `stored.jsonl`: `deno run -A tests/src/durable/values/write.ts`. Once it is released it is never written again.
+// Writes `stored.jsonl`: `deno run -A tests/src/durable/values/write.ts`. Once released, it is never written again.
 
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
