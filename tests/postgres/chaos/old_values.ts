@@ -21,6 +21,7 @@ import {
   DoProtocol,
   firstEvent,
   host,
+  hostInboxes,
   Inboxes,
   Jobs,
   outcomeOf,
@@ -87,8 +88,8 @@ async function main(): Promise<void> {
     }
   };
 
-  // The new node hosts everything, and the old one asks.
-  host(entities, false);
+  // The new node hosts all but the inboxes, and the old one asks.
+  host(entities);
   const newGateway = serve(entities);
   for (const sample of NAMES) {
     for (const what of ["state", "row", "tell"] as const) {
@@ -100,6 +101,8 @@ async function main(): Promise<void> {
     await entities.at(Jobs, `step ${sample}`).start({ sample });
     await entities.at(Jobs, `message ${sample}`).send({ ...message("take"), value: SAMPLES[sample] }, { early: true });
   }
+  await untilSet(oldSends("inbox", "show", ""))("plain");
+  await check("a tell from the new node", oldSends("inbox", "show", ""), "undefined");
   const rejected = `rejected ${PLAIN}`;
   await check("a durable reply", oldSends("vault", "give", ""), "ReplyLostError");
   await check("a durable rejection", oldSends("vault", "reject", ""), "ReplyLostError", rejected);
@@ -154,10 +157,9 @@ async function main(): Promise<void> {
     "ActorFailedError",
   );
   await untilSet(oldSends("vault", "show", "timer "))("plain");
-  await untilSet(oldSends("inbox", "show", ""))("plain");
   await delay(WATCHED_MS);
   await check("a timer", oldSends("vault", "show", "timer "), "ActorHeldError");
-  await check("a tell", oldSends("inbox", "show", ""), "undefined");
+  await check("a stored tell", oldSends("inbox", "show", ""), "undefined");
 
   /** The calls that the old node has refused. They are made again once it is replaced. */
   const unsent: (() => Promise<unknown>)[] = [];
@@ -180,7 +182,8 @@ async function main(): Promise<void> {
 
   // The old node is replaced.
   await old[Symbol.asyncDispose]();
-  host(entities, true);
+  host(entities);
+  hostInboxes(entities);
   for (const call of unsent) await call();
   const WHOLE = [show(SAMPLES["date"]), show(SAMPLES["map"])] as const;
   const shown = (kind: typeof Vaults, key: string) =>

@@ -90,10 +90,13 @@ class Diary extends DurableActor<Do, Notes> {
   }
 }
 
-/** Without the inboxes, tells stay in the store. */
-export function host(entities: Entities, hasInboxes: boolean): void {
+/** The old node has them from the start, so that the new one's tells go there. */
+export function hostInboxes(entities: Entities): void {
+  entities.host(Inboxes, () => new Vault({ value: null }));
+}
+
+export function host(entities: Entities): void {
   entities.host(Vaults, () => new Vault({ value: null }));
-  if (hasInboxes) entities.host(Inboxes, () => new Vault({ value: null }));
   entities.host(Diaries, () => new Diary(new Notes()));
   entities.hostInMemory(Clerks, () => new Clerk());
   entities.host(Jobs, async ({ input, sample }, { step, receive }) => {
@@ -147,9 +150,10 @@ async function main(url: string): Promise<void> {
   await node.join([]);
   node.register("old clerk", system.spawn(() => new Clerk()), DoProtocol);
   const entities = await Entities.open(system, { store, node });
+  hostInboxes(entities);
   const client = new ClusterClient(node);
   const commands: Record<string, (key: string, message: Do, more: string) => Promise<unknown>> = {
-    host: () => Promise.resolve(host(entities, true)),
+    host: () => Promise.resolve(host(entities)),
     send: (key, message, kind) => entities.at(entity<Do>(kind), key).send(message),
     once: (key, message) => entities.at(Vaults, key, { idempotencyKey: "once" }).send(message),
     remote: (name, message) => node.waitForActor(name).then(() => client.remoteAddr(name, DoProtocol).send(message)),
