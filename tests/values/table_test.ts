@@ -44,9 +44,16 @@ function outcomeOf(error: unknown): string {
   return /\bsample\b/.test(texts.join()) ? REFUSED : `an error without the path: ${texts.join(": ")}`;
 }
 
+/** All at once, the last calls of a page could time out on a busy machine. */
+async function inBatches<T>(cells: readonly Cell[], run: (cell: Cell) => Promise<T>): Promise<T[]> {
+  const results: T[] = [];
+  for (let at = 0; at < cells.length; at += 200) results.push(...await Promise.all(cells.slice(at, at + 200).map(run)));
+  return results;
+}
+
 async function faultsOf(cells: readonly Cell[], life: Life, others: Others): Promise<string[]> {
   await life.project();
-  return (await Promise.all(cells.map((cell) => cell.read(life, others)))).flat();
+  return (await inBatches(cells, (cell) => cell.read(life, others))).flat();
 }
 
 function assertNone(faults: readonly string[], when = "after a restart"): void {
@@ -69,7 +76,7 @@ Deno.test("every value arrives as it was sent at every boundary, or is refused w
   {
     await using store = await open();
     await using life = await Life.open(store);
-    await Promise.all(cells.map((cell) => cell.write(life, others)));
+    await inBatches(cells, (cell) => cell.write(life, others));
   }
   {
     await using store = await open();
