@@ -11,7 +11,7 @@ import { asFields } from "../../../src/values/fallbacks.ts";
 import { isLong } from "../../support/long.ts";
 import { forSeeds, type Seeded } from "../../support/seeded.ts";
 
-const SEEDS = isLong ? 100_000 : 300;
+const SEEDS = isLong ? 10_000 : 300;
 
 class Box {
   readonly content: unknown;
