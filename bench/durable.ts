@@ -1,7 +1,7 @@
 /**
  * Durable actors on SQLite beside SQLite itself, which does the same with the same statements on the thread that asks:
  * changes one after the other, a hundred at a time to one actor and to a hundred, and 10,000 events that are read
- * again. Reads are beside those of an ordinary actor.
+ * again. Reads are beside those of an ordinary actor, and async handlers beside synchronous ones.
  *
  * @module
  */
@@ -31,6 +31,16 @@ const Plain = entity<CounterMessage>("plain");
 const Large = entity<CounterMessage>("large");
 class PlainCounter extends DurableActor<CounterMessage, { total: number; note: string }> {
   add(): number {
+    return ++this.state.total;
+  }
+  read(): number {
+    return this.state.total;
+  }
+}
+const Waiting = entity<CounterMessage>("waiting");
+class WaitingCounter extends DurableActor<CounterMessage, { total: number; note: string }> {
+  async add(): Promise<number> {
+    await undefined;
     return ++this.state.total;
   }
   read(): number {
@@ -87,6 +97,7 @@ async function begin(): Promise<void> {
   await entities?.close();
   entities = await Entities.open(system, { store });
   entities.host(Plain, () => new PlainCounter({ total: 0, note: NOTE }));
+  entities.host(Waiting, () => new WaitingCounter({ total: 0, note: NOTE }));
   entities.host(Large, () => new PlainCounter({ total: 0, note: LARGE }));
   entities.host(Kept, () => new KeptCounter(new Total()));
 }
@@ -148,6 +159,16 @@ for (const [kind, isEvent] of [[Plain, false], [Kept, true]] as const) {
       cinema: () => change(kind, 100, actors, BATCHED),
     });
   }
+}
+
+for (const actors of [1, 64]) {
+  const operations = 64 * times(actors === 1 ? 16 : 80, 2);
+  compare({
+    name: `durable: 64 async changes at a time, ${actors} waiting (floor: the same with synchronous handlers)`,
+    operations,
+    floor: () => change(Plain, 64, actors, operations),
+    cinema: () => change(Waiting, 64, actors, operations),
+  });
 }
 
 compare({

@@ -49,7 +49,7 @@ export async function play(seed: number, isFenced = true): Promise<string[]> {
     systems.push(system);
     const link = new FaultyLink(shared, clock, random, isFenced);
     const entities = await Entities.open(system, { store: link, node: network.node(id) });
-    hostWorkload(entities, seed % 2 === 0 ? hostRowRegisters : undefined);
+    hostWorkload(entities, seed % 2 === 0 ? { hostRegisters: hostRowRegisters, pause: () => sleep(5) } : undefined);
     nodes.set(id, { entities, link });
   };
 

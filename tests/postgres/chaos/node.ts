@@ -29,7 +29,7 @@ export interface Setup {
   readonly database: string;
   /** Whether `database` leads to PgBouncer. */
   readonly isPooled?: boolean;
-  /** Whether the registers of the workload use collections. */
+  /** Whether the workload uses collections and async handlers. */
   readonly hasRows?: boolean;
   /** The package of the PostgreSQL client. */
   readonly client: string;
@@ -64,10 +64,9 @@ async function printEvents(entities: Entities): Promise<void> {
   await node.join(seeds, { firstAfter: 2_000 });
   await using entities = await Entities.open(system, { store, node });
   if (hosts === "workload") {
-    hostWorkload(
-      entities,
-      hasRows ? (await import("../../support/consistency/row_register.ts")).hostRowRegisters : undefined,
-    );
+    const rows = hasRows ? await import("../../support/consistency/row_register.ts") : undefined;
+    const pause = () => new Promise<void>((resolve) => setTimeout(resolve, Math.random() * 20));
+    hostWorkload(entities, rows && { hostRegisters: rows.hostRowRegisters, pause });
     projectCounters(entities, (projected) => print({ projected }));
   } else hostShop(entities, () => Promise.resolve());
   print({ event: "ready" });

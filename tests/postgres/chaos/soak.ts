@@ -3,6 +3,7 @@
  * killed and stopped, connections are cut and the replica of PostgreSQL is promoted. Then the history is checked for
  * linearizability, and tells, timers and projected events are accounted for. The database is 25 ms away, and behind
  * PgBouncer for two of the nodes. The nodes use both of its clients, and their wall clocks are hours apart.
+ * Registers and accounts have both synchronous and async handlers.
  *
  *     deno task soak:cluster [minutes] [seed] [--async] [--only=text] [--no-fence]
  *

@@ -1,5 +1,6 @@
 /**
- * A register of the workload that keeps its value and its log in collections. Nodes of format 1 cannot import it.
+ * A register of the workload that keeps its value and its log in collections, which it reads in both ways. Nodes of
+ * format 1 cannot import it.
  *
  * @module
  */
@@ -14,19 +15,24 @@ class RowRegister extends DurableActor<Read | Dump | Write, { last: number }> {
   read(): Reply {
     return { value: this.#cells.get("value") ?? INITIAL, version: this.#log.size, hasChanged: false };
   }
-  dump(): Contents {
+  async dump(): Promise<Contents> {
     const log: number[] = [];
-    for (let page; (page = this.#log.range({ after: log.length, limit: 10_000 })).length > 0;) {
+    for (let page; (page = await this.#log.read({ after: log.length, limit: 10_000 })).length > 0;) {
       for (const [, id] of page) log.push(id);
     }
-    return { value: this.read().value, log };
+    return { value: (await this.#reply(false)).value, log };
   }
-  write({ id, value, expected }: Write): Reply {
-    if (expected !== undefined && expected !== this.read().value) return this.read();
+  async write({ id, value, expected }: Write): Promise<Reply> {
+    const before = expected === undefined ? undefined : await this.#reply(false);
+    if (before !== undefined && before.value !== expected) return before;
     this.#cells.clear();
     this.#cells.set("value", value);
     this.#log.set(++this.state.last, id);
-    return { ...this.read(), hasChanged: true };
+    return await this.#reply(true);
+  }
+  async #reply(hasChanged: boolean): Promise<Reply> {
+    const [value = INITIAL, version] = await Promise.all([this.#cells.read("value"), this.#log.count()]);
+    return { value, version, hasChanged };
   }
 }
 

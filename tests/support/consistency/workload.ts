@@ -121,7 +121,7 @@ class Plain extends DurableActor<Command, Contents & { waiting: { id: number; am
   write({ id, value, expected = this.state.value }: Write): Reply {
     return expected === this.state.value ? this.#change(id, value) : this.read();
   }
-  add({ id, amount }: Add): Reply {
+  add({ id, amount }: Add): Reply | Promise<Reply> {
     return this.#change(id, this.state.value + amount);
   }
   transfer({ id, amount, to, afterMs }: Transfer, ctx: DurableContext<Command>): Reply {
@@ -130,7 +130,7 @@ class Plain extends DurableActor<Command, Contents & { waiting: { id: number; am
     else if (this.state.waiting.push({ id, amount, to }) === 1) ctx.runLater(afterMs, { type: "release" });
     return this.#change(id, this.state.value - amount);
   }
-  release(_: Release, ctx: DurableContext<Command>): void {
+  release(_: Release, ctx: DurableContext<Command>): void | Promise<void> {
     for (const { id, amount, to } of this.state.waiting.splice(0)) {
       ctx.tell(KINDS.account, to, { type: "add", id: -id, amount });
     }
@@ -139,6 +139,25 @@ class Plain extends DurableActor<Command, Contents & { waiting: { id: number; am
     this.state.value = value;
     this.state.log.push(id);
     return replyOf(this.state, true);
+  }
+}
+
+/** An account whose tells and timers have async handlers, which wait after they have changed the state. */
+class WaitingAccount extends Plain {
+  readonly #pause: () => Promise<void>;
+
+  constructor(pause: () => Promise<void>) {
+    super({ value: INITIAL, log: [], waiting: [] });
+    this.#pause = pause;
+  }
+  override async add(message: Add): Promise<Reply> {
+    const reply = await super.add(message);
+    await this.#pause();
+    return reply;
+  }
+  override async release(message: Release, ctx: DurableContext<Command>): Promise<void> {
+    await super.release(message, ctx);
+    await this.#pause();
   }
 }
 
@@ -165,12 +184,21 @@ class Counter extends DurableActor<Read | Dump | Add, Sum> {
   }
 }
 
+/** What only nodes of today's code can host. */
+export interface NewerActors {
+  readonly hostRegisters: (entities: Entities) => void;
+  /** What the async handlers of accounts wait for. */
+  readonly pause: () => Promise<void>;
+}
+
 /** Lets a node host all three kinds. Counters and accounts are soon idle, and then read from the store again. */
-export function hostWorkload(entities: Entities, hostRegisters?: (entities: Entities) => void): void {
+export function hostWorkload(entities: Entities, newer?: NewerActors): void {
   const plain = () => new Plain({ value: INITIAL, log: [], waiting: [] });
-  if (hostRegisters === undefined) entities.host(KINDS.register, plain);
-  else hostRegisters(entities);
-  entities.host(KINDS.account, plain, { idleTimeout: 2_000 });
+  if (newer === undefined) entities.host(KINDS.register, plain);
+  else newer.hostRegisters(entities);
+  entities.host(KINDS.account, newer === undefined ? plain : () => new WaitingAccount(newer.pause), {
+    idleTimeout: 2_000,
+  });
   entities.host(entity<Read | Dump | Add>("counter"), () => new Counter(new Sum()), { idleTimeout: 500 });
 }
 

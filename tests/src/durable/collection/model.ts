@@ -1,7 +1,7 @@
 // Actors that do everything both to their collections and to a Map, which they keep in their state, and compare the
 // two. A turn stores both or neither, so they must agree through any fault.
 
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { type Message, type Random, Rejection } from "../../../../mod.ts";
 import {
   Collection,
@@ -27,7 +27,9 @@ type Op =
 
 /** The reply is the list of all differences that the actor has ever found. */
 export interface Apply extends Message<string[]> {
-  type: "apply";
+  type: "apply" | "applyAsync";
+  /** Counts the runs of its async handler under this number. */
+  id?: number;
   ops: Op[];
   end: "reply" | "reject" | "throw" | "delete" | "tell" | "timer";
   /** Whether the handler catches what the collections throw, and whether it writes its state before it uses them. */
@@ -100,6 +102,33 @@ function perform(rows: Rows, op: Op): string | undefined {
   }
 }
 
+/** The same in an async handler. */
+async function performAsync(rows: Collection<CollectionKey, Value>, op: Op): Promise<string | undefined> {
+  const read = {
+    size: op.op === "size" ? await rows.count() : 0,
+    get: "key" in op && (op.op === "get" || op.op === "change") ? await rows.read(op.key) : undefined,
+    getMany: "keys" in op ? await Promise.all(op.keys.map((key) => rows.read(key))) : [],
+    range: "options" in op ? await rows.read(op.options) : [],
+  };
+  return perform({
+    size: read.size,
+    get: () => read.get,
+    getMany: () => read.getMany,
+    range: () => read.range,
+    set: (key, value) => rows.set(key, value),
+    delete: (key) => rows.delete(key),
+    clear: () => rows.clear(),
+  }, op);
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}
+
+/** How often the async handler has run, for each message that waits for its answer. */
+const runs = new Map<number, number>();
+let lastId = 0;
+
 class Shelves {
   rows: Record<Name, [string, Value][]> = { a: [], b: [] };
   differences: string[] = [];
@@ -129,7 +158,32 @@ class Shelf extends DurableActor<Apply, Shelves> {
     this.#kind = kind;
   }
 
-  apply({ ops, end, catches, isStateFirst, next }: Apply, ctx: DurableContext<Apply>): string[] {
+  apply(message: Apply, ctx: DurableContext<Apply>): string[] {
+    const steps = this.#apply(message, ctx);
+    let step = steps.next();
+    while (!step.done) {
+      const op = step.value;
+      step = steps.next(() => perform(this[op.name], op));
+    }
+    return step.value;
+  }
+
+  async applyAsync(message: Apply, ctx: DurableContext<Apply>): Promise<string[]> {
+    if (runs.has(message.id!)) runs.set(message.id!, runs.get(message.id!)! + 1);
+    const steps = this.#apply(message, ctx);
+    let step = steps.next();
+    while (!step.done) {
+      const performed = performAsync(this[step.value.name], step.value);
+      step = steps.next(await performed.then((found) => () => found, (error) => () => rethrow(error)));
+    }
+    return step.value;
+  }
+
+  /** Yields each operation, and gets a function that returns what that has seen. */
+  *#apply(
+    { ops, end, catches, isStateFirst, next }: Apply,
+    ctx: DurableContext<Apply>,
+  ): Generator<Op, string[], () => string | undefined> {
     const { a, b } = structuredClone(this.state.rows) as Shelves["rows"];
     const maps = { a: new Map(a), b: new Map(b) };
     const differences = this.#isHalfway ? ["the instance of a stopped run was kept"] : [];
@@ -140,7 +194,7 @@ class Shelf extends DurableActor<Apply, Shelves> {
     for (const op of ops.splice(0)) {
       const expected = perform(modelOf(maps[op.name]), op);
       try {
-        const found = perform(this[op.name], op);
+        const found = (yield op)();
         if (found !== expected) differences.push(`${JSON.stringify(op)} gave ${found}, not ${expected}`);
       } catch (error) {
         if (!catches) throw error;
@@ -195,9 +249,12 @@ const PARTS = [
 /** Draws messages. */
 export class Draw {
   readonly #random: Random;
+  readonly #isMixed: boolean;
 
-  constructor(random: Random) {
+  /** If it `isMixed`, half of the messages are for an async handler. */
+  constructor(random: Random, isMixed: boolean) {
     this.#random = random;
+    this.#isMixed = isMixed;
   }
 
   below(count: number): number {
@@ -208,13 +265,25 @@ export class Draw {
     return choices[this.below(choices.length)]!;
   }
 
-  /** Sends a message to one of four actors; now and then twice, with an idempotency key. */
-  send(entities: Entities): Promise<string[]> {
-    const [kind, key, message] = [this.of([PlainShelves, KeptShelves]), `k${this.below(2)}`, this.#message(true)];
-    if (this.below(4) > 0) return entities.at(kind, key).send(message);
-    const at = entities.at(kind, key, { idempotencyKey: `${this.#random.next()}` });
-    const again = () => at.send(message);
-    return at.send(message).then(again, again);
+  /**
+   * Sends a message to one of four actors; now and then twice, with an idempotency key. Without a key an async handler
+   * must run once at most, and with one it must not run again after its reply.
+   */
+  async send(entities: Entities): Promise<string[]> {
+    const [kind, key, drawn] = [this.of([PlainShelves, KeptShelves]), `k${this.below(2)}`, this.#message(true)];
+    const id = ++lastId;
+    const message = { ...drawn, id };
+    const idempotencyKey = this.below(4) > 0 ? undefined : `${this.#random.next()}`;
+    const at = entities.at(kind, key, { idempotencyKey });
+    let runsMax = 1;
+    runs.set(id, 0);
+    try {
+      if (idempotencyKey !== undefined) runsMax = await at.send(message).then(() => runs.get(id)!, () => Infinity);
+      return await at.send(message);
+    } finally {
+      assert(runs.get(id)! <= runsMax, `An async handler has run ${runs.get(id)} times`);
+      runs.delete(id);
+    }
   }
 
   #message(isAwaited: boolean): Apply {
@@ -231,7 +300,7 @@ export class Draw {
     // A long handler loads often enough to get rows ahead.
     const ops = Array.from({ length: 1 + this.below(this.below(8) === 0 ? 40 : 5) }, () => this.#op());
     const message = {
-      type: "apply",
+      type: this.#isMixed && this.below(2) === 0 ? "applyAsync" : "apply",
       ops,
       end,
       catches: this.below(4) === 0,

@@ -33,6 +33,9 @@ class Answers {
   }
 }
 
+/** Whether a run has async handlers among the synchronous ones. */
+const isMixed = (seed: number) => seed % 3 > 0;
+
 async function until<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
   let isOver = false;
   const end = () => void (isOver = true);
@@ -44,7 +47,7 @@ async function until<T>(clock: ManualClock, promise: Promise<T>): Promise<T> {
 /** Three lives of a process on a store whose commits and reads fail. */
 export async function checkInOneProcess(seed: number, messages: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const draw = new Draw(random);
+  const draw = new Draw(random, isMixed(seed));
   const clock = new ManualClock(1_000);
   const store = new FaultyStore(new MemoryStore({ forgets: seed % 4 === 0 }), clock, random);
   const answers = new Answers();
@@ -71,7 +74,7 @@ export async function checkInOneProcess(seed: number, messages: number): Promise
 
 /** Nodes that come, leave, are killed, and lose the store. */
 export async function checkInCluster(seed: number, messages: number): Promise<void> {
-  const draw = new Draw(new SeededRandom(seed));
+  const draw = new Draw(new SeededRandom(seed), isMixed(seed));
   await using nodes = new Nodes(new MemoryStore({ forgets: seed % 4 === 0, shards: 4 }));
   const { clock, network } = nodes;
   const running = new Map<string, Entities>();
@@ -109,7 +112,7 @@ export async function checkInCluster(seed: number, messages: number): Promise<vo
 
 /** Three lives of a process, with ten messages at a time. */
 export async function checkOnDatabase(database: Store, seed: number, messages: number): Promise<void> {
-  const draw = new Draw(new SeededRandom(seed));
+  const draw = new Draw(new SeededRandom(seed), isMixed(seed));
   const store = new FaultyStore(database);
   const answers = new Answers();
   for (const cacheSize of [1e8, 0, 5_000]) {
