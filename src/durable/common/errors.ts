@@ -8,7 +8,8 @@ import { brand } from "../../internal/brand.ts";
 import { MessageError } from "../../message_errors.ts";
 
 /**
- * The change was not stored. The message had no effect, and is safe to send again. `cause` says why.
+ * The change was not stored. The message had no effect on its actor, and is safe to send again. `cause` says why. If an
+ * async handler had begun, what that has done outside its actor, such as a `fetch`, has happened all the same.
  *
  * @example
  * ```ts

@@ -49,7 +49,7 @@
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
- *   whose turns were not stored go to the next owner;
+ *   whose turns were not stored go to the next owner, unless their async handler had begun;
  * - `"changes-lost"`: the store no longer has changes that this node had answered in `shards`, as after a failover to
  *   an asynchronous replica. The actors go on from what it has;
  * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each

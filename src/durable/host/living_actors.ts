@@ -33,6 +33,8 @@ const STOPS_AT_A_TIME = 100;
 export interface KeyedSendOptions extends SendOptions {
   /** Called when the mailbox accepts a remote ask, so that its sender can be granted more credit. */
   readonly admitted?: (() => void) | undefined;
+  /** Whether a tell that is refused because the shard has closed goes to its next owner, and so is not dropped. */
+  readonly isResent?: boolean;
 }
 
 /** Delivers messages to actors by key, and starts an actor when a message finds none running. */
@@ -92,13 +94,13 @@ export class LivingActors implements Mailboxes {
   }
 
   /** Tells an actor. */
-  async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  async doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     for (;;) {
       const addr = this.find(stream);
       const result = await addr.doSend(message, options);
       if (result !== "closed") return result;
       if (!this.#isClosed && this.#living.get(stream) !== addr) continue;
-      cellOf(addr)!.reportDrop(message, result);
+      if (!(this.#isClosed && options?.isResent)) cellOf(addr)!.reportDrop(message, result);
       return result;
     }
   }
@@ -205,7 +207,7 @@ export class DurableActors extends LivingActors {
     return this.#deferReply(super.send(stream, message, options));
   }
 
-  override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  override doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     return super.doSend(stream, markUnawaited(message), options);
   }
 
@@ -235,7 +237,7 @@ export class InMemoryActors extends LivingActors {
     return super.send(stream, unwrap(message), options);
   }
 
-  override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  override doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     return super.doSend(stream, unwrap(message), options);
   }
 

@@ -64,7 +64,7 @@ export async function doHere(
     const { stream, isTell = false } = request;
     const received = receivedFrom(request);
     if (!isTell) return await shard.actors.send(stream, received, { timeout, signal, admitted });
-    const result = await shard.actors.doSend(stream, received, { timeout, signal });
+    const result = await shard.actors.doSend(stream, received, { timeout, signal, isResent: true });
     return result === "closed" && !shard.isOpen ? new Undelivered(undefined) : result;
   } catch (error) {
     // Any other error is final. A message whose commit has failed would otherwise come after its sender's later ones.

@@ -11,6 +11,7 @@ import {
   MemoryStore,
   NotStoredError,
 } from "../../../../src/durable/mod.ts";
+import { MAILBOX_CAPACITY } from "../../../../src/limits.ts";
 import { Nodes } from "./nodes.ts";
 
 interface Work extends Message<number> {
@@ -90,7 +91,10 @@ class Cluster extends Nodes {
   /** All that the nodes have reported, other than that shards have moved. */
   get trouble(): string[] {
     const kinds = [...this.events.values()].flat().map(({ kind }) => kind);
-    return kinds.filter((kind) => kind !== "shard-taken" && kind !== "shard-given-up");
+    return [
+      ...kinds.filter((kind) => kind !== "shard-taken" && kind !== "shard-given-up"),
+      ...this.failures.map(String),
+    ];
   }
 }
 
@@ -128,6 +132,17 @@ Deno.test("a message that is sent while a backlog is on its way does not overtak
   worker.trySend(work(5, 1));
   await cluster.until(closed);
   assertEquals(await cluster.until(worker.send({ type: "done" })), upTo(6));
+  assertEquals(cluster.trouble, []);
+});
+
+Deno.test("senders that wait for room in a mailbox follow its shard, and nothing is reported as dropped", async () => {
+  await using cluster = new Cluster(1);
+  const [a, b] = await cluster.hostTwo();
+  const count = MAILBOX_CAPACITY + 20;
+  const sent = upTo(count).map((n) => b.at(Workers, "ada").doSend(work(n, n < 2 ? 100 : 0)));
+  await cluster.clock.advance(50);
+  await cluster.until(Promise.all([a.close(), ...sent]));
+  assertEquals(await cluster.until(b.at(Workers, "ada").send({ type: "done" })), upTo(count));
   assertEquals(cluster.trouble, []);
 });
 

@@ -14,6 +14,8 @@ export class Nodes implements AsyncDisposable {
   readonly store: Store | undefined;
   /** What each node has told. */
   readonly events: Map<string, DurableEvent[]> = new Map();
+  /** The errors that nobody has observed, of all nodes. */
+  readonly failures: unknown[] = [];
   readonly #systems: ActorSystem[] = [];
   readonly #links: Map<string, FaultyLink> = new Map();
 
@@ -26,7 +28,10 @@ export class Nodes implements AsyncDisposable {
 
   /** Starts a node that hosts what `host` says. */
   async start(id: string, host: (entities: Entities, id: string) => void): Promise<Entities> {
-    const system = new ActorSystem({ clock: this.clock, onUnobservedFailure: () => {} });
+    const system = new ActorSystem({
+      clock: this.clock,
+      onUnobservedFailure: ({ error }) => void this.failures.push(error),
+    });
     this.#systems.push(system);
     const entities = await this.run(Entities.open(system, { store: this.#linkOf(id), node: this.network.node(id) }));
     this.events.set(id, []);
