@@ -162,10 +162,11 @@ for (const [kind, isEvent] of [[Plain, false], [Kept, true]] as const) {
 }
 
 for (const actors of [1, 64]) {
-  const operations = 64 * times(actors === 1 ? 16 : 80, 2);
+  const operations = 64 * times(actors === 1 ? 4 : 50, 2);
   compare({
     name: `durable: 64 async changes at a time, ${actors} waiting (floor: the same with synchronous handlers)`,
     operations,
+    runs: 31,
     floor: () => change(Plain, 64, actors, operations),
     cinema: () => change(Waiting, 64, actors, operations),
   });

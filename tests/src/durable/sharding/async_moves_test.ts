@@ -135,6 +135,21 @@ Deno.test("a message that is sent while a backlog is on its way does not overtak
   assertEquals(cluster.trouble, []);
 });
 
+Deno.test("a stream of messages keeps its order if the next owner is of a release that expects no backlog", async () => {
+  await using cluster = new Cluster(1);
+  const [a, b] = await cluster.hostTwo();
+  cluster.network.intercept = (request) => request.type === "owns" && request.backlog ? { kind: "moved" } : undefined;
+  const worker = b.at(Workers, "ada");
+  const sent: Promise<unknown>[] = [];
+  for (const n of upTo(100)) {
+    sent.push(worker.doSend(work(n, 20)));
+    if (n === 10) sent.push(a.close());
+    await cluster.clock.advance(0.5);
+  }
+  await cluster.until(Promise.all(sent));
+  assertEquals(await cluster.until(worker.send({ type: "done" })), upTo(100));
+});
+
 Deno.test("senders that wait for room in a mailbox follow its shard, and nothing is reported as dropped", async () => {
   await using cluster = new Cluster(1);
   const [a, b] = await cluster.hostTwo();
@@ -201,7 +216,8 @@ Deno.test("a tell runs its async handler once, although its delivery times out a
   await using cluster = new Cluster(4);
   const a = await cluster.host("a");
   const keys = upTo(4).map((n) => `key ${n}`);
-  const works = { count: 12, ms: DELIVERY_TIMEOUT_MS / 7.5 };
+  // The eighth is stored just after its delivery has timed out, and before the next one.
+  const works = { count: 12, ms: DELIVERY_TIMEOUT_MS / 8 + 1 };
   for (const to of keys) await cluster.run(a.at(Workers, `from ${to}`).send({ type: "spread", to, ...works }));
   await cluster.clock.advance(DELIVERY_TIMEOUT_MS + 3_000);
   await cluster.host("b");
