@@ -14,14 +14,7 @@ import {
   restoreState,
   stateOf,
 } from "../durable/actor/durable_actor.ts";
-import {
-  type AsyncCall,
-  awaitMessage,
-  callHook,
-  handleMessage,
-  isAsyncHandler,
-  isHandled,
-} from "../durable/actor/handlers.ts";
+import { type AsyncCall, awaitMessage, callHook, handleMessage, handlerModeOf } from "../durable/actor/handlers.ts";
 import { InitialState } from "../durable/actor/initial_state.ts";
 import {
   copyInitial,
@@ -195,13 +188,14 @@ export function given<M extends AnyMessage, S extends object>(
       if (between === undefined) {
         throw new TypeError(`Cannot handle "${message.type}" yet: await the result of the message before it`);
       }
-      if (!isHandled(durable, message)) {
+      const mode = handlerModeOf(durable, message);
+      if (mode === undefined) {
         throw new TypeError(`Cannot handle "${message.type}": the actor has no method for it`);
       }
       between.finish();
       const turn = new GivenTurn({ actor: durable, initial, rows: newRun() }, message, options ?? {});
       between = undefined;
-      if (isAsyncHandler(durable, message)) return turn.handleAsync().finally(endTurn) as never;
+      if (mode === "async") return turn.handleAsync().finally(endTurn) as never;
       try {
         return turn.handle() as never;
       } finally {

@@ -351,14 +351,14 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
         this.#timerRan(due, message, ran);
         return this.#takeAfterTimers(received, row, timers, { mark, sentAt });
       };
-      const isHandled = this.#actor.handles(message);
-      if (isHandled && this.#actor.isAsync(message)) {
+      const mode = this.#actor.modeOf(message);
+      if (mode === "async") {
         return this.#runAsync(message, { kind: "timer", timer }, received, (ran) => {
           if ("failure" in ran.answer) timers.keepFailure(due, ran.answer.failure);
           return goOn(ran);
         });
       }
-      const ran = isHandled ? this.#run(message, { kind: "timer", timer }) : undefined;
+      const ran = mode === "sync" ? this.#run(message, { kind: "timer", timer }) : undefined;
       if (ran !== undefined && "rows" in ran) return this.#rerun(ran, received, goOn);
       this.#timerRan(timer, message, ran);
     }
@@ -396,14 +396,12 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   }
 
   #handle(message: AnyMessage, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {
-    if (!this.#actor.handles(message)) return this.#answerError(unhandledError(this.#stream, message), received);
-    if (this.#actor.isAsync(message)) {
-      return this.#runAsync(message, origin, received, (ran) => this.#answer(ran, origin, received));
-    }
-    const ran = this.#run(message, origin);
-    return "rows" in ran
-      ? this.#rerun(ran, received, (ran) => this.#answer(ran, origin, received))
-      : this.#answer(ran, origin, received);
+    const mode = this.#actor.modeOf(message);
+    if (mode === undefined) return this.#answerError(unhandledError(this.#stream, message), received);
+    const ran = mode === "sync" ? this.#run(message, origin) : undefined;
+    if (ran !== undefined && !("rows" in ran)) return this.#answer(ran, origin, received);
+    const finish = (ran: Ran): unknown => this.#answer(ran, origin, received);
+    return ran === undefined ? this.#runAsync(message, origin, received, finish) : this.#rerun(ran, received, finish);
   }
 
   #answer({ turn, answer }: Ran, origin: Origin | undefined, received: AnyMessage | Delivery): unknown {

@@ -32,8 +32,20 @@ function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unk
 }
 
 /** Whether an actor has a handler for a message. */
-export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
-  return !RESERVED.has(type) && methodOf(actor, type) !== undefined;
+export function isHandled(actor: AnyDurable, message: AnyMessage): boolean {
+  return handlerModeOf(actor, message) !== undefined;
+}
+
+/** How a handler is declared. */
+export type HandlerMode = "sync" | "async";
+
+/** How the handler of a message is declared; undefined if the actor has none. */
+export function handlerModeOf(actor: AnyDurable, { type }: AnyMessage): HandlerMode | undefined {
+  const handler = RESERVED.has(type) ? undefined : methodOf(actor, type);
+  if (handler === undefined) return undefined;
+  return (handler as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag] === "AsyncFunction"
+    ? "async"
+    : "sync";
 }
 
 /** Refuses, or warns of, the hooks of ordinary actors that a durable one cannot have. */
@@ -53,11 +65,6 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
         "is a helper, rename it or make it #private; otherwise remove it",
     );
   }
-}
-
-/** Whether the handler of a message that `isHandled` is declared `async`. */
-export function isAsyncHandler(actor: AnyDurable, { type }: AnyMessage): boolean {
-  return (methodOf(actor, type) as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag] === "AsyncFunction";
 }
 
 /** The methods that a durable actor may have besides its handlers. */

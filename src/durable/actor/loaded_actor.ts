@@ -23,7 +23,15 @@ import {
   restoreState,
   stateOf,
 } from "./durable_actor.ts";
-import { awaitMessage, callHook, handleMessage, hasHook, type Hook, isAsyncHandler, isHandled } from "./handlers.ts";
+import {
+  awaitMessage,
+  callHook,
+  handleMessage,
+  type HandlerMode,
+  handlerModeOf,
+  hasHook,
+  type Hook,
+} from "./handlers.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 import type { Watch } from "./initial_state.ts";
 import type { Recovered } from "./recovery.ts";
@@ -82,14 +90,9 @@ export class LoadedActor {
     return this.#writer.length;
   }
 
-  /** Whether the actor has a handler for a message. */
-  handles(message: AnyMessage): boolean {
-    return isHandled(this.#instance ??= this.#kind.make(), message);
-  }
-
-  /** Whether the handler of a message that it `handles` is async. */
-  isAsync(message: AnyMessage): boolean {
-    return !this.#kind.isBuiltIn && isAsyncHandler(this.#instance!, message);
+  /** How the handler of a message is declared; undefined if the actor has none. */
+  modeOf(message: AnyMessage): HandlerMode | undefined {
+    return handlerModeOf(this.#instance ??= this.#kind.make(), message);
   }
 
   /**
