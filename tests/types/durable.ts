@@ -6,7 +6,16 @@
 
 import { Actor, type ActorSystem, type Message } from "@cinema/cinema";
 import type { ClusterNode } from "@cinema/cinema/cluster";
-import { DurableActor, type DurableContext, Entities, entity, type EventOf } from "@cinema/cinema/durable";
+import {
+  Collection,
+  DurableActor,
+  type DurableContext,
+  type DurableHandlers,
+  Entities,
+  entity,
+  type EventOf,
+} from "@cinema/cinema/durable";
+import { given, type GivenActor } from "@cinema/cinema/testing";
 import { same, types } from "./support.ts";
 
 interface Add extends Message<number> {
@@ -108,7 +117,7 @@ types("a turn tells and waits for what there is", () => {
   return Counter;
 });
 
-types("every message has its handler, which decides at once", (entities: Entities, system: ActorSystem) => {
+types("every message has its handler", (entities: Entities, system: ActorSystem) => {
   class Mute extends DurableActor<Add, Plain> {}
   class Wrong extends DurableActor<Add, Plain> {
     add(): string {
@@ -124,7 +133,6 @@ types("every message has its handler, which decides at once", (entities: Entitie
   entities.host(Counters, () => new Mute({ total: 0 }));
   // @ts-expect-error: a handler gives another reply
   entities.host(Counters, () => new Wrong({ total: 0 }));
-  // @ts-expect-error: a handler that waits
   entities.host(Counters, () => new Waits({ total: 0 }));
   interface Note extends Message {
     type: "note";
@@ -132,7 +140,6 @@ types("every message has its handler, which decides at once", (entities: Entitie
   class Slow extends DurableActor<Note, Plain> {
     async note(): Promise<void> {}
   }
-  // @ts-expect-error: a handler that waits, and gives nothing
   entities.host(entity<Note>("notes"), () => new Slow({ total: 0 }));
   // @ts-expect-error: spawn() keeps nothing
   system.spawn(() => new Wrong({ total: 0 }));
@@ -172,22 +179,39 @@ types("ordinary actors by key are no durable ones, and need a node of a cluster 
   await Entities.open(system, { node: "10.0.0.1:7000" });
 });
 
-types("a kind names its messages, and JSON carries them", () => {
+types("a kind names its messages, which can be stored", () => {
   // @ts-expect-error: without its messages
   entity("counter");
-  // @ts-expect-error: it would be a text
-  entity<Message & { type: "meet"; at: Date }>("meeting");
-  // @ts-expect-error: the reply would be empty
-  entity<Message<Map<string, number>> & { type: "list" }>("lists");
+  entity<Message<Map<string, bigint>> & { type: "meet"; at: Date }>("meeting");
+  // @ts-expect-error: its class is not registered
+  entity<Message & { type: "find"; like: RegExp }>("search");
+  // @ts-expect-error: a reply is no different
+  entity<Message<Map<string, RegExp>> & { type: "list" }>("lists");
   // @ts-expect-error: its name is that of a method of the base class
   entity<Message & { type: "persist" }>("reserved");
   return entity<Tick>("ticks");
 });
 
-types("a state has fields that JSON can carry, and events that take one object", () => {
+types("a state has fields that can be stored, and events that take one object", () => {
   class Dated extends DurableActor<never, { at: Date }> {}
-  // @ts-expect-error: it would be a text
   new Dated({ at: new Date() });
+  class Search extends DurableActor<never, { like: RegExp }> {}
+  // @ts-expect-error: its class is not registered
+  new Search({ like: /a/ });
+  class Index {
+    byName = new Map<string, { at: Date }>();
+    cleared(): void {
+      this.byName.clear();
+    }
+  }
+  class Indexed extends DurableActor<never, Index> {
+    look(): Date | undefined {
+      // @ts-expect-error: only an event changes a state with events
+      this.state.byName.delete("a");
+      return this.state.byName.get("a")?.at;
+    }
+  }
+  new Indexed(new Index());
   class Listed extends DurableActor<never, string[]> {}
   // @ts-expect-error: a list has no fields
   new Listed([]);
@@ -202,12 +226,12 @@ types("a state has fields that JSON can carry, and events that take one object",
   new Hidden(new Secret());
   class Place {
     day = "";
-    moved({ to }: { to: Date }): void {
-      this.day = to.toISOString();
+    moved({ to }: { to: RegExp }): void {
+      this.day = to.source;
     }
   }
   class Moved extends DurableActor<never, Place> {}
-  // @ts-expect-error: an event that JSON cannot carry
+  // @ts-expect-error: an event that cannot be stored
   new Moved(new Place());
   class Sum {
     n = 0;
@@ -218,4 +242,35 @@ types("a state has fields that JSON can carry, and events that take one object",
   class Summed extends DurableActor<never, Sum> {}
   // @ts-expect-error: an event is one object
   new Summed(new Sum());
+});
+
+types("an initial row has every field of the rows", (actor: DurableActor<never, object>) => {
+  new Collection<string, { n: number; note?: string }>(actor, "rows", { n: 0 });
+  // @ts-expect-error: a field was added to the type only
+  new Collection<string, { n: number; added: number }>(actor, "rows", { n: 0 });
+});
+
+types("given() returns a promise only for an async handler", async () => {
+  interface Fast extends Message<number> {
+    type: "fast";
+  }
+  interface Slow extends Message<string> {
+    type: "slow";
+  }
+  class Mixed extends DurableActor<Fast | Slow, Plain> {
+    fast(): number {
+      return 1;
+    }
+    async slow(): Promise<string> {
+      return await Promise.resolve("a");
+    }
+  }
+  const mixed = given(new Mixed({ total: 0 }));
+  mixed.when({ type: "fast" }).reply satisfies number;
+  (await mixed.when({ type: "slow" })).reply satisfies string;
+  // @ts-expect-error: it must be awaited
+  mixed.when({ type: "slow" }).reply;
+  const anyActor = <M extends Fast | Slow>(actor: DurableActor<M, Plain> & DurableHandlers<M>): GivenActor<M, Plain> =>
+    given(actor);
+  anyActor satisfies object;
 });

@@ -5,10 +5,12 @@
 
 import { Rejection } from "../../errors.ts";
 import type { AnyMessage } from "../../message.ts";
+import { textOfCause, withCause } from "../../values/causes.ts";
+import { typeOfValue } from "../../values/classes.ts";
 import { codeOf, withCode } from "../common/error_codes.ts";
 import type { AnsweredRow } from "../store/turn.ts";
 import { type ClassOfRejection, classOfRejection, restoreRejection } from "../value/rejections.ts";
-import { decode } from "../value/storable.ts";
+import { decode, hasTags, uncheckedText } from "../value/storable.ts";
 import type { Origin } from "./delivery.ts";
 
 /** What a handler has answered. */
@@ -16,17 +18,24 @@ export type TurnResult =
   | { readonly kind: "reply"; readonly value: unknown }
   | { readonly kind: "rejection"; readonly error: Rejection<unknown> };
 
+/** The reply to a stale timer or a duplicate tell. */
+export const NOTHING: TurnResult = { kind: "reply", value: undefined };
+
 /** The JSON of an `AnsweredRow`. Format 1 has only `reply`, `rejection` and `detail`. */
 interface StoredAnswer {
-  /** JSON, so that `undefined` and `null` stay apart. */
+  /** A text, so that `undefined` and `null` stay apart. */
   readonly reply?: string;
   readonly rejection?: string;
   readonly detail?: unknown;
   readonly of?: ClassOfRejection | undefined;
+  /** The text of the rejection's cause. */
+  readonly cause?: string | undefined;
   /** The {@linkcode contentHash} of the message. */
   readonly content?: string;
   /** Whether the message has changed nothing. Only noted for a sender that asks. */
   readonly isRead?: true | undefined;
+  /** Set if `reply` is the tagged text of a whole `StoredAnswer`: a rejection that has more than JSON. */
+  readonly isWrapped?: true;
 }
 
 /** The only field of a reply that says that its message has changed nothing. A node of format 1 never says so. */
@@ -58,9 +67,16 @@ export function isTemporary(result: TurnResult): boolean {
 export function encodeAnswer(result: TurnResult, message: AnyMessage, isRead = false): string {
   const content = contentHash(message);
   const stored: StoredAnswer = result.kind === "reply"
-    ? { reply: JSON.stringify(result.value), content, isRead: isRead || undefined }
-    : { rejection: result.error.message, detail: result.error.detail, of: classOfRejection(result.error), content };
-  return JSON.stringify(stored);
+    ? { reply: uncheckedText(result.value), content, isRead: isRead || undefined }
+    : { ...storedRejection(result.error), content };
+  const text = uncheckedText(stored);
+  // The row must stay JSON. An earlier release takes this for a reply, and fails to parse it.
+  return hasTags(text) ? JSON.stringify({ reply: text, content, isWrapped: true } satisfies StoredAnswer) : text;
+}
+
+function storedRejection(error: Rejection<unknown>): StoredAnswer {
+  const { message, detail, cause } = error;
+  return { rejection: message, detail, of: classOfRejection(error), cause: textOfCause(cause) };
 }
 
 /** The answer to a message whose key is known. `origin.content` is the {@linkcode textHash} of it as it was sent. */
@@ -69,13 +85,18 @@ export function answerAgain(
   message: AnyMessage,
   origin: Extract<Origin, { kind: "key" }>,
 ): TurnResult {
-  const { reply, rejection, detail, of, content, isRead }: StoredAnswer = JSON.parse(known.answer);
-  if (known.content !== origin.content && content !== contentHash(message)) {
+  const stored: StoredAnswer = JSON.parse(known.answer);
+  if (known.content !== origin.content && stored.content !== contentHash(message)) {
     const why = "its idempotency key was used before for a message with other content";
     const text = `Cannot handle "${message.type}": ${why}; use a new key for a new message`;
     return { kind: "rejection", error: withCode("key-conflict", new Rejection<unknown>(text, undefined)) };
   }
-  if (rejection !== undefined) return { kind: "rejection", error: restoreRejection(rejection, detail, of) };
+  const { reply, rejection, detail, of, cause, isRead } = stored.isWrapped
+    ? decode<StoredAnswer>(stored.reply)
+    : stored;
+  if (rejection !== undefined) {
+    return { kind: "rejection", error: withCause(restoreRejection(rejection, detail, of), cause) };
+  }
   const result = { kind: "reply", value: decode(reply) } as const;
   return isRead && origin.marksReads ? wrapRead(result) : result;
 }
@@ -100,7 +121,10 @@ export function contentHash(value: unknown): string {
 
 function sortedText(value: unknown): string {
   if (typeof value === "string") return `${value.length}"${value}`;
+  if (typeof value === "bigint") return `${value}n,`;
   if (typeof value !== "object" || value === null) return `${value},`;
+  const type = typeOfValue(value);
+  if (type !== undefined) return `$${sortedText(type.name)}${sortedText(type.encode(value as never))}`;
   if (Array.isArray(value)) return `[${value.map(sortedText).join("")}]`;
   let text = "{";
   for (const name of Object.keys(value).sort()) {

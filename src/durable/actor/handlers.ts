@@ -4,6 +4,7 @@
  */
 
 import type { AnyMessage } from "../../message.ts";
+import type { AwaitedReads } from "../collection/awaited_reads.ts";
 import {
   type AnyDurable,
   beginTurn,
@@ -22,6 +23,8 @@ const RESERVED: ReadonlySet<string> = new Set([
   ...Object.getOwnPropertyNames(Object.prototype),
 ]);
 
+const DECLARE_ASYNC = "declare it async, do not wrap it in a function that is not, and compile for ES2017 or later";
+
 /** A method of the user's class, or a field that is a function. */
 function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unknown) | undefined {
   const member = actor[name as keyof AnyDurable] as unknown;
@@ -29,21 +32,38 @@ function methodOf(actor: AnyDurable, name: string): ((...args: unknown[]) => unk
 }
 
 /** Whether an actor has a handler for a message. */
-export function isHandled(actor: AnyDurable, { type }: AnyMessage): boolean {
-  return !RESERVED.has(type) && methodOf(actor, type) !== undefined;
+export function isHandled(actor: AnyDurable, message: AnyMessage): boolean {
+  return handlerModeOf(actor, message) !== undefined;
 }
 
-/** Throws if an actor has a hook of ordinary actors that a durable one cannot have. */
+/** How a handler is declared. */
+export type HandlerMode = "sync" | "async";
+
+/** How the handler of a message is declared; undefined if the actor has none. */
+export function handlerModeOf(actor: AnyDurable, { type }: AnyMessage): HandlerMode | undefined {
+  const handler = RESERVED.has(type) ? undefined : methodOf(actor, type);
+  if (handler === undefined) return undefined;
+  return (handler as { readonly [Symbol.toStringTag]?: string })[Symbol.toStringTag] === "AsyncFunction"
+    ? "async"
+    : "sync";
+}
+
+/** Refuses, or warns of, the hooks of ordinary actors that a durable one cannot have. */
 export function checkHooks(kind: string, actor: AnyDurable): void {
   const refuse = (why: string): never => {
     throw new TypeError(`Cannot host "${kind}": ${why}`);
   };
-  if (methodOf(actor, "terminated") !== undefined) refuse("a durable actor watches nobody; remove terminated()");
   if ((methodOf(actor, "started")?.length ?? 0) > 0) {
     refuse("started() of a durable actor gets no context, because it runs on every load; set timers in a handler");
   }
   if (Object.hasOwn(actor, "state")) {
     refuse("its field `state` hides the stored state; pass the initial state to super()");
+  }
+  if (methodOf(actor, "terminated") !== undefined) {
+    console.warn(
+      `Cinema never calls terminated() of "${kind}", because a durable actor watches no other actors. If the method ` +
+        "is a helper, rename it or make it #private; otherwise remove it",
+    );
   }
 }
 
@@ -74,8 +94,36 @@ export function handleMessage(
   const { type } = message;
   beginTurn(actor, events);
   try {
-    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type);
+    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type, DECLARE_ASYNC);
   } finally {
     beginTurn(actor, undefined);
+  }
+}
+
+/** What {@linkcode awaitMessage} needs besides the actor and the message. */
+export interface AsyncCall {
+  readonly context: DurableContext<never>;
+  readonly events: PersistedEvent[];
+  readonly reads: AwaitedReads | undefined;
+  /** Calls the handler and waits for it. It may reject earlier. */
+  readonly run: (handler: () => Promise<unknown>) => Promise<unknown>;
+}
+
+/**
+ * Like {@linkcode handleMessage}, for an async handler.
+ *
+ * @throws What the handler throws, and {@linkcode TypeError} when it returns before its reads.
+ */
+export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call: AsyncCall): Promise<unknown> {
+  const { type } = message;
+  const { context, events, reads, run } = call;
+  beginTurn(actor, events);
+  try {
+    const reply = await run(() => methodOf(actor, type)!.call(actor, message, context) as Promise<unknown>);
+    if (!reads?.isPending) return reply;
+    throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
+  } finally {
+    beginTurn(actor, undefined);
+    reads?.end();
   }
 }

@@ -3,12 +3,14 @@
  * @module
  */
 
+import { checkNumber } from "../../internal/check_number.ts";
 import { classNameOf } from "../../internal/incarnation.ts";
 import { declaredBy } from "../collection/collection.ts";
-import { IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
+import { type InitialRow, initialRowsOf } from "../collection/initial_row.ts";
+import { HANDLER_TIMEOUT_MS, IDLE_TIMEOUT_MS, SAMPLES } from "../common/limits.ts";
 import type { CollectionRow } from "../store/rows.ts";
 import type { EventRow } from "../store/turn.ts";
-import { copyOf } from "../value/storable.ts";
+import { copyOf, decode } from "../value/storable.ts";
 import { type AnyDurable, applyEvent, DurableActor, stateOf } from "./durable_actor.ts";
 import { checkHooks } from "./handlers.ts";
 import { InitialState } from "./initial_state.ts";
@@ -31,6 +33,13 @@ export interface HostOptions {
    * @default {120_000}
    */
   readonly idleTimeout?: number;
+  /**
+   * Ms that an async handler may take. Its turn then fails with a `HandlerTimeoutError` as the cause, and changes
+   * nothing. Must be > 0; `Infinity` sets no limit.
+   *
+   * @default {30_000}
+   */
+  readonly handlerTimeout?: number;
   /**
    * The migrations of the state, its events, rows and pending messages, oldest first. Only append to this list: the
    * store may still have data that needs the earlier entries.
@@ -63,11 +72,13 @@ export class HostedKind {
   /** The class name of its actors, for inspection. */
   readonly className: string;
   readonly idleTimeout: number;
+  readonly handlerTimeout: number;
   readonly initial: InitialState;
   readonly releases: Releases;
   readonly messages: StoredMessages;
   /** The names of its collections. */
   readonly collections: readonly string[];
+  readonly initialRows: ReadonlyMap<string, InitialRow>;
   /** Whether it is the library's own. Its handlers change no message and no reply, so these need no copy. */
   readonly isBuiltIn: boolean;
   readonly extensionOf: KindOptions["extensionOf"];
@@ -98,6 +109,8 @@ export class HostedKind {
     this.isBuiltIn = isBuiltIn;
     this.extensionOf = options.extensionOf;
     this.idleTimeout = checkIdleTimeout(name, idleTimeout);
+    const { handlerTimeout = HANDLER_TIMEOUT_MS } = options;
+    this.handlerTimeout = checkNumber("handlerTimeout", handlerTimeout, { above: 0, orInfinity: true });
     this.#migrations = [...migrations];
     const made = make();
     const others = Array.from({ length: isBuiltIn ? 0 : SAMPLES - 1 }, () => make());
@@ -112,6 +125,7 @@ export class HostedKind {
     }
     checkHooks(name, made);
     this.collections = [...declaredBy(made)?.names ?? []];
+    this.initialRows = initialRowsOf(declaredBy(made)?.initialRows);
     checkCollections(name, migrations, this.collections);
     this.className = classNameOf(made.constructor);
     this.initial = new InitialState(stateOf(made), others.map(stateOf));
@@ -142,14 +156,14 @@ export class HostedKind {
   /** Decodes and migrates an event, which may yield any number of events. */
   readEvent({ name, text, version }: Pick<EventRow, "name" | "text" | "version">): MigratedEvent[] {
     checkVersion(version, this.#migrations);
-    let events: MigratedEvent[] = [{ ...JSON.parse(text), type: name }];
+    let events: MigratedEvent[] = [{ ...decode<object>(text), type: name }];
     for (let index = version; index < this.version; index++) {
       events = events.flatMap((event) => migrateEvent(this.#migrations[index]!, event, index));
     }
     return events;
   }
 
-  /** The JSON of a row after the migrations that it needs. Throws if this code cannot read it. */
+  /** The text of a row after the migrations that it needs. Throws if this code cannot read it. */
   migrateRow(name: string, { key, text, version }: CollectionRow): string {
     checkVersion(version, this.#migrations);
     for (let index = version; index < this.version; index++) {
@@ -160,7 +174,7 @@ export class HostedKind {
 
   /** Applies a stored event to a state. */
   replay(state: object, row: Pick<EventRow, "name" | "text" | "version">): void {
-    if (row.version === this.version) return void applyEvent(state, row.name, JSON.parse(row.text));
+    if (row.version === this.version) return void applyEvent(state, row.name, decode(row.text));
     for (const { type, ...fields } of this.readEvent(row)) applyEvent(state, type, copyOf(fields));
   }
 }

@@ -5,10 +5,11 @@
 
 import { currentInstrument } from "../../internal/instrument.ts";
 import type { AnyMessage } from "../../message.ts";
+import { within } from "../../values/encode.ts";
 import { checkKey, isWorkflow, type Kind, typeIn } from "../common/kind.ts";
 import { TIMER_NAME_LENGTH_MAX } from "../common/limits.ts";
 import { type AnsweredId, AT_START, keyOf, kindOf, streamOf, timerName, Turn } from "../store/turn.ts";
-import { encode } from "../value/storable.ts";
+import { encodeMessage } from "../value/storable.ts";
 import { checkSize, encodeValue } from "../value/values.ts";
 import type { DurableContext, TellOptions, TimerOptions } from "./durable_actor.ts";
 
@@ -41,6 +42,8 @@ export class TurnContext implements DurableContext<AnyMessage> {
   #turn: Turn | undefined;
   #isOver = false;
   #isTimerLeft = false;
+  #isAsync = false;
+  #ended: AbortController | undefined;
 
   /** Timers are due at `dueAtMin` at the earliest: a test's clock begins at 0, which a store reads as `AT_START`. */
   constructor(stream: string, host: TurnHost, dueAtMin: number = AT_START + 1) {
@@ -63,6 +66,18 @@ export class TurnContext implements DurableContext<AnyMessage> {
     this.#now = now;
   }
 
+  get signal(): AbortSignal {
+    this.#ended ??= new AbortController();
+    if (this.#isOver) this.#ended.abort();
+    return this.#ended.signal;
+  }
+
+  /** Fixes `now` before an async handler begins. Its timers count from the call that sets them, so none is early. */
+  beginAsync(): void {
+    this.#isAsync = true;
+    this.#now ??= this.#host.now();
+  }
+
   /** What the turn writes; undefined where that is nothing so far. */
   get turn(): Turn | undefined {
     return this.#turn;
@@ -79,9 +94,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
     }
     const type = typeIn(msg);
     const name = timerName(type, checkName(options?.name));
-    const dueAt = Math.max(this.#dueAtMin, Math.ceil(this.now + Math.max(0, ms)));
+    const now = this.#isAsync ? this.#host.now() : this.now;
+    const dueAt = Math.max(this.#dueAtMin, Math.ceil(now + Math.max(0, ms)));
     const version = this.#host.messageVersion?.(kindOf(this.#stream)) ?? 0;
-    const timer = { name, dueAt, text: encode(msg, `the message "${type}"`)!, version, tries: triesIn(options) };
+    const timer = { name, dueAt, text: encodeMessage(msg, `the message "${type}"`), version, tries: triesIn(options) };
     const turn = this.open("start a timer");
     if (!turn.isDeleted) (turn.timers ??= new Map()).set(name, timer);
   }
@@ -91,7 +107,7 @@ export class TurnContext implements DurableContext<AnyMessage> {
    * delivery unless the handler changes something.
    */
   runAtStart(msg: AnyMessage): void {
-    const timer = { name: typeIn(msg), dueAt: AT_START, text: encode(msg, `the message "${msg.type}"`)! };
+    const timer = { name: typeIn(msg), dueAt: AT_START, text: encodeMessage(msg, `the message "${msg.type}"`) };
     (this.open("start a timer").timers ??= new Map()).set(timer.name, timer);
   }
 
@@ -119,8 +135,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
   }
 
   tell<T extends AnyMessage>(kind: Kind, key: string, msg: NoInfer<T>, options?: TellOptions): void {
-    let text = encode(msg, `the message "${typeIn(msg)}"`)!;
-    if (isWorkflow(kind)) text = `{"type":"deliverByTell","message":${checkSize(text, "the message")}}`;
+    let text = encodeMessage(msg, `the message "${typeIn(msg)}"`);
+    if (isWorkflow(kind)) {
+      text = within(checkSize(text, "the message"), (json) => `{"type":"deliverByTell","message":${json}}`);
+    }
     const target = streamOf(kind.name, checkKey(key));
     const version = this.#host.messageVersion?.(kind.name) ?? 0;
     const tell = { target, text, version, tries: triesIn(options), at: Math.floor(this.now) };
@@ -154,9 +172,10 @@ export class TurnContext implements DurableContext<AnyMessage> {
     );
   }
 
-  /** The handler has returned. */
-  close(): void {
+  /** The handler has returned, or is left behind for this `reason`. */
+  close(reason?: unknown): void {
     this.#isOver = true;
+    this.#ended?.abort(reason);
   }
 }
 

@@ -3,16 +3,22 @@
  * @module
  */
 
+import { addNew } from "../../internal/add_new.ts";
 import { ACTOR_CACHE_LENGTH_MAX } from "../common/limits.ts";
-import type { StoredCollection } from "../store/rows.ts";
+import { sizeIn, type StoredCollection } from "../store/rows.ts";
+import { AwaitedLoading } from "./awaited_loading.ts";
+import { AwaitedReads } from "./awaited_reads.ts";
 import { KnownRows } from "./known_rows.ts";
 import { Loading, type RowSource } from "./loading.ts";
+import { MissedReads } from "./missed_reads.ts";
 import { RowCaches } from "./row_caches.ts";
 import type { Droppable } from "./row_budget.ts";
-import { type Miss, type RowCodec, RowRun } from "./row_run.ts";
+import { type Miss, type RowCodec, rowName, RowRun } from "./row_run.ts";
 
 /** What the collections of a shard's actors share. */
 export interface RowHost extends RowSource {
+  /** Reports a part of an actor's data that its code may misread. */
+  unreadable(stream: string, what: string, error: unknown): void;
   readonly gate: {
     /** Whether turns of an actor wait to be stored. */
     hasTurnsOf(stream: string): boolean;
@@ -25,6 +31,8 @@ export interface RowHost extends RowSource {
 export interface RowKind extends RowCodec {
   /** The names of its collections. */
   readonly collections: readonly string[];
+  /** What is reported only once for the kind, and was reported already. */
+  readonly reported: Set<string>;
 }
 
 /**
@@ -39,6 +47,9 @@ export class ActorRows implements Droppable {
   /** The characters that the budget counts for them. */
   #length = 0;
   #loading: Loading | undefined;
+  #missed: MissedReads | undefined;
+  /** Set while an async handler runs. */
+  #awaited: AwaitedLoading | undefined;
 
   /** `stored` must have been read while no turn of the actor was being stored. */
   constructor(host: RowHost, kind: RowKind, stream: string, stored: readonly StoredCollection[]) {
@@ -63,12 +74,35 @@ export class ActorRows implements Droppable {
   /** Begins a run of a handler. Call `settle` once its turn has gone to the gate, and again when it has passed. */
   newRun(): RowRun {
     this.#host.rowBudget.keep(this);
-    return new RowRun(this.#cache, this.#kind);
+    const run = new RowRun(this.#cache, this.#kind);
+    run.missedBefore = this.#missed;
+    run.onRenamed = this.#reportRenamed;
+    return run;
+  }
+
+  /** Begins the run of an async handler, while no turn of the actor is being stored. Call `endAwaitedRun` after it. */
+  newAwaitedRun(): RowRun {
+    const run = this.newRun();
+    const loading = this.#awaited = new AwaitedLoading(this.#host, this.#stream);
+    run.awaited = new AwaitedReads(
+      run,
+      (misses) => loading.load(misses, run, this.#cache).finally(() => this.#count()),
+    );
+    return run;
+  }
+
+  /** Ends such a run. It `isFinished` if its handler has replied, and its writes are in the cache. */
+  endAwaitedRun(run: RowRun, isFinished: boolean): void {
+    this.#awaited!.end();
+    this.#awaited = undefined;
+    // A load skips a row that the run has overwritten unseen, so the cache lacks it once that write is taken back.
+    if (!isFinished && run.hasWrittenUnseen) this.drop();
   }
 
   /** Loads what a run has missed. */
   async load(miss: Miss): Promise<void> {
     const { store, gate } = this.#host;
+    (this.#missed ??= new MissedReads()).add(miss.name, miss.asked);
     if (miss.needsSize) {
       // Rows can be read while commits are in flight, because the cache wins. A count cannot.
       if (gate.hasTurnsOf(this.#stream)) await gate.idle();
@@ -81,13 +115,14 @@ export class ActorRows implements Droppable {
 
   endLoading(): void {
     this.#loading?.end();
-    this.#loading = undefined;
+    this.#loading = this.#missed = undefined;
   }
 
   /** Counts the caches, and drops them or lets the budget do so if they are not needed. */
   settle(): void {
     this.#count();
-    if (this.#length === 0 || this.#loading !== undefined || this.#host.gate.hasTurnsOf(this.#stream)) return;
+    const isInUse = this.#loading !== undefined || this.#awaited !== undefined;
+    if (this.#length === 0 || isInUse || this.#host.gate.hasTurnsOf(this.#stream)) return;
     if (this.isFull) this.drop();
     else this.#host.rowBudget.offer(this);
   }
@@ -99,14 +134,15 @@ export class ActorRows implements Droppable {
     this.#count();
   }
 
+  readonly #reportRenamed = (name: string, key: string, warning: string): void => {
+    if (!addNew(this.#kind.reported, `rows ${name}`)) return;
+    this.#host.unreadable(this.#stream, rowName(name, key), new Error(warning));
+  };
+
   #count(): void {
     const before = this.#length;
     this.#length = 0;
     for (const [, { length }] of this.#cache.made()) this.#length += length;
     this.#host.rowBudget.resized(this.#length - before);
   }
-}
-
-function sizeIn(stored: readonly StoredCollection[], name: string): number {
-  return stored.find((collection) => collection.name === name)?.size ?? 0;
 }

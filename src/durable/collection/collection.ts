@@ -14,6 +14,7 @@ import {
   isCollectionName,
   NEXT,
 } from "../store/row_keys.ts";
+import type { Span } from "../store/rows.ts";
 import type { RowRun } from "./row_run.ts";
 
 /**
@@ -52,6 +53,8 @@ export interface RangeOptions<K> {
 /** The collections of one instance of an actor. */
 export interface Declared {
   names: readonly string[];
+  /** The initial rows of those that have one, by name. */
+  initialRows?: Map<string, unknown>;
   /** Set while they can be used. */
   run: RowRun | undefined;
 }
@@ -67,14 +70,16 @@ export function declaredBy(actor: object): Declared | undefined {
  * An ordered map that belongs to a durable actor, and is stored row by row. Neither a change nor a load costs more
  * because it is large. Its changes are stored atomically with the rest of the turn, or discarded with it.
  *
- * A handler that reads a row which is not in memory is stopped, and runs again from its start once the row is loaded.
- * So it must have no effects outside its actor and its context, and must not read keys that it draws at random.
+ * An `async` handler awaits {@linkcode Collection.read} and {@linkcode Collection.count}, and runs once. A synchronous
+ * handler uses `get`, `getMany`, `range` and `size` instead, which is faster for one busy actor. But if it reads a row
+ * that is not in memory, it is stopped, and runs again from its start once the row is loaded. So it must have no
+ * effects outside its actor and its context, and must not read keys that it draws at random.
  *
  * Its members throw a `TypeError` outside a handler and for an invalid key, and a `RangeError` for a key of more than
  * about 500 characters and when a turn reads or writes more than its limits allow.
  *
  * @typeParam K The keys: strings, finite numbers, or arrays of those.
- * @typeParam V The values: anything that JSON can carry.
+ * @typeParam V The values: anything that can be stored.
  *
  * @example
  * ```ts
@@ -90,9 +95,10 @@ export function declaredBy(actor: object): Declared | undefined {
  * class Room extends DurableActor<Post, { last: number }> {
  *   readonly lines = new Collection<number, string>(this, "lines");
  *
- *   post({ text }: Post): string[] {
+ *   async post({ text }: Post): Promise<string[]> {
  *     this.lines.set(++this.state.last, text);
- *     return this.lines.range({ reverse: true, limit: 50 }).map(([, line]) => line);
+ *     const latest = await this.lines.read({ reverse: true, limit: 50 });
+ *     return latest.map(([, line]) => line);
  *   }
  * }
  *
@@ -111,9 +117,13 @@ export class Collection<K extends CollectionKey, V> {
   /**
    * Declares a collection, in a field or the constructor of its actor. Its rows are stored under `name`, so keep that.
    *
+   * With an `initial` row, every row has its fields and their types, where `null` fits any type. A stored row gets the
+   * fields that it lacks, a message that reads a row with another type fails with an `ActorHeldError`, and a turn that
+   * writes a row which does not fit fails. A key without a row still reads as `undefined`.
+   *
    * @throws {TypeError} If the name is invalid, or the actor has another collection with it.
    */
-  constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>) {
+  constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>, initial?: V) {
     if (typeof actor !== "object" || actor === null) {
       throw new TypeError('A collection needs its actor and a name, as in new Collection(this, "lines")');
     }
@@ -127,15 +137,40 @@ export class Collection<K extends CollectionKey, V> {
     }
     // Unlike `push`, this reserves no room in each of many actors.
     this.#declared.names = this.#declared.names.concat(this.#name = name);
+    if (initial !== undefined) (this.#declared.initialRows ??= new Map()).set(name, initial);
     declared.set(actor, this.#declared);
   }
 
-  /** The exact number of rows. To count them, it reads the keys that the turn has written so far. */
+  /**
+   * The value of a key, for an async handler. Changes to the value are stored, until the handler returns. Reads that
+   * begin together, as in `Promise.all`, are loaded together.
+   */
+  read(key: K): Promise<V | undefined>;
+  /**
+   * Keys with their values, in the order of the keys, for an async handler. Changes to the values are stored.
+   *
+   * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
+   */
+  read(options: RangeOptions<K>): Promise<[key: K, value: V][]>;
+  read(keyOrOptions: K | RangeOptions<K>): Promise<unknown> {
+    if (typeof keyOrOptions === "object" && keyOrOptions !== null && !Array.isArray(keyOrOptions)) {
+      const options = keyOrOptions as RangeOptions<K>;
+      return this.#readAsync(() => this.#spanOf(options, "read"), (run, span) => this.#rowsIn(run, span));
+    }
+    return this.#readAsync(() => [encodeKey(keyOrOptions as K)], (run, keys) => run.getMany(this.#name, keys)[0]);
+  }
+
+  /** The exact number of rows, for an async handler. To count them, it reads the keys that the turn has written. */
+  count(): Promise<number> {
+    return this.#readAsync(() => this.#name, (run, name) => run.size(name));
+  }
+
+  /** Like `count`, for a synchronous handler. */
   get size(): number {
     return this.#run.size(this.#name);
   }
 
-  /** The value of a key. Changes to it are stored, until the handler returns. */
+  /** Like `read` with a key, for a synchronous handler. */
   get(key: K): V | undefined {
     return this.#run.getMany(this.#name, [encodeKey(key)])[0] as V | undefined;
   }
@@ -152,8 +187,8 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   /**
-   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if JSON cannot
-   * carry it, or needs more than 1,048,576 characters for it.
+   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if it cannot
+   * be stored, or has more than 1,048,576 characters as JSON.
    *
    * @throws {TypeError} If the value is `undefined`.
    */
@@ -173,25 +208,47 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   /**
-   * Keys with their values, in the order of the keys. Changes to the values are stored, as with `get`.
+   * Like `read` with options, for a synchronous handler.
    *
    * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
    */
   range(options: RangeOptions<K>): [key: K, value: V][] {
+    const span = this.#spanOf(options, "range");
+    return this.#rowsIn(this.#run, span);
+  }
+
+  /** Takes the arguments of a read now, and reads when the rows are there. */
+  #readAsync<A, T>(prepare: () => A, read: (run: RowRun, argument: A) => T): Promise<T> {
+    const run = this.#run;
+    if (run.awaited === undefined && !run.isBetweenTurns) {
+      throw new TypeError(`Cannot await a read of "${this.#name}" in a synchronous handler: declare the handler async`);
+    }
+    try {
+      const argument = prepare();
+      return run.awaited?.add(() => read(run, argument)) ?? Promise.resolve(read(run, argument));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #rowsIn(run: RowRun, span: Span): [key: K, value: V][] {
+    return run.range(this.#name, span).map(([key, value]) => [decodeKey(key) as K, value as V]);
+  }
+
+  #spanOf(options: RangeOptions<K>, method: string): Span {
     this.#checkCount("the limit", options?.limit);
     const { limit, prefix, after, before, reverse = false, ...others } = options;
     const [other] = Object.keys(others);
     if (other !== undefined) {
       throw new TypeError(
-        `Cannot read "${this.#name}": range() has limit, prefix, after, before and reverse, not ${other}`,
+        `Cannot read "${this.#name}": ${method}() has limit, prefix, after, before and reverse, not ${other}`,
       );
     }
     const start = prefix === undefined ? "" : encodePrefix(prefix);
     const from = after === undefined ? "" : encodeKey(after) + NEXT;
     const to = before === undefined ? END : encodeKey(before);
-    const span = { low: from > start ? from : start, high: to < start + END ? to : start + END };
-    return this.#run.range(this.#name, { ...span, isReverse: Boolean(reverse), limit })
-      .map(([key, value]) => [decodeKey(key) as K, value as V]);
+    const [low, high] = [from > start ? from : start, to < start + END ? to : start + END];
+    return { low, high, isReverse: Boolean(reverse), limit };
   }
 
   get #run(): RowRun {

@@ -9,13 +9,18 @@ import { HeldBy } from "../common/errors.ts";
 import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../common/limits.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
-import { encode } from "../value/storable.ts";
+import { decode, encode } from "../value/storable.ts";
+import type { AwaitedReads } from "./awaited_reads.ts";
+import type { InitialRow } from "./initial_row.ts";
 import { type KnownRow, KnownRows } from "./known_rows.ts";
+import type { MissedReads, Read } from "./missed_reads.ts";
 import type { RowCaches } from "./row_caches.ts";
 
 /** What a run has asked for that only the store knows. */
 export interface Miss {
   readonly name: string;
+  /** What the handler is expected to ask for again. */
+  readonly asked: Read;
   readonly keys?: readonly string[];
   readonly span?: Span;
   readonly needsSize?: boolean;
@@ -24,12 +29,17 @@ export interface Miss {
   readonly rows: number;
 }
 
+/** How a read of an async handler has gone. */
+export type Attempt = { readonly value: unknown } | { readonly error: unknown } | { readonly miss: Miss };
+
 /** The code of a kind, as far as its rows depend on it. */
 export interface RowCodec {
   /** The version of rows that are written now. */
   readonly version: number;
   /** Applies the migrations that a row needs. Returns its text itself if there are none. */
   migrateRow(name: string, row: CollectionRow): string;
+  /** The initial rows of the collections that have one. */
+  readonly initialRows: ReadonlyMap<string, InitialRow>;
 }
 
 /** What stops a run. It is made once, because a stack trace would cost more than the read. */
@@ -49,7 +59,7 @@ const UNWRITTEN: CollectionRow = { key: "", version: 0, text: "" };
 interface Used {
   /** Undefined if there is no such row. */
   value: unknown;
-  /** The JSON that the run has read, or "" for no row; undefined once it has written the key. */
+  /** The text that the run has read, or "" for no row; undefined once it has written the key. */
   read: string | undefined;
   readonly before: KnownRow;
 }
@@ -59,7 +69,7 @@ class Draft {
   readonly known: KnownRows;
   readonly isCleared: boolean;
   readonly used: Map<string, Used> = new Map();
-  /** The written keys of which nothing was known. Without them, `added` is the change of the size. */
+  /** The written keys of which nothing was known. `added` counts them as if the store had no row for them. */
   readonly blind: string[] = [];
   added = 0;
   written = 0;
@@ -87,12 +97,25 @@ export class RowRun {
   length = 0;
   /** Whether the handler has changed a collection; known after `finish`. */
   hasChanged = false;
+  /** Whether a synchronous handler has sent a message through an address. */
+  hasSent = false;
+  /** Reports a row in which a field seems renamed. */
+  onRenamed: ((name: string, key: string, warning: string) => void) | undefined;
+  /** Set if earlier runs of the handler were stopped. */
+  missedBefore: MissedReads | undefined;
+  /** Set if the handler is async. It then reads only through this. */
+  awaited: AwaitedReads | undefined;
+  /** Whether it serves a test between two messages, which may read in both ways. */
+  isBetweenTurns = false;
+  /** Whether it has written a key of which nothing was known. */
+  hasWrittenUnseen = false;
   readonly #cache: RowCaches;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
   #reads = 0;
   #written = 0;
   #stops = 0;
+  #isAttempting = false;
 
   constructor(cache: RowCaches, codec: RowCodec) {
     this.#cache = cache;
@@ -104,16 +127,40 @@ export class RowRun {
     return this.#cache.has(name);
   }
 
+  /** Makes a read for `awaited`. A miss does not void the run. */
+  attempt(read: () => unknown): Attempt {
+    this.#isAttempting = true;
+    try {
+      return { value: read() };
+    } catch (error) {
+      return this.miss === undefined ? { error: this.held ?? error } : { miss: this.miss };
+    } finally {
+      this.#isAttempting = false;
+      this.miss = undefined;
+      this.#stops = 0;
+    }
+  }
+
+  /** Corrects the size of a collection by what the store has for keys that were written unseen. */
+  correctSize(name: string, stored: KnownRows): void {
+    const draft = this.#draftOf(name);
+    for (const key of draft.blind.splice(0)) {
+      const row = stored.get(key);
+      if (row === undefined) draft.blind.push(key);
+      else if (row !== null) draft.added--;
+    }
+  }
+
   getMany(name: string, keys: readonly string[]): unknown[] {
-    const draft = this.#toRead(name);
+    const draft = this.#toRead(name, keys);
     const unknown = keys.filter((key) => draft.known.get(key) === undefined);
-    if (unknown.length > 0) this.#missed(name, { keys: unknown });
+    if (unknown.length > 0) this.#missed(name, { asked: unknown, keys: unknown });
     return keys.map((key) => this.#valueOf(name, draft, key));
   }
 
   range(name: string, span: Span): [key: string, value: unknown][] {
+    const draft = this.#toRead(name, span);
     if (span.low >= span.high) return [];
-    const draft = this.#toRead(name);
     const { keys, rest } = draft.known.range(span);
     if (rest !== undefined && this.miss !== undefined) this.#stop();
     else if (rest !== undefined) {
@@ -121,14 +168,16 @@ export class RowRun {
       const deleted = [...draft.used].filter(([key, { value, before }]) =>
         value === undefined && before !== null && key >= rest.low && key < rest.high
       );
-      this.#missed(name, { span: { ...rest, limit: rest.limit + deleted.length } });
+      this.#missed(name, { asked: span, span: { ...rest, limit: rest.limit + deleted.length } });
     }
     return keys.map((key) => [key, this.#valueOf(name, draft, key)]);
   }
 
   size(name: string): number {
-    const { known: { size }, blind, added } = this.#toRead(name);
-    if (size === undefined || blind.length > 0) this.#missed(name, { keys: blind, needsSize: size === undefined });
+    const { known: { size }, blind, added } = this.#toRead(name, "size");
+    if (size === undefined || blind.length > 0) {
+      this.#missed(name, { asked: "size", keys: blind, needsSize: size === undefined });
+    }
     return (size ?? 0) + added;
   }
 
@@ -143,7 +192,8 @@ export class RowRun {
       draft.written++;
     }
     if (old === undefined) draft.blind.push(key);
-    else draft.added += Number(value !== undefined) - Number(old !== null);
+    this.hasWrittenUnseen ||= old === undefined;
+    draft.added += Number(value !== undefined) - Number(Boolean(old));
     draft.used.set(key, { value, read: undefined, before: used === undefined ? old : used.before });
     draft.known.put(key, value === undefined ? null : UNWRITTEN);
   }
@@ -187,6 +237,8 @@ export class RowRun {
         const text = read !== undefined && typeof value !== "object" ? read : textOf(name, key, value);
         const isSame = text === undefined ? before === null : text === (read ?? this.#currentText(before));
         if (!isSame) {
+          const refusal = text && this.#codec.initialRows.get(name)?.refusal(value);
+          if (refusal !== undefined) throw new TypeError(`Cannot store ${rowName(name, key)}: ${refusal}`);
           if (!writes.add(name, key, text)) throw tooManyWrites(name);
         } else if (read && read !== before?.text) migrated.push([name, key, read]);
       }
@@ -217,8 +269,10 @@ export class RowRun {
     if (this.length > ROWS_LENGTH_MAX) throw tooManyReads(name);
     try {
       const read = row === null ? "" : this.#codec.migrateRow(name, row);
-      const value: unknown = row === null ? undefined : JSON.parse(read);
-      used.set(key, { value, read, before: row });
+      const value: unknown = row === null ? undefined : decode(read);
+      const filled = row === null ? undefined : this.#codec.initialRows.get(name)?.fill(value);
+      if (filled?.warning !== undefined) this.onRenamed?.(name, key, filled.warning);
+      used.set(key, { value, read: filled === undefined ? read : textOf(name, key, value), before: row });
       return value;
     } catch (cause) {
       this.held ??= new HeldBy(rowName(name, key), cause);
@@ -227,7 +281,14 @@ export class RowRun {
     }
   }
 
-  #toRead(name: string): Draft {
+  #toRead(name: string, asked: Read): Draft {
+    if (this.awaited !== undefined && !this.#isAttempting) {
+      throw new TypeError(
+        `Cannot read "${name}" synchronously in an async handler: use await read(key) instead of get() and ` +
+          "getMany(), await read(options) instead of range(), and await count() instead of size",
+      );
+    }
+    this.missedBefore?.repeat(name, asked);
     this.#reads++;
     return this.#draftOf(name);
   }
@@ -238,7 +299,7 @@ export class RowRun {
     return draft;
   }
 
-  #missed(name: string, wanted: Pick<Miss, "keys" | "span" | "needsSize">): void {
+  #missed(name: string, wanted: Pick<Miss, "asked" | "keys" | "span" | "needsSize">): void {
     if (this.held === undefined) {
       const rows = this.#draftOf(name).used.size;
       this.miss ??= { ...wanted, keys: wanted.keys?.slice() ?? [], name, reads: this.#reads, rows };

@@ -15,10 +15,11 @@
  *   had lost a race;
  * - `"scan-failed"`: the store could not be searched for `what`. The scan will be retried;
  * - `"unreadable"`: the part `what` of an actor's data cannot be read. A snapshot is skipped, a rebuild after a
- *   compaction is left out, and a field or collection that seems renamed keeps its old name; otherwise the actor is
- *   held until compatible code is deployed;
- * - `"slow"`: an actor has a large state, or a handler that loads row after row; `advice` says what to do. It is
- *   emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
+ *   compaction is left out, a field or collection that seems renamed keeps its old name, and a field of the state
+ *   whose type has changed keeps its value; otherwise the actor is held until compatible code is deployed;
+ * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
+ *   synchronous handler that may run again sends messages, or reads other rows in each run. `advice` says what to do.
+ *   It is emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes,
  *   and for each node that keeps `caughtUp()` waiting because it has not started the projection;
@@ -48,7 +49,7 @@
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;
  * - `"shard-given-up"`: this node has released the shard for the node `to`; undefined if no node can take it now;
  * - `"shard-lost"`: another node took the shard, or the store was unreachable or has restarted; see `error`. Messages
- *   whose turns were not stored go to the next owner;
+ *   whose turns were not stored go to the next owner, unless their async handler had begun;
  * - `"changes-lost"`: the store no longer has changes that this node had answered in `shards`, as after a failover to
  *   an asynchronous replica. The actors go on from what it has;
  * - `"strangers"`: `nodes` use the store but are not members of this cluster, so their actors are unreachable. Each
@@ -82,7 +83,7 @@ export type DurableEvent =
     readonly kind: "slow";
     readonly entity: string;
     readonly key: string;
-    readonly cause: "large-state" | "many-loads";
+    readonly cause: "large-state" | "many-loads" | "rerun";
     readonly advice: string;
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }

@@ -4,7 +4,7 @@
  */
 
 import type { ReservedType } from "../../actor.ts";
-import type { JsonCarries } from "../../json_types.ts";
+import type { JsonCarries } from "../../values/types.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX } from "./limits.ts";
 
@@ -24,7 +24,7 @@ export interface Entity<in out M extends AnyMessage> extends Kind {
   readonly "~messages"?: ((m: M) => M) | undefined;
 }
 
-/** A compile-time error message for a type that JSON cannot represent; otherwise `unknown`. */
+/** A compile-time error message for a type that cannot be stored; otherwise `unknown`. */
 export type JsonSafe<T> = JsonCarries<T> extends "JSON" ? unknown : JsonCarries<T>;
 
 /**
@@ -47,7 +47,7 @@ export type ReservedCheck<T> = T extends ReservedType | "state" | "persist"
   : never;
 
 /**
- * Describes the parts of messages and replies that JSON cannot represent; `never` if there are none.
+ * Describes the parts of messages and replies that cannot be stored; `never` if there are none.
  *
  * @typeParam M The messages.
  */
@@ -56,7 +56,7 @@ export type MessageLoss<M extends AnyMessage> = M extends AnyMessage
   : never;
 
 /**
- * Declares a kind of durable actor. Its messages and replies are kept as JSON, which the compiler checks.
+ * Declares a kind of durable actor. The compiler checks that its messages and replies can be stored.
  *
  * @throws {TypeError} If the name is empty, contains a `/`, or is longer than 100 characters.
  *
@@ -138,7 +138,7 @@ export interface Workflow<in out I, in out R, in out M extends AnyMessage = neve
 }
 
 /**
- * Declares a kind of workflow. Its input, result and messages are stored as JSON, which the compiler checks.
+ * Declares a kind of workflow. The compiler checks that its input, result and messages can be stored.
  *
  * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
  *

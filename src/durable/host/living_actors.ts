@@ -33,6 +33,8 @@ const STOPS_AT_A_TIME = 100;
 export interface KeyedSendOptions extends SendOptions {
   /** Called when the mailbox accepts a remote ask, so that its sender can be granted more credit. */
   readonly admitted?: (() => void) | undefined;
+  /** Whether a tell that is refused because the shard has closed goes to its next owner, and so is not dropped. */
+  readonly isResent?: boolean;
 }
 
 /** Delivers messages to actors by key, and starts an actor when a message finds none running. */
@@ -43,6 +45,10 @@ export class LivingActors implements Mailboxes {
   /** The restart timers of actors that always run. */
   readonly #pauses: Map<string, ClockTimer> = new Map();
   #isClosed = false;
+  #closing: Promise<void> | undefined;
+  /** After `close`: the actors that still have messages to handle or to pass on. */
+  #undrained: Set<string> | undefined;
+  readonly #drained: PromiseWithResolvers<void> = Promise.withResolvers();
 
   /**
    * `start` spawns the actor of a stream, or throws if its kind is not hosted. `ended` is called when an actor stops.
@@ -62,6 +68,16 @@ export class LivingActors implements Mailboxes {
     return this.#isClosed;
   }
 
+  /** Resolves after `close`, when each actor has stopped or was marked as drained. */
+  get drained(): Promise<void> {
+    return this.#drained.promise;
+  }
+
+  /** Notes that an actor which is stopping has no messages left, although it may still have to pass replies back. */
+  markDrained(stream: string): void {
+    if (this.#undrained?.delete(stream) && this.#undrained.size === 0) this.#drained.resolve();
+  }
+
   /** Asks an actor. */
   async send(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<unknown> {
     for (;;) {
@@ -78,13 +94,13 @@ export class LivingActors implements Mailboxes {
   }
 
   /** Tells an actor. */
-  async doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  async doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     for (;;) {
       const addr = this.find(stream);
       const result = await addr.doSend(message, options);
       if (result !== "closed") return result;
       if (!this.#isClosed && this.#living.get(stream) !== addr) continue;
-      cellOf(addr)!.reportDrop(message, result);
+      if (!(this.#isClosed && options?.isResent)) cellOf(addr)!.reportDrop(message, result);
       return result;
     }
   }
@@ -120,7 +136,10 @@ export class LivingActors implements Mailboxes {
   /** Shared by all actors, to save a closure for each. An actor's id is `/` followed by its stream. */
   readonly #forget = ({ addr }: Terminated): void => {
     const stream = addr.id.slice(1);
-    if (this.#living.get(stream) === addr) this.#living.delete(stream);
+    if (this.#living.get(stream) === addr) {
+      this.#living.delete(stream);
+      this.markDrained(stream);
+    }
     this.#ended?.(stream);
   };
 
@@ -154,8 +173,13 @@ export class LivingActors implements Mailboxes {
   }
 
   /** Refuses new actors, drains the running ones, and resolves when they have stopped. */
-  async close(system: ActorSystem): Promise<void> {
+  close(system: ActorSystem): Promise<void> {
+    return this.#closing ??= this.#close(system).finally(this.#drained.resolve);
+  }
+
+  async #close(system: ActorSystem): Promise<void> {
     this.#isClosed = true;
+    this.#undrained = new Set(this.#living.keys());
     for (const pause of this.#pauses.values()) pause.cancel();
     const stopped: Promise<unknown>[] = [];
     for (const addr of [...this.#living.values()]) {
@@ -183,7 +207,7 @@ export class DurableActors extends LivingActors {
     return this.#deferReply(super.send(stream, message, options));
   }
 
-  override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  override doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     return super.doSend(stream, markUnawaited(message), options);
   }
 
@@ -213,7 +237,7 @@ export class InMemoryActors extends LivingActors {
     return super.send(stream, unwrap(message), options);
   }
 
-  override doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
+  override doSend(stream: string, message: AnyMessage, options?: KeyedSendOptions): Promise<SendResult> {
     return super.doSend(stream, unwrap(message), options);
   }
 

@@ -32,13 +32,15 @@ export function operationOf(stream: string, operation: Operation): ShardTask {
 }
 
 /** The task for a message. */
-export function taskOf(stream: string, received: AnyMessage, isTell: boolean): ShardTask {
+export function taskOf(stream: string, received: AnyMessage, how: "ask" | "ask for JSON" | "tell"): ShardTask {
+  const isTell = how === "tell";
   const isDelivery = received instanceof Delivery;
   const message = isDelivery ? received.message : received;
   const request = {
     ...{ type: "deliver", stream, message } as const,
     ...isDelivery ? { origin: received.origin } : {},
     ...isTell ? { isTell } : {},
+    ...how === "ask" ? { readsTags: true } as const : {},
   };
   return { stream, messageType: message.type, isTell, isRepeatable: isDelivery, request };
 }
@@ -62,7 +64,7 @@ export async function doHere(
     const { stream, isTell = false } = request;
     const received = receivedFrom(request);
     if (!isTell) return await shard.actors.send(stream, received, { timeout, signal, admitted });
-    const result = await shard.actors.doSend(stream, received, { timeout, signal });
+    const result = await shard.actors.doSend(stream, received, { timeout, signal, isResent: true });
     return result === "closed" && !shard.isOpen ? new Undelivered(undefined) : result;
   } catch (error) {
     // Any other error is final. A message whose commit has failed would otherwise come after its sender's later ones.

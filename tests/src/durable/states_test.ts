@@ -2,7 +2,7 @@
 
 // deno-lint-ignore-file no-explicit-any
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
-import { ActorSystem, Rejection } from "../../../mod.ts";
+import { ActorSystem, registerClass, Rejection } from "../../../mod.ts";
 import { contentHash, isKeyConflict, textHash } from "../../../src/durable/actor/answers.ts";
 import {
   ActorHeldError,
@@ -78,11 +78,14 @@ test("host() refuses an initial state that would change, and names the field", a
       return 0;
     }
   }
+  class Registered {}
+  registerClass("states.Registered", Registered, { encode: () => 0, decode: () => new Registered() });
   const wrong = {
-    "lowest is Infinity": { lowest: Infinity },
-    "deep.list[1] is an object of the class Set": { deep: { list: [0, new Set()] } },
-    '["a b"] is an object of the class Date': { "a b": new Date() },
+    "lowest is NaN": { lowest: NaN },
+    'deep.list[1].get("a") is an object of the class RegExp': { deep: { list: [0, new Map([["a", /a/]])] } },
+    '["a b"] is an invalid Date': { "a b": new Date(NaN) },
     "price is an object of the class Money": { price: new Money() },
+    "must not be passed to registerClass()": new Registered(),
     "paid is a function; make it a method": { paid: () => {} },
     "must be an object with fields": new Map(),
   };
@@ -91,14 +94,102 @@ test("host() refuses an initial state that would change, and names the field", a
   }
 });
 
-test("a value that JSON would lose fails the turn even if the JSON stays the same, in small and large states", async () => {
+test("a value that cannot be stored fails the turn even if the JSON stays the same, in small and large states", async () => {
   for (const padding of ["", "x".repeat(10_000)]) {
-    for (const [value, lost] of [[{}, new Set([1])], [padding === "" ? null : 0, NaN], [0, 1n]] as const) {
+    for (const [value, lost] of [[{}, new WeakSet()], [null, NaN], [null, new Date(NaN)]] as const) {
       const make = actorWith(() => ({ padding, in: { value } }), (state) => void (state.in.value = lost));
       assertStringIncludes(await new World().run(make), "Cannot store the state: in.value is");
     }
   }
   assertStringIncludes(await new World().run(actorWith(() => ({}), (state) => void (state.me = state))), "circular");
+});
+
+test("a change that leaves the JSON the same is stored, in small and large states", async () => {
+  const changes = [[null, Infinity], [[null], [undefined]], [{}, new Set([1])], [new Date(0), new Date(0).toJSON()]];
+  for (const padding of ["", "x".repeat(100_000)]) {
+    for (const [first, second] of changes) {
+      const world = new World();
+      const make = actorWith(() => ({ padding, in: { value: 0 } }), (state, _, { value = state.in.value }) => {
+        return state.in.value = value;
+      });
+      await world.live(make, async (entities) => {
+        for (const value of [first, first, second]) await send(entities, "a", { value });
+      });
+      assertEquals(await world.run(make), second);
+    }
+  }
+});
+
+test("what is in a map or a set is tidied, linked and checked like the rest of a state", async () => {
+  for (const padding of ["", "x".repeat(100_000)]) {
+    const world = new World();
+    const make = actorWith(() => ({ padding, by: new Map(), open: new Set(), list: [] }), (state, _, { isBad }) => {
+      if (isBad) return void (state.by.get("a").n = NaN);
+      const item = state.by.get("a") ?? Object.assign(Object.create(null), { n: 0, $n: 0 });
+      const seen = [++item.n, Object.keys(item), state.open.has(item), "toString" in item];
+      if (item.n === 2) state.open.add(item);
+      else item.gone = undefined;
+      state.by.set("a", item);
+      return seen;
+    });
+    assertEquals(await world.run(make, 2), [2, ["n", "$n"], false, false]);
+    assertEquals(await world.run(make, 2), [4, ["n", "$n"], true, false]);
+    const failure = await world.live(make, (entities) => send(entities, "a", { isBad: true }).catch((e) => e.cause));
+    assertStringIncludes(failure.message, 'by.get("a").n is NaN');
+  }
+});
+
+test("a getter of the initial state is never refused, and makes no tags", async () => {
+  for (const at of [0, new Date(0)]) {
+    const world = new World();
+    const initial = () => ({
+      at,
+      n: 0,
+      get shown() {
+        return [this.n / 0, 0 / 0, new Date(this.n), /a/];
+      },
+    });
+    const make = actorWith(initial, (state) => (state.n++, state.shown[2]));
+    assertEquals([await world.run(make), await world.run(make)], [new Date(1), new Date(2)]);
+    assertEquals((await engineOf(world.store).load("thing/a")).state!.version === 0, at === 0);
+  }
+});
+
+test("a date in the initial state that is the present time is stored once it is read", async (world) => {
+  let now = Date.now();
+  const make = actorWith(() => ({ since: new Date(now) }), (state) => state.since);
+  const first = await world.run(make);
+  now += 1_000;
+  assertEquals(await world.run(make), first);
+});
+
+test("an idempotency key tells messages apart by their dates, maps and bigints", async (world) => {
+  const values = [new Date(0), new Date(1), new Date(0).toJSON(), {}, new Map(), new Map([[1, 2]]), new Set(), 1, 1n];
+  await world.live(actorWith(() => ({ n: 0 }), (state) => ++state.n), async (entities) => {
+    for (const [at, value] of values.entries()) {
+      const reply = await send(entities, "a", { value, other: 0 }, `key ${at}`);
+      assertEquals(await send(entities, "a", { other: 0, value }, `key ${at}`), reply);
+      for (const other of values.toSpliced(at, 1)) {
+        assert(isKeyConflict(await send(entities, "a", { value: other, other: 0 }, `key ${at}`).catch((e) => e)));
+      }
+    }
+  });
+});
+
+test("a map or a date that is changed beside the events fails the turn", async () => {
+  for (const change of [(state: any) => state.by.set(1, 2), (state: any) => state.at.setTime(5)]) {
+    const initial = () => Object.assign(new Tally(), { by: new Map(), at: new Date(0) });
+    const make = actorWith(initial, (state, actor) => (count(state, actor, {}), change(state), 0));
+    assertStringIncludes(await new World().run(make), "is not what its events lead to");
+  }
+});
+
+test("migrations get and return dates and maps", async (world) => {
+  await world.run(actorWith(() => ({ at: 0, tags: new Set(["a"]) }), (state) => state.at = 5));
+  const migrations = [{ state: ({ at, tags }: any) => ({ at: new Date(at), tags: new Map(tags.entries()) }) }];
+  const make = actorWith(() => ({ at: new Date(0), tags: new Map() }), (state) => state);
+  assertEquals(await world.run(make, 1, { migrations }), { at: new Date(5), tags: new Map([["a", "a"]]) });
+  assertEquals(world.failures, []);
 });
 
 test("undefined fields, -0 and later getters are the same before and after a restart", async (world) => {
@@ -130,7 +221,7 @@ test("what only events can restore gets no snapshot, and stays right through a n
   class Visitors {
     seen: any = null;
     counted(): void {
-      (this.seen ??= new Set()).add(this.seen.size);
+      (this.seen ??= new (class Seen extends Set {})()).add(this.seen.size);
     }
   }
   const handler: Handler = (state, actor) => count(state, actor, {}) ?? [state.seen.size, state.token ?? ""];
@@ -165,14 +256,17 @@ test("a handler can reply with a state of a class, or reject with it", async (wo
   assertEquals((await assertRejects(() => world.live(rejecting, send), Rejection)).detail, fields as any);
 });
 
-test("the detail of a rejection is a copy, and must be storable", async (world) => {
+test("the detail of a rejection is a copy, in which a class that is not registered is flattened", async (world) => {
   const make = actorWith(() => ({ free: [1, 2] }), (state, _, { at }) => {
-    throw new Rejection("Taken", at ? { at: new Date() } : state.free);
+    throw new Rejection("Taken", at ? { at: new Date(1), issue: new Tally() } : state.free);
   });
   await world.live(make, async (entities) => {
     assertEquals(await send(entities).catch(({ detail }) => detail.splice(0)), [1, 2]);
     assertEquals(await send(entities).catch(({ detail }) => detail), [1, 2]);
-    assertStringIncludes(await send(entities, "a", { at: true }).catch(({ cause }) => cause.message), "detail.at is");
+    for (const once of ["", "once", "once"]) {
+      const detail = await send(entities, "a", { at: true }, once).catch(({ detail }) => detail);
+      assertEquals(detail, { at: new Date(1), issue: { n: 0 } });
+    }
   });
 });
 
@@ -340,11 +434,23 @@ test("started() and stopped() come in pairs; what they change is discarded and r
 test("host() refuses hooks that would never run, and a factory that makes no new durable actor", async (world) => {
   const withMember = (member: object) => () => Object.assign(actorWith(() => ({}), () => {})(), member);
   const one = actorWith(() => ({}), () => {})();
-  assertStringIncludes(await world.run(withMember({ terminated() {} })), "remove terminated()");
   assertStringIncludes(await world.run(withMember({ started(_ctx: unknown) {} })), "gets no context");
   assertStringIncludes(await world.run(withMember({ async started() {} })), "started() returned a promise");
   assertStringIncludes(await world.run(() => one), "the same actor each time");
   assertStringIncludes(await world.run(() => Promise.resolve(one)), "must return a DurableActor");
+});
+
+test("a helper method named terminated gets a warning, and no message calls it", async (world) => {
+  const make = () => Object.assign(actorWith(() => ({}), (_, actor) => actor.terminated())(), { terminated: () => 7 });
+  const [warn, warnings] = [console.warn, [] as string[]];
+  console.warn = (text) => warnings.push(text);
+  try {
+    assertEquals(await world.run(make, 2), 7);
+    assertEquals(warnings.map((text) => text.includes('never calls terminated() of "thing"')), [true]);
+    await assertRejects(() => world.live(make, (entities) => send(entities, "a", { type: "terminated" })));
+  } finally {
+    console.warn = warn;
+  }
 });
 
 // --------------------------------------------------------------------------------------------------- initial values

@@ -7,6 +7,7 @@ import type { AnyMessage } from "../../../message.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
 import { INDEXED_COMMANDS_MIN } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
+import { uncheckedText } from "../../value/storable.ts";
 import { type Backoffs, setBackoff } from "./backoffs.ts";
 import {
   type Arrival,
@@ -120,7 +121,7 @@ export class History {
   declare unanswered: number[] | undefined;
   /** The tickets whose replies are on their way to the table of answers. */
   declare filing: number[] | undefined;
-  /** What the code has last passed to `show`, as JSON, and its tags. Both outlive the entries, and `again`. */
+  /** What the code has last passed to `show`, as text, and its tags. Both outlive the entries, and `again`. */
   declare shown: string | undefined;
   declare tags: Tags | undefined;
   /** Who is told when the workflow is over, by `watcherId`. They outlast `again`. */
@@ -194,7 +195,7 @@ export class History {
   taken({ places, now }: { places: { name: string; at: number }[]; now?: number }): void {
     for (const { name, at } of places) {
       const { message, ticket } = envelopeOf(this.inbox[at]!);
-      addEntries(this, [{ settled: { name, value: JSON.stringify(message), ticket } }], now);
+      addEntries(this, [{ settled: { name, value: uncheckedText(message), ticket } }], now);
       if (ticket !== undefined) (this.unanswered ??= []).push(ticket);
     }
     const gone = new Set(places.map(({ at }) => at));
@@ -305,6 +306,7 @@ export class History {
     const key = taskKey(name, isUndo);
     const { stack, ...kept } = tries;
     if (kept.error !== undefined) kept.error = shared(kept.error, this.tries?.[key]?.error);
+    if (kept.thrown !== undefined) kept.thrown = shared(kept.thrown, this.tries?.[key]?.thrown);
     (this.tries ??= {})[key] = kept;
     const log = withFailure(this.log?.[key], { ...kept, stack }, now);
     if (log !== undefined) (this.log ??= {})[key] = log;

@@ -4,8 +4,11 @@
  */
 
 import { isRejection, Rejection } from "../../../errors.ts";
+import { typeOfValue } from "../../../values/classes.ts";
+import { asJson } from "../../../values/fallbacks.ts";
+import { carriedError } from "../../../values/thrown.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
-import { RESULT_LENGTH_MAX } from "../../common/limits.ts";
+import { ERROR_FIELDS_LENGTH_MAX, RESULT_LENGTH_MAX } from "../../common/limits.ts";
 import {
   type ClassOfRejection,
   classOfRejection,
@@ -13,6 +16,7 @@ import {
   membersOf,
   restoreRejection,
 } from "../../value/rejections.ts";
+import { decode, hasTags, uncheckedText } from "../../value/storable.ts";
 import { decodeValue, encodeValue } from "../../value/values.ts";
 import { AgainError, CancelledError, causesOf, describe, isSuppressedError, StepGivenUpError } from "../api/errors.ts";
 import { lengthOf } from "./commands.ts";
@@ -25,6 +29,8 @@ export interface Refusal {
   readonly subclass?: string | undefined;
   /** The text of its cause. */
   readonly cause?: string | undefined;
+  /** Its cause with name and fields, from {@linkcode encodeCause}. */
+  readonly thrown?: string | undefined;
   /** Marks a step that ran out of tries. */
   readonly isGivenUp?: boolean;
   /** Marks a refusal by the library that other code must recognize. Read it with `codeOfRefusal`. */
@@ -34,6 +40,8 @@ export interface Refusal {
 /** A subclass, and why each of its fields that is missing could not be stored. */
 interface Subclass extends ClassOfRejection {
   readonly lost?: Readonly<Record<string, string>> | undefined;
+  /** The texts of the fields that have tags. They are also in `lost`, so that earlier releases can read the rest. */
+  readonly tagged?: Readonly<Record<string, string>> | undefined;
   /** The names of its getters and methods. */
   readonly members?: readonly string[] | undefined;
 }
@@ -61,15 +69,17 @@ export function asRejection(error: unknown): Rejection<unknown> | undefined {
 /**
  * A `Rejection` as it is stored.
  *
- * @throws {TypeError} If its detail cannot be stored.
+ * @throws {TypeError} If its detail is circular.
  * @throws {RangeError} If it is too large.
  */
 export function refusalOf(error: Rejection<unknown>): Refusal {
   const text = `${error.message}`;
   const { cause = causeIn(error.detail) } = error;
+  const causeText = cause === undefined ? undefined : describe(cause);
   const refusal: Refusal = {
     text,
-    cause: cause === undefined ? undefined : describe(cause),
+    cause: causeText,
+    thrown: causeText === undefined ? undefined : encodeCause(cause, causeText),
     ...error instanceof StepGivenUpError ? { isGivenUp: true } : {
       detail: encodeDetail(error.detail),
       subclass: encodeSubclass(error),
@@ -77,12 +87,14 @@ export function refusalOf(error: Rejection<unknown>): Refusal {
   };
   const length = lengthOf({ refusal });
   if (length <= RESULT_LENGTH_MAX) return refusal;
+  const shorter = { ...refusal, thrown: undefined };
+  if (lengthOf({ refusal: shorter }) <= RESULT_LENGTH_MAX) return shorter;
   throw new RangeError(`Cannot store a rejection of ${length} characters: the limit is ${RESULT_LENGTH_MAX}`);
 }
 
 /** The `Rejection` that was stored. */
-export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refusal): Rejection<unknown> {
-  const of = decodeValue(subclass) as Subclass | undefined;
+export function rejectionFrom({ text, detail, subclass, cause, thrown, isGivenUp }: Refusal): Rejection<unknown> {
+  const of = decodeSubclass(subclass);
   const error = isGivenUp ? new StepGivenUpError(text) : restoreRejection(text, decodeValue(detail), of);
   if (of?.lost !== undefined) lostFields.set(error, of.lost);
   const refuseToRead = (holder: object, name: string, why: string) => {
@@ -96,8 +108,27 @@ export function rejectionFrom({ text, detail, subclass, cause, isGivenUp }: Refu
   if (of?.members !== undefined && !isKnownClass(of)) {
     for (const name of of.members) refuseToRead(Object.getPrototypeOf(error), name, UNKNOWN_CLASS);
   }
-  if (cause !== undefined) error.cause = new Error(cause);
+  if (cause !== undefined) error.cause = causeFrom(cause, thrown);
   return error;
+}
+
+/**
+ * The text of an error with the fields that can be stored, and with `message` as its message: programs look there for
+ * the texts of its causes. Undefined if `message` says all. Never throws.
+ */
+export function encodeCause(thrown: unknown, message: string): string | undefined {
+  const error = carriedError(thrown, ERROR_FIELDS_LENGTH_MAX, message);
+  if (error === undefined) return undefined;
+  const text = uncheckedText(error);
+  return text === uncheckedText(new Error(message)) ? undefined : text;
+}
+
+function causeFrom(message: string, thrown: string | undefined): Error {
+  const error = decode<Error | undefined>(thrown);
+  // An earlier release replaces only the text when another try fails.
+  return error !== undefined && (error.message === message || typeOfValue(error)!.hasCodec)
+    ? error
+    : new Error(message);
 }
 
 /** The text of a refusal with that of its cause. */
@@ -115,11 +146,12 @@ function encodeDetail(detail: unknown): string | undefined {
   const what = "the detail of a rejection";
   try {
     return encodeValue(detail, what);
-  } catch (error) {
+  } catch {
+    // The errors of HTTP clients carry sockets and circular references.
     const cause = causeIn(detail);
-    if (cause === undefined) throw error;
-    // The errors of HTTP clients carry sockets and circular references. Their text is enough.
-    return encodeValue({ ...detail as object, cause: new Error(describe(cause)) }, what);
+    const carried = cause &&
+      (carriedError(cause, ERROR_FIELDS_LENGTH_MAX, describe(cause)) ?? new Error(describe(cause)));
+    return encodeValue(carried ? { ...detail as object, cause: carried } : detail, what, asJson);
   }
 }
 
@@ -128,9 +160,13 @@ function encodeSubclass(error: Rejection<unknown>): string | undefined {
   const subclass = classOfRejection(error);
   if (subclass === undefined) return undefined;
   let lost = lostFields.get(error);
+  let tagged: Subclass["tagged"];
   for (const [name, value] of Object.entries(subclass.fields)) {
     try {
-      encodeValue(value, "it");
+      const text = encodeValue(value, "it");
+      if (text === undefined || !hasTags(text)) continue;
+      tagged = { ...tagged, [name]: text };
+      lost = { ...lost, [name]: "Only a later version of Cinema can read it" };
     } catch (why) {
       lost = { ...lost, [name]: describe(why) };
     }
@@ -140,9 +176,22 @@ function encodeSubclass(error: Rejection<unknown>): string | undefined {
   );
   const members = membersOf(error).filter((name) => !PROBED_MEMBERS.includes(name));
   return encodeValue(
-    { ...subclass, fields, lost, members: members.length > 0 ? members : undefined },
+    { ...subclass, fields, lost, tagged, members: members.length > 0 ? members : undefined },
     "the fields of a rejection",
   );
+}
+
+function decodeSubclass(text: string | undefined): Subclass | undefined {
+  const subclass = decodeValue(text) as Subclass | undefined;
+  if (subclass?.tagged === undefined) return subclass;
+  const { fields, lost = {}, tagged } = subclass;
+  const decoded = Object.entries(tagged).map(([name, text]) => [name, decodeValue(text)]);
+  const stillLost = Object.entries(lost).filter(([name]) => !Object.hasOwn(tagged, name));
+  return {
+    ...subclass,
+    fields: { ...fields, ...Object.fromEntries(decoded) },
+    lost: stillLost.length === 0 ? undefined : Object.fromEntries(stillLost),
+  };
 }
 
 /** Whether an error of the code is a bug: neither a refusal, nor the result of a cancel or of `again`. */

@@ -26,6 +26,7 @@ import { describe, HeldError, stackOf } from "../api/errors.ts";
 import type { Warning } from "../api/warning.ts";
 import type { Step } from "../code/pending.ts";
 import { type StepResult, undoIdOf } from "../history/commands.ts";
+import { encodeCause } from "../history/refusal.ts";
 import type { Tries } from "../history/tries.ts";
 import type { Pauses, Pausing } from "./pauses.ts";
 import { Stragglers } from "./stragglers.ts";
@@ -543,7 +544,15 @@ export class Task implements TryOwner, Pausing {
     const mayLackResult = this.#undo?.hasNoResult && error instanceof TypeError;
     const text = mayLackResult ? `${describe(error)}. ${noResultRemark(this.step)}` : describe(error);
     const stack = text === this.#tries.error ? undefined : stackOf(error);
-    const failure = { failures: this.#failures + 1, error: text, crashes: undefined, retryAt, bookedAt: undefined };
+    const thrown = encodeCause(error, text);
+    const failure = {
+      failures: this.#failures + 1,
+      error: text,
+      thrown,
+      crashes: undefined,
+      retryAt,
+      bookedAt: undefined,
+    };
     this.#tries = { ...this.#tries, ...tries, ...failure };
     const noted = this.#store(stack, spent);
     this.#host.tryFailed(this, error);

@@ -1,0 +1,98 @@
+// Values beyond JSON in stores, in exports, and before the eyes of an earlier release.
+
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ActorSystem } from "../../../../mod.ts";
+import { Entities, MemoryStore, SqliteStore, type Store } from "../../../../src/durable/mod.ts";
+import { describe } from "../../../../src/durable/workflow/api/errors.ts";
+import { ManualClock } from "../../../../src/testing/mod.ts";
+import { checkOut } from "../../../support/check_out.ts";
+import { isLong } from "../../../support/long.ts";
+import { needs } from "../../../support/permissions.ts";
+import { inFolder } from "../engines.ts";
+import { assertWritten, Box, Boxes, host, Jobs, Late, Logs, READ, Values, write } from "./program.ts";
+
+needs("read", "write", "run");
+
+async function life(store: Store, act: typeof assertWritten): Promise<void> {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  await act(entities, (ms) => clock.advance(ms));
+}
+
+const fixture = async () => (await Deno.open(new URL("stored.jsonl", import.meta.url))).readable;
+
+Deno.test("Every kind of value comes back from every kind of row after a restart", async () => {
+  await using store = new MemoryStore();
+  await life(store, (entities, pass) => write(entities, () => pass(500)));
+  await life(store, assertWritten);
+});
+
+Deno.test("The values that were stored once are read, also after another export, which is JSON on every line", () =>
+  inFolder(async (folder) => {
+    await using first = await SqliteStore.open(`${folder}/first.db`, { durability: "crash" });
+    await first.import(await fixture());
+    const exported = await new Response(first.export()).text();
+    for (const line of exported.trim().split("\n")) JSON.parse(line);
+    await using second = await SqliteStore.open(`${folder}/second.db`, { durability: "crash" });
+    await second.import(new Response(exported).body!);
+    await life(second, assertWritten);
+  }));
+
+if (isLong) {
+  Deno.test("b955204 holds what it cannot read, and loses none of it", () =>
+    inFolder(async (folder) => {
+      const [path, here] = [`${folder}/store.db`, "tests/src/durable/values"];
+      {
+        await using store = await SqliteStore.open(path);
+        await store.import(await fixture());
+      }
+      await Deno.mkdir(`${folder}/${here}`, { recursive: true });
+      await checkOut("b955204", folder, [`${here}/program.ts`, `${here}/older_release.ts`]);
+      const args = ["run", "--no-check", "--allow-read", "--allow-write", `${here}/older_release.ts`, path];
+      const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: folder, stderr: "inherit" }).output();
+      const held = "ActorHeldError";
+      assertEquals(JSON.parse(new TextDecoder().decode(stdout)), {
+        ...{ steps: [], state: held, row: held, timer: held, event: held, snapshot: held, tell: null },
+        ...{ input: "held", step: "SyntaxError", inbox: held, match: "held", refusal: "held" },
+        // It reads these as it always has: an error without its class, a cause as its text, a refusal without a Date.
+        ...{ error: "running", cause: "running", field: "running" },
+      });
+      await using store = await SqliteStore.open(path);
+      await life(store, assertWritten);
+    }));
+}
+
+Deno.test("A class that this process lacks, or a damaged tag, holds what has it, and nothing is lost", () =>
+  inFolder(async (folder) => {
+    const stored = await new Response(await fixture()).text();
+    const damages = [
+      ["$class Money", "$class Coins", "[11] is an object of the class Coins; call registerClass()"],
+      ["00:00:00.005Z", "00:00:99.005Z", "[3] cannot be read as Date"],
+    ] as const;
+    for (const [at, [whole, damaged, reason]] of damages.slice(0, isLong ? 2 : 1).entries()) {
+      await using store = await SqliteStore.open(`${folder}/${at}.db`, { durability: "crash" });
+      await store.import(new Response(stored.replaceAll(whole, damaged)).body!);
+      await life(store, async (entities, pass) => {
+        host(entities);
+        entities.host(Late, () => new Box());
+        await pass(1_500);
+        const reads = [
+          ...["state", "row", "timer"].map((key) => () => entities.at(Boxes, key).send(READ)),
+          ...["event", "snapshot"].map((key) => () => entities.at(Logs, key).send(READ)),
+          () => Array.fromAsync(entities.follow(Logs, "event", Values)),
+        ];
+        for (const read of reads) assertStringIncludes(describe(await assertRejects(read)), reason);
+        for (const place of ["input", "refusal", "cause"]) {
+          const { kind, error } = await entities.at(Jobs, place).status() as { kind: string; error: string };
+          assertEquals([place, kind, error.includes(reason)], [place, "held", true], error);
+        }
+        assertEquals((await entities.inspect(Boxes, "state").state()).kind, "held");
+        assertEquals((await Array.fromAsync(entities.inspect(Late, "tell").pending())).length, 1);
+      });
+      const kept = await new Response(store.export()).text();
+      await using mended = await SqliteStore.open(`${folder}/mended ${at}.db`, { durability: "crash" });
+      await mended.import(new Response(kept.replaceAll(damaged, whole)).body!);
+      await life(mended, assertWritten);
+    }
+  }));
