@@ -13,14 +13,14 @@ import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
 import type { AnyMessage } from "../message.ts";
-import { type ActorSystem, runtimeOf } from "../system.ts";
+import { ActorSystem, runtimeOf } from "../system.ts";
 import type { AnyDurable, DurableHandlers, EventOf } from "./actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
 import { RowBudget } from "./collection/row_budget.ts";
 import type { DurableEvent } from "./common/events.ts";
 import { checkKey, checkKindName, type Entity, isWorkflow, type Kind, type Workflow } from "./common/kind.ts";
 import { OPTIONS } from "./common/known_options.ts";
-import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./common/limits.ts";
+import { CACHE_LENGTH, CLOSING_STEPS_MS, PAGE_ROWS, RECOVERIES_MAX } from "./common/limits.ts";
 import { EntitiesView, type Hosted } from "./entities_view.ts";
 import { featuresOf } from "./features.ts";
 import { Feeds } from "./feed/feeds.ts";
@@ -34,6 +34,9 @@ import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./ho
 import { ProjectionStart } from "./host/projection_start.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
 import { setInternals } from "./internals.ts";
+import { type OpenOptions, openParts } from "./opening/parts.ts";
+import type { ClusterNode } from "./opening/platform.ts";
+import { type Where, whereOf } from "./opening/where.ts";
 import { configureQueue, queueStatus } from "./queue/client.ts";
 import type { QueueStatus } from "./queue/options.ts";
 import { QUEUES } from "./queue/queue.ts";
@@ -59,7 +62,7 @@ import { WorkflowPlan } from "./workflow/run/plan.ts";
 import { workflowsIn } from "./workflow/run/workflows.ts";
 import { WorkflowProcess } from "./workflow/steps/process.ts";
 
-/** Options of {@linkcode Entities.open}. */
+/** Options of {@linkcode Entities.open} with a system. */
 export interface EntitiesOptions {
   /**
    * The store for durable actors. Closing the entities does not close it. Without a store, only in-memory actors can be
@@ -95,7 +98,7 @@ export interface CloseOptions {
    * Ms to wait for the steps of workflows that are running. No others begin meanwhile. Those that take longer are
    * aborted, and run again in the next process.
    *
-   * @default {0}
+   * @default {10_000 for entities that were opened without a system, or else 0}
    */
   readonly timeout?: number | undefined;
 }
@@ -158,6 +161,10 @@ export interface Hostable<in out M extends AnyMessage> {
  * ```
  */
 export class Entities implements AsyncDisposable {
+  readonly #system: ActorSystem;
+  readonly #node: EntityNode | undefined;
+  /** What was opened for these entities, and is closed after them. */
+  #parts: AsyncDisposableStack | undefined;
   readonly #clock: Clock;
   /** Whether other nodes may host what this one does not. */
   readonly #isClustered: boolean;
@@ -190,7 +197,10 @@ export class Entities implements AsyncDisposable {
   #isDrained = false;
   #hasLostStore = false;
 
-  private constructor(system: ActorSystem, isClustered: boolean) {
+  private constructor(system: ActorSystem, node: EntityNode | undefined) {
+    const isClustered = node !== undefined;
+    this.#system = system;
+    this.#node = node;
     this.#isClustered = isClustered;
     this.#clock = system.clock;
     const parts = { home: () => this.#home, hosted: this.#hosted, emit: this.#emit };
@@ -213,7 +223,17 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Opens the actors of a store. Without a store, only in-memory actors can be hosted.
+   * Opens a store, a system and the entities, and closes them all together. A path names a SQLite file, which is
+   * created if necessary. Processes that are given the same `postgres://` URL form a cluster.
+   *
+   * @throws {TypeError} If `where` is neither a path nor such a URL, for example because a variable is not set.
+   * @throws {StoreError} When the store cannot be used.
+   */
+  static open(where: string | URL, options?: OpenOptions): Promise<Entities>;
+  /** Opens entities with a system of their own, and a store in memory that is lost when they close. */
+  static open(): Promise<Entities>;
+  /**
+   * Opens the actors of a store that the program has opened, and will close. Without a store, only in-memory actors can be hosted.
    *
    * Without a `node`, this process takes the store over: its previous owner can no longer store or answer. With a
    * `node`, all nodes that use the store run its actors together.
@@ -222,10 +242,40 @@ export class Entities implements AsyncDisposable {
    * @throws {TypeError} When a store for one process is given with a node.
    * @throws {RangeError} When `cacheSize` is not a number >= 0.
    */
-  static async open(system: ActorSystem, options: EntitiesOptions = {}): Promise<Entities> {
+  static open(system: ActorSystem, options?: EntitiesOptions): Promise<Entities>;
+  static async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
+    const [first, options = {}] = given;
+    if (typeof first === "object" && first !== null && !(first instanceof URL)) {
+      return await Entities.#openOn(first as ActorSystem, options);
+    }
+    const where: Where = given.length === 0 ? { is: "memory" } : whereOf(first);
+    refuseUnknown(OPTIONS.open, options);
+    return await Entities.#openAll(where, options);
+  }
+
+  static async #openAll(where: Where, options: OpenOptions): Promise<Entities> {
+    const parts = new AsyncDisposableStack();
+    const system = parts.use(new ActorSystem());
+    let entities!: Entities;
+    const openEntities = async (on: EntitiesOptions): Promise<void> => {
+      entities = await Entities.#openOn(system, on);
+      // Once they own the parts, they are closing already when this runs.
+      parts.defer(() => entities.#closing === undefined ? entities.close() : undefined);
+    };
+    try {
+      await openParts(where, { options, system, parts, openEntities });
+    } catch (error) {
+      await parts.disposeAsync().catch(ignore("It would only hide why opening failed"));
+      throw error;
+    }
+    entities.#parts = parts;
+    return entities;
+  }
+
+  static async #openOn(system: ActorSystem, options: EntitiesOptions): Promise<Entities> {
     const { store, cacheSize = CACHE_LENGTH } = options;
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
-    const entities = new Entities(system, options.node !== undefined);
+    const entities = new Entities(system, options.node);
     entities.#builtIns = new BuiltIns([OUTPUTS, QUEUES, SCHEDULES], (name) => entities.#hosted.has(name), (kind) => {
       if (entities.#isDrained) return;
       const hosting = kind.host(context);
@@ -255,6 +305,16 @@ export class Entities implements AsyncDisposable {
     });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);
     return entities;
+  }
+
+  /** The system in which the actors run. Ordinary actors can be spawned in it too. */
+  get system(): ActorSystem {
+    return this.#system;
+  }
+
+  /** This process's node of the cluster, if the entities have one. */
+  get node(): ClusterNode | undefined {
+    return this.#node as ClusterNode | undefined;
   }
 
   /**
@@ -597,15 +657,17 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. The store stays open.
-   * Calling it again returns the same promise.
+   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. What `open` has opened is
+   * closed too; a system, a store or a node that it was given stays open. Calling it again returns the same promise.
    *
    * @throws {RangeError} If the timeout is not a number >= 0.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    const { timeout = 0 } = options;
+    const { timeout = this.#parts === undefined ? 0 : CLOSING_STEPS_MS } = options;
     checkNumber("timeout", timeout, { orInfinity: true });
-    return this.#closing ??= this.#close(timeout);
+    return this.#closing ??= this.#parts === undefined
+      ? this.#close(timeout)
+      : this.#close(timeout).finally(() => this.#parts!.disposeAsync());
   }
 
   /** Closes. */

@@ -42,6 +42,7 @@ export {
 export { Collection, type KeyPrefix, type RangeOptions } from "./collection/collection.ts";
 export type { CollectionKey } from "./store/row_keys.ts";
 export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
+export type { OpenOptions } from "./opening/parts.ts";
 export type { AtOptions, EntityRef } from "./host/entity_ref.ts";
 export {
   ActorHeldError,

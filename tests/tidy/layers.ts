@@ -59,6 +59,7 @@ const DURABLE_ROOMS: readonly string[] = [
   "workflow/client/",
   "schedule/",
   "repair/",
+  "opening/",
 ].map((room) => `src/durable/${room}`);
 
 /** The layer of a room of `src/durable/`, or of a folder in that. */
@@ -79,6 +80,12 @@ export const LAYERS: readonly Layer[] = [
     packages: [],
   },
   { path: "src/testing/", files: ["src/"], packages: [] },
+  // The one import that leads upwards: it is lazy, and only a `postgres://` URL needs it.
+  {
+    path: "src/durable/opening/platform.ts",
+    files: ["src/durable/opening/", "src/durable/store/", "cluster/mod.ts", "cluster/replica.ts"],
+    packages: [],
+  },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
   durableLayer("src/durable/store/sqlite/", ["node:sqlite"]),
   durableLayer("src/durable/schedule/", ["croner"]),
@@ -139,6 +146,12 @@ export const LAYERS: readonly Layer[] = [
     ],
     packages: ["node:v8", "node:worker_threads"],
   },
+  // What `Entities.open` loads for a `postgres://` URL.
+  ...["cluster/replica.ts", "cluster/replica/", "cluster/database_url.ts"].map((path) => ({
+    path,
+    files: ["cluster/", "mod.ts", "src/spi.ts", "src/durable/", "remote/mod.ts", "remote/spi.ts"],
+    packages: ["postgres", "node:"],
+  })),
   {
     path: "cluster/",
     except: ["cluster/observer/", "cluster/telemetry/", "cluster/threads/"],

@@ -6,7 +6,7 @@
 import type { KnownOptions } from "../../internal/check_options.ts";
 
 type Call =
-  | ("actor" | "workflow" | "step" | "receive" | "map" | "call" | "start" | "startByRef" | "tell")
+  | ("open" | "actor" | "workflow" | "step" | "receive" | "map" | "call" | "start" | "startByRef" | "tell")
   | ("skip" | "history" | "fork" | "output" | "follow" | "query" | "queue" | "schedules" | "schedule" | "trigger")
   | ("state" | "events" | "rows" | "pending");
 
@@ -14,6 +14,14 @@ const SEND = ["timeout", "signal"];
 
 /** By call. */
 export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
+  open: {
+    call: "open() with a path or a URL",
+    names: ["listen"],
+    instead: {
+      ...each(["store", "node", "takeOver", "cacheSize"], (name) => `Entities.open(system, { ${name} })`),
+      ...each(["host", "hostname", "port"], () => 'listen: "host:port"'),
+    },
+  },
   actor: { call: "host() of an actor", names: ["idleTimeout", "migrations"] },
   workflow: {
     call: "host() of a workflow",

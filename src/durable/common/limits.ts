@@ -539,3 +539,6 @@ export const SHARDS_IN_MEMORY = 256;
 
 /** Batches of one projection that a node of a cluster handles at a time: few enough to leave room in a shared pool. */
 export const PROJECTION_BATCHES_MAX = 4;
+
+/** Ms that entities which own their store wait for running steps when they close. Most platforms allow 10 to 30 s. */
+export const CLOSING_STEPS_MS = 10_000;

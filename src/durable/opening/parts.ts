@@ -1,0 +1,41 @@
+/**
+ * Opens the store and the node that a path or a URL stands for.
+ * @module
+ */
+
+import type { ActorSystem } from "../../system.ts";
+import type { EntityNode } from "../sharding/peers.ts";
+import { MemoryStore } from "../store/memory/store.ts";
+import type { Store } from "../store/store.ts";
+import { loadReplica, SqliteStore } from "./platform.ts";
+import type { Where } from "./where.ts";
+
+/** Options of `Entities.open` with a path or a URL. */
+export interface OpenOptions {
+  /**
+   * On PostgreSQL, the `"host"` or `"host:port"` at which the other replicas reach this one. SQLite ignores it.
+   *
+   * @default {a free port of the private address that leads to the database, or else of 127.0.0.1}
+   */
+  readonly listen?: string | undefined;
+}
+
+/** One call of `Entities.open` that is under way. */
+export interface Opening {
+  readonly options: OpenOptions;
+  readonly system: ActorSystem;
+  /** Closed in reverse order after the entities, or when opening fails. The system is closed last. */
+  readonly parts: AsyncDisposableStack;
+  /** Opens the entities, and adds them to `parts`. Call it once. */
+  openEntities(on: { readonly store: Store; readonly node?: EntityNode }): Promise<void>;
+}
+
+/** Opens a client, a store, a node and the entities on a `postgres://` URL. */
+export type OpenReplica = (url: string, opening: Opening) => Promise<void>;
+
+/** Opens the entities and what they run on. */
+export async function openParts(where: Where, opening: Opening): Promise<void> {
+  if (where.is === "postgres") return await (await loadReplica())(where.url, opening);
+  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await SqliteStore.open(where.path));
+  await opening.openEntities({ store });
+}

@@ -1,0 +1,49 @@
+/**
+ * What the first argument of `Entities.open` names.
+ * @module
+ */
+
+import { pathOf } from "../store/sqlite/path.ts";
+
+/** Where entities keep their data. */
+export type Where =
+  | { readonly is: "memory" }
+  | { readonly is: "sqlite"; readonly path: string }
+  | { readonly is: "postgres"; readonly url: string };
+
+const EXPECTED = "pass the path of a SQLite file or a postgres:// URL";
+
+/**
+ * Reads a path or a URL. Its errors never show a URL, which may have a password.
+ *
+ * @throws {TypeError} If it is neither, or probably does not mean what it says.
+ */
+export function whereOf(given: unknown): Where {
+  const text = given instanceof URL ? given.href : given;
+  // A template turns a variable that is not set into a word.
+  if (text === undefined || text === null || text === "" || text === "undefined" || text === "null") {
+    throw new TypeError(
+      `Cannot open ${JSON.stringify(text)}: ${EXPECTED}. If it comes from an environment variable, that is not set. ` +
+        "For a store in memory, call Entities.open() without an argument",
+    );
+  }
+  if (typeof text !== "string") throw new TypeError(`Cannot open a value of the type ${typeof text}: ${EXPECTED}`);
+  if (/^postgres(ql)?:\/\//i.test(text)) return { is: "postgres", url: text };
+  if (/postgres(ql)?:\/\//i.test(text)) {
+    const remedy = "remove what comes before it, such as a quote, a space, a variable's name or a command";
+    throw new TypeError(
+      `Cannot open a PostgreSQL URL that does not begin with postgres:// or postgresql://: ${remedy}`,
+    );
+  }
+  if (/(^|[\s;])(host|server|dbname|password)\s*=/i.test(text)) {
+    throw new TypeError(
+      "Cannot open a list of connection settings: write it as postgres://user:password@host/database",
+    );
+  }
+  const scheme = /^[\s"']*((?!file:)[a-z][a-z\d+.-]+:)\/\//i.exec(text)?.[1];
+  if (scheme !== undefined) throw new TypeError(`Cannot open a ${scheme} URL: ${EXPECTED}`);
+  if (text === ":memory:") {
+    throw new TypeError('Cannot open ":memory:": for a store in memory, call Entities.open() without an argument');
+  }
+  return { is: "sqlite", path: pathOf(given as string | URL) };
+}
