@@ -5,7 +5,7 @@
  * @module
  */
 
-import { Actor, ActorSystem, type Message } from "@cinema/cinema";
+import { Actor, ActorSystem, ask, type Message, MethodActor } from "@cinema/cinema";
 import { compare, expectHandled, times } from "./compare.ts";
 import { Counter } from "./counter.ts";
 import { Floor } from "./floor.ts";
@@ -27,6 +27,45 @@ compare({
     const addr = system.spawn(() => new Counter());
     let handled = 0;
     for (let i = 0; i < ASKED; i++) handled = await addr.send({ type: "count" });
+    expectHandled(handled, ASKED);
+  },
+});
+
+/** Adds by a message, or by a method call. */
+class Adder extends MethodActor {
+  #total = 0;
+  add({ n }: { n: number }): number {
+    return this.#total += n;
+  }
+}
+
+/** The same with a message type. */
+interface Add extends Message<number> {
+  readonly type: "add";
+  readonly n: number;
+}
+class TypedAdder extends Actor<Add> {
+  #total = 0;
+  add({ n }: Add): number {
+    return this.#total += n;
+  }
+}
+
+compare({
+  name: "ask: a method call (floor: send with a typed message)",
+  operations: ASKED,
+  floor: async () => {
+    await using system = new ActorSystem();
+    const addr = system.spawn(() => new TypedAdder());
+    let handled = 0;
+    for (let i = 0; i < ASKED; i++) handled = await addr.send({ type: "add", n: 1 });
+    expectHandled(handled, ASKED);
+  },
+  cinema: async () => {
+    await using system = new ActorSystem();
+    const addr = system.spawn(() => new Adder());
+    let handled = 0;
+    for (let i = 0; i < ASKED; i++) handled = await ask(addr).add({ n: 1 });
     expectHandled(handled, ASKED);
   },
 });

@@ -8,6 +8,7 @@ import type { Context } from "./context.ts";
 import { brand } from "./internal/brand.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Reply } from "./message.ts";
+import type { Uncallable } from "./methods.ts";
 import type { Terminated } from "./watch.ts";
 
 /**
@@ -88,6 +89,7 @@ export type Handlers<M extends AnyMessage> = {
   [
     K in M as string extends K["type"] ? "a literal `type`, not `string`: in a class, `readonly type = ...`" : K["type"]
   ]: K["type"] extends ReservedType ? `'${K["type"]}' is reserved and cannot be the type of a message`
+    : [K] extends [Uncallable<infer Why>] ? Why
     : Handler<K, M>;
 };
 
@@ -184,7 +186,7 @@ export abstract class Actor<in M extends AnyMessage = never> {
 }
 
 /**
- * The protocol of an actor, from the type of its instances; `never` for other types.
+ * The protocol of an ordinary or a durable actor, from the type of its instances; `never` for other types.
  *
  * @example
  * ```ts
@@ -203,7 +205,9 @@ export abstract class Actor<in M extends AnyMessage = never> {
  * assertEquals(new Greeter()[message.type](), "Hello!");
  * ```
  */
-export type MessagesOf<A> = A extends { readonly "~messages": (m: infer M extends AnyMessage) => void } ? M : never;
+export type MessagesOf<A> = A extends { readonly "~messages": (m: infer M extends AnyMessage) => void } ? M
+  : A extends { readonly "~durable": (m: infer M extends AnyMessage) => unknown } ? M
+  : never;
 
 /**
  * Makes the actor: once at `spawn` and once for each restart (`ctx.restarts` counts them), which is why `spawn` takes a

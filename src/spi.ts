@@ -18,7 +18,7 @@ export { entity } from "./durable/common/kind.ts";
 export { excerptOf } from "./durable/repair/excerpt.ts";
 export type { ListedWorkflow, ListOptions } from "./durable/workflow/index/list.ts";
 export type { WorkflowRef, WorkflowStatus } from "./durable/workflow/api/kind.ts";
-export { workflow } from "./durable/common/kind.ts";
+export { workflow } from "./durable/workflow/api/declare.ts";
 export { StoreError } from "./durable/common/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/common/events.ts";

@@ -53,6 +53,7 @@ import { type ShardedContext, ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
 import type { WorkflowCode } from "./workflow/api/code.ts";
+import { codeAndOptions, type WorkflowWithCode } from "./workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "./workflow/api/kind.ts";
 import { WorkflowClient } from "./workflow/client/client.ts";
 import { workflowRef } from "./workflow/client/ref.ts";
@@ -338,6 +339,11 @@ export class Entities implements AsyncDisposable {
     make: () => Hostable<M> & DurableHandlers<M>,
     options?: HostOptions,
   ): void;
+  /** Runs the workflows of a kind that was declared with its code, and resumes unfinished ones. */
+  host<I, R, M extends AnyMessage>(
+    kind: WorkflowWithCode<I, R, M>,
+    options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & { readonly strict?: true },
+  ): void;
   /**
    * Runs workflows of a kind in this process, and resumes unfinished ones.
    *
@@ -349,8 +355,9 @@ export class Entities implements AsyncDisposable {
     code: WorkflowCode<I, R, M>,
     options?: WorkflowOptions<I, R, M>,
   ): void;
-  host(kind: Kind, code: unknown, options: unknown = {}): void {
+  host(kind: Kind, first?: unknown, second?: unknown): void {
     this.#check("host a kind");
+    const [code, options] = codeAndOptions(kind, first, second);
     const { name } = kind;
     if (this.#hosted.has(name)) throw new TypeError(`Cannot host "${name}" twice`);
     if (!this.#home.isStored) {

@@ -39,6 +39,7 @@ export {
   type TellOptions,
   type TimerOptions,
 } from "./actor/durable_actor.ts";
+export { type DurableContextOf, DurableMethodActor } from "./actor/method_actor.ts";
 export { Collection, type KeyPrefix, type RangeOptions } from "./collection/collection.ts";
 export type { CollectionKey } from "./store/row_keys.ts";
 export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
@@ -89,7 +90,8 @@ export { SqliteStore, type SqliteStoreOptions } from "./store/sqlite/store.ts";
 export type { Compaction, CompactOptions } from "./store/compaction.ts";
 export type { ProgressOptions, Store, StoredProjection } from "./store/store.ts";
 export type { Ask, EarlyOptions, WorkflowOptions, WorkflowRef, WorkflowStatus } from "./workflow/api/kind.ts";
-export { type Workflow, workflow } from "./common/kind.ts";
+export type { Workflow } from "./common/kind.ts";
+export { workflow, type WorkflowWithCode } from "./workflow/api/declare.ts";
 export type {
   CallOptions,
   MapOptions,
@@ -97,6 +99,7 @@ export type {
   ReplyArgs,
   StepContext,
   StepOptions,
+  StrictContext,
   Tell,
   WorkflowCode,
   WorkflowContext,

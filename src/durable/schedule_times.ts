@@ -7,7 +7,7 @@ import type { Clock } from "../clock.ts";
 import { waitAtMost } from "../internal/delay.ts";
 import { ignore } from "../internal/ignore.ts";
 import type { ScheduleTimes } from "../internal/instrument.ts";
-import { workflow } from "./common/kind.ts";
+import { workflow } from "./workflow/api/declare.ts";
 import { METRICS_WAIT_MS, SCHEDULES_MEASURED_MAX } from "./common/limits.ts";
 import type { Entities } from "./entities.ts";
 

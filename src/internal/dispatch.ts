@@ -19,6 +19,9 @@ export type AnyHandler = (this: AnyActor, msg: AnyMessage, ctx: ActorContext) =>
  */
 export const ANY_MESSAGE: unique symbol = Symbol("any message");
 
+/** Marks the actors whose methods get the fields of a message without its `type`, in any copy of this library. */
+export const TAKES_FIELDS: unique symbol = Symbol.for("@cinema/cinema takes fields");
+
 /** A message must never call these hooks, nor a member of the base class. */
 const HOOKS: ReadonlySet<string> = new Set(["started", "stopped", "terminated"]);
 
@@ -36,7 +39,7 @@ const recent = { last: "", beforeLast: "" };
  */
 export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler === "function" ? handler as AnyHandler : catchAllOf(actor);
+  return typeof handler !== "function" ? catchAllOf(actor) : takesFields(actor) ? callMethod : handler as AnyHandler;
 }
 
 /**
@@ -45,7 +48,30 @@ export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined
  */
 export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler === "function" ? handler as AnyHandler : catchAllOf(actor);
+  return typeof handler !== "function" ? catchAllOf(actor) : takesFields(actor) ? callMethod : handler as AnyHandler;
+}
+
+/** Whether it is a `MethodActor` or a `DurableMethodActor`. */
+export function takesFields(actor: object): boolean {
+  return (actor as { [TAKES_FIELDS]?: true })[TAKES_FIELDS] === true;
+}
+
+/** The handler of every message of such an actor. A message without fields leaves a default parameter in force. */
+export function callMethod(this: object, message: AnyMessage, context: unknown): unknown {
+  const { type, ...fields } = message;
+  const method = (this as Record<string, (fields: object | undefined, context: unknown) => unknown>)[type]!;
+  const prototype = Object.getPrototypeOf(message);
+  // protobufjs keeps the defaults of fields on the prototype.
+  if (prototype !== Object.prototype) Object.setPrototypeOf(fields, prototype);
+  const usesDefault = method.length === 0 && !hasFields(fields);
+  return method.call(this, usesDefault ? undefined : fields, context);
+}
+
+/** Inherited ones count. */
+function hasFields(fields: object): boolean {
+  // deno-lint-ignore guard-for-in
+  for (const _ in fields) return true;
+  return false;
 }
 
 function catchAllOf(actor: AnyActor): AnyHandler | undefined {

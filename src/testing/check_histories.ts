@@ -23,6 +23,7 @@ import {
 } from "../durable/store/store.ts";
 import { streamOf } from "../durable/store/turn.ts";
 import type { WorkflowCode } from "../durable/workflow/api/code.ts";
+import { codeAndOptions, type WorkflowWithCode } from "../durable/workflow/api/declare.ts";
 import type { WorkflowOptions } from "../durable/workflow/api/kind.ts";
 import { type AnyCode, Versions } from "../durable/workflow/history/versions.ts";
 import { refuseUnknown } from "../internal/check_options.ts";
@@ -82,6 +83,12 @@ export function checkHistories<I, R, M extends AnyMessage>(
   code: WorkflowCode<I, R, M>,
   options?: WorkflowOptions<I, R, M> & CheckOptions,
 ): Promise<Misfit[]>;
+/** The same for a kind that was declared with its code. */
+export function checkHistories<I, R, M extends AnyMessage>(
+  store: Store,
+  kind: WorkflowWithCode<I, R, M>,
+  options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & CheckOptions,
+): Promise<Misfit[]>;
 /**
  * The stored actors of a kind that this code could not read: their states, events, timers and rows of collections. It
  * runs the migrations, the methods of events, the constructor and `started()`, in memory, and no handler.
@@ -95,9 +102,10 @@ export function checkHistories<M extends AnyMessage>(
 export async function checkHistories(
   store: Store,
   kind: Kind,
-  code: unknown,
-  options: CheckOptions = {},
+  first?: unknown,
+  second?: unknown,
 ): Promise<Misfit[]> {
+  const [code, options]: [unknown, CheckOptions] = codeAndOptions(kind, first, second);
   const { names } = isWorkflow(kind) ? OPTIONS.workflow : OPTIONS.actor;
   refuseUnknown({ call: "checkHistories()", names: [...names, "signal", "onProgress", "allowEmpty"] }, options);
   const { signal, onProgress, allowEmpty = false } = options;

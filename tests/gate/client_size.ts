@@ -5,7 +5,7 @@
  * @module
  */
 
-const BYTES_MAX = 5_000;
+const BYTES_MAX = 5_500;
 
 const args = ["bundle", "--quiet", "--minify", "--platform=browser", "src/web/browser/mod.ts"];
 const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();

@@ -73,7 +73,7 @@ function durableLayer(path: string, packages: readonly string[] = []): Layer {
 export const LAYERS: readonly Layer[] = [
   { path: "mod.ts", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
   // It is sent to browsers, so it has none of the server's code.
-  { path: "src/web/browser/", files: ["src/web/browser/"], packages: [] },
+  { path: "src/web/browser/", files: ["src/web/browser/", "src/internal/method_stub.ts"], packages: [] },
   {
     path: "src/web/",
     files: ["src/web/", "mod.ts", "src/spi.ts", "src/durable/mod.ts", "src/durable/spi.ts"],

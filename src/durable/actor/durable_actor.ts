@@ -5,6 +5,7 @@
 
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
+import type { Uncallable } from "../../methods.ts";
 import { type Entity, type JsonSafe, typeIn, type Workflow } from "../common/kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../common/limits.ts";
 import { checkLength, encode } from "../value/storable.ts";
@@ -87,7 +88,7 @@ export interface DurableContext<in M extends AnyMessage> {
  */
 export type DurableHandlers<M extends AnyMessage> = {
   // The string appears in the compiler's error for an async handler. `void` alone would accept a promise.
-  [K in M as K["type"]]: (
+  [K in M as K["type"]]: [K] extends [Uncallable<infer Why>] ? Why : (
     msg: K,
     ctx: DurableContext<M>,
   ) => Reply<K> | "not a promise: the handlers of a durable actor are synchronous";

@@ -3,6 +3,7 @@
  * @module
  */
 
+import { callMethod, takesFields } from "../../internal/dispatch.ts";
 import type { AnyMessage } from "../../message.ts";
 import {
   type AnyDurable,
@@ -74,7 +75,8 @@ export function handleMessage(
   const { type } = message;
   beginTurn(actor, events);
   try {
-    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type);
+    const handler = takesFields(actor) ? callMethod : methodOf(actor, type)!;
+    return checkSynchronous(handler.call(actor, message, context), type);
   } finally {
     beginTurn(actor, undefined);
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ReservedType } from "../../actor.ts";
+import type { MessagesOf, ReservedType } from "../../actor.ts";
 import type { JsonCarries } from "../../json_types.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX } from "./limits.ts";
@@ -74,7 +74,15 @@ export type MessageLoss<M extends AnyMessage> = M extends AnyMessage
  * assertEquals(Counters.name, "counter");
  * ```
  */
-export function entity<M extends AnyMessage = never>(name: string & MessagesCheck<M>): Entity<M> {
+export function entity<M extends AnyMessage = never>(name: string & MessagesCheck<M>): Entity<M>;
+/**
+ * Declares a kind whose messages are those of a class, as in `entity<Counter>("counter")`. A caller that must not load
+ * the class can use `import type`.
+ */
+export function entity<A extends { readonly "~messages": unknown }>(
+  name: string & MessagesCheck<MessagesOf<A>>,
+): Entity<MessagesOf<A>>;
+export function entity(name: string): Kind {
   return Object.freeze({ name: checkKindName(name) });
 }
 
@@ -135,24 +143,4 @@ export interface Workflow<in out I, in out R, in out M extends AnyMessage = neve
   readonly "~messages"?: "a workflow is started, and not told what a durable actor is" | undefined;
   /** Phantom: never present at run time. */
   readonly "~types"?: ((input: I, result: R, message: M) => [I, R, M]) | undefined;
-}
-
-/**
- * Declares a kind of workflow. Its input, result and messages are stored as JSON, which the compiler checks.
- *
- * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
- *
- * @example
- * ```ts
- * import { workflow } from "@cinema/cinema/durable";
- * import { assertEquals } from "@std/assert";
- *
- * const Orders = workflow<{ cents: number }, string>("order"); // takes an order, gives a text
- * assertEquals(Orders.name, "order");
- * ```
- */
-export function workflow<I, R = void, M extends AnyMessage = never>(
-  name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
-): Workflow<I, R, M> {
-  return Object.freeze({ name: checkKindName(name), "~workflow": true as const });
 }

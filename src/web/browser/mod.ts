@@ -13,6 +13,7 @@
  *
  * @module
  */
+export { ask } from "./ask.ts";
 export { connect } from "./connect.ts";
 export { CallError } from "./errors.ts";
 export type { CallOptions, Client, ClientRef, ClientStatus, ConnectOptions, Listing } from "./types.ts";

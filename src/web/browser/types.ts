@@ -59,6 +59,8 @@ export interface Listing {
  * @typeParam T What the gateway has listed.
  */
 export interface ClientRef<T extends Listing> {
+  /** Phantom for `ask`: never present at run time. */
+  readonly "~send"?: T["send"];
   /** Sends a message, which is handled once, and promises the reply. A workflow only confirms that it is stored. */
   send<K extends keyof T["send"]>(
     msg: { readonly type: K } & T["send"][K][0],
@@ -110,7 +112,7 @@ export interface Client<A> {
     kind: K,
     key: string,
   ): A[K] extends { readonly "~types"?: infer T extends Listing }
-    ? Pick<ClientRef<T>, T["methods"] & keyof ClientRef<T>>
+    ? Pick<ClientRef<T>, (T["methods"] & keyof ClientRef<T>) | "~send">
     : never;
   /** Closes the socket for good. Open calls and unfinished outputs fail, and the other streams end. */
   close(): void;

@@ -28,12 +28,22 @@ import type { EntityRef } from "../../host/entity_ref.ts";
 export type WorkflowCode<I, R, M extends AnyMessage = never> = (input: I, ctx: WorkflowContext<I, M>) => Promise<R>;
 
 /**
- * The operations available to workflow code. They can be destructured: `async (order, { step }) => ...`.
+ * The context of a workflow that is declared with its code. Each `undo` must accept `undefined`, which it gets if its
+ * step was given up without a result.
  *
  * @typeParam I The input.
  * @typeParam M The messages that it takes.
  */
-export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
+export type StrictContext<I, M extends AnyMessage = never> = WorkflowContext<I, M, undefined>;
+
+/**
+ * The operations available to workflow code. They can be destructured: `async (order, { step }) => ...`.
+ *
+ * @typeParam I The input.
+ * @typeParam M The messages that it takes.
+ * @typeParam U What an `undo` may get in place of its step's result; see {@linkcode StrictContext}.
+ */
+export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = never> {
   /** The key by which the workflow is reached. */
   readonly key: string;
   /**
@@ -51,7 +61,7 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never> {
   readonly step: <R, T extends number = never, A extends boolean = false, S = undefined>(
     name: string,
     run: ((ctx: StepContext & { readonly input: NoInfer<S> }) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
-    options?: StepOptions<NoInfer<R>, T, A, S>,
+    options?: StepOptions<NoInfer<R> | U, T, A, S>,
   ) => Promise<R>;
   /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
@@ -271,7 +281,7 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
    * it has saved progress.
    *
-   * **It gets `undefined`**, even if its type does not say so, after such a rejection, and if the step was failing when
+   * **It gets `undefined`**, which only a {@linkcode StrictContext} always says, after such a rejection, and if the step was failing when
    * `race` or `map` gave up on it, when a strict workflow returned, or when its workflow or a `call` above timed out.
    */
   readonly undo?: (

@@ -33,6 +33,9 @@ export class Versions {
     if (strict !== undefined && typeof strict !== "boolean") {
       throw new TypeError(`Cannot host "${kind}": strict must be true or false, but is ${JSON.stringify(strict)}`);
     }
+    if (typeof code !== "function") {
+      throw new TypeError(`Cannot host "${kind}" without its code: pass a function to workflow() or to host()`);
+    }
     this.strict = strict;
     const list = Array.isArray(older) ? older.toReversed() : undefined;
     if (version === undefined && list === undefined) {

@@ -1,0 +1,54 @@
+/**
+ * Durable actors whose messages are their methods.
+ * @module
+ */
+
+import { TAKES_FIELDS } from "../../internal/dispatch.ts";
+import type { MethodMessages } from "../../methods.ts";
+import { DurableActor, type DurableContext } from "./durable_actor.ts";
+
+/**
+ * A {@linkcode DurableActor} whose messages are its public methods, so that it needs no message types. Call it with
+ * `ask`.
+ *
+ * A method takes one object with named fields, or nothing, and then its {@linkcode DurableContextOf}. The message
+ * `{ type: "add", n: 1 }` calls `add({ n: 1 })`, so no field may be named `type`. Make other methods `#private`. Timers
+ * and tells are stored with the name of their method, so renaming one needs a migration.
+ *
+ * @typeParam S The state.
+ *
+ * @example
+ * ```ts
+ * import { ActorSystem, ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add({ n }: { n: number }): number {
+ *     return this.state.total += n;
+ *   }
+ * }
+ * const Counters = entity<Counter>("counter");
+ *
+ * await using system = new ActorSystem();
+ * await using entities = await Entities.open(system, { store: new MemoryStore() });
+ * entities.host(Counters, () => new Counter({ total: 0 }));
+ * assertEquals(await ask(entities.at(Counters, "visits")).add({ n: 2 }), 2);
+ * ```
+ */
+export abstract class DurableMethodActor<S extends object> extends DurableActor<never, S> {
+  static {
+    Object.defineProperty(this.prototype, TAKES_FIELDS, { value: true });
+  }
+
+  /** Phantom: never present at run time. */
+  declare readonly "~durable": (m: MethodMessages<this>) => S;
+}
+
+/**
+ * The context of a {@linkcode DurableMethodActor}, as in `remind(_: object, ctx: DurableContextOf<Cart>)`.
+ *
+ * @typeParam A The class of the actor.
+ */
+// An interface is resolved late. `DurableContext<MessagesOf<A>>` would be circular within the class.
+export interface DurableContextOf<A> extends DurableContext<MethodMessages<A>> {}

@@ -1,0 +1,89 @@
+// Actors whose messages are their methods, and calls by `ask`.
+
+import { assertEquals, assertRejects, assertStrictEquals, assertThrows } from "@std/assert";
+import {
+  Actor,
+  ActorSystem,
+  ask,
+  type ContextOf,
+  type Message,
+  MethodActor,
+  pool,
+  UnhandledMessageError,
+} from "../../mod.ts";
+
+class Pet extends MethodActor {
+  readonly #fields = { type: "dog" };
+  #ticks = 0;
+  update(patch: { name: string }) {
+    return Object.assign(this.#fields, patch);
+  }
+  page(options: { limit?: number } = { limit: 10 }) {
+    return options.limit;
+  }
+  tick(_: object, ctx: ContextOf<Pet>) {
+    return `${ctx.id} ${++this.#ticks}`;
+  }
+  hang(): Promise<void> {
+    return new Promise(() => {});
+  }
+}
+
+Deno.test("a method gets the fields of its message without the type, however that is sent", async () => {
+  await using system = new ActorSystem();
+  const addr = system.spawn(() => new Pet());
+  assertEquals(await ask(addr).update({ name: "Rex" }), { type: "dog", name: "Rex" });
+  assertEquals(await addr.send({ type: "update", name: "Bo" }), { type: "dog", name: "Bo" });
+  addr.trySend({ type: "update", name: "Max" });
+  await addr.doSend({ type: "tick" });
+  assertEquals(await ask(pool([addr])).tick(), `${addr.id} 2`);
+  assertEquals(await addr.send({ type: "update" } as never), { type: "dog", name: "Max" } as never);
+});
+
+Deno.test("a call without fields leaves a default parameter in force", async () => {
+  await using system = new ActorSystem();
+  const pet = ask(system.spawn(() => new Pet()));
+  assertEquals([await pet.page(), await pet.page({ limit: 3 })], [10, 3]);
+});
+
+Deno.test("a method sees the defaults on the prototype of a message, as protobufjs has them", async () => {
+  await using system = new ActorSystem();
+  const message = Object.assign(Object.create({ limit: 0 }), { type: "page" });
+  assertEquals<unknown>(await system.spawn(() => new Pet()).send(message), 0);
+});
+
+Deno.test("ask calls an actor with typed messages, whose handler gets the type", async () => {
+  type Echo = Message<unknown> & { type: "echo"; n: number };
+  class Echoing extends Actor<Echo> {
+    echo = (message: Echo) => message;
+  }
+  await using system = new ActorSystem();
+  assertEquals(await ask(system.spawn(() => new Echoing())).echo({ n: 1 }), { type: "echo", n: 1 });
+});
+
+Deno.test("a call refuses an argument that a message cannot carry, and names the method", async () => {
+  await using system = new ActorSystem();
+  const pet = ask(system.spawn(() => new Pet()));
+  for (
+    const wrong of [1, "Rex", null, [], new Map(), new (class {})(), () => {}, { type: "cat" }, { type: "update" }]
+  ) {
+    await assertRejects(() => pet.update(wrong as never), TypeError, "Cannot call update()");
+  }
+  assertThrows(() => ask(undefined as never), TypeError, "Cannot ask undefined");
+});
+
+Deno.test("a call passes its options on, and one of a missing method is unhandled", async () => {
+  await using system = new ActorSystem();
+  const pet = ask(system.spawn(() => new Pet(), { stopTimeout: 0 }));
+  await assertRejects(() => (pet as never as { bark(): Promise<void> }).bark(), UnhandledMessageError);
+  await assertRejects(() => pet.hang({}, { signal: AbortSignal.abort(new Error("Too late")) }), Error, "Too late");
+});
+
+Deno.test("awaiting, printing or serializing the methods sends nothing", async () => {
+  const sent: unknown[] = [];
+  const methods = ask({ send: (message: unknown) => sent.push(message), doSend() {} } as never);
+  assertStrictEquals(await Promise.resolve(methods), methods);
+  assertEquals([JSON.stringify(methods), `${methods}`], ["{}", "[object Object]"]);
+  Deno.inspect(methods);
+  assertEquals(sent, []);
+});
