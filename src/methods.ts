@@ -8,7 +8,6 @@ import type { SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
 import { TAKES_FIELDS } from "./internal/dispatch.ts";
 import { stubOf } from "./internal/method_stub.ts";
-import { shown } from "./internal/shown.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Message, Reply } from "./message.ts";
 
@@ -78,8 +77,9 @@ export interface ContextOf<A> extends Context<MethodMessages<A>> {}
  */
 export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
   if (typeof addr?.doSend === "function") return stubOf(addr) as Methods<M>;
+  const given = typeof addr === "object" && addr !== null ? "this object" : String(addr);
   throw new TypeError(
-    `Cannot ask ${shown(addr)}: pass the address of an actor, as spawn() or entities.at() returns it`,
+    `Cannot ask ${given}: pass the address of an actor, as spawn() or entities.at() returns it`,
   );
 }
 

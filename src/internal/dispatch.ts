@@ -67,9 +67,8 @@ export function callMethod(this: object, message: AnyMessage, context: unknown):
   return method.call(this, usesDefault ? undefined : fields, context);
 }
 
-/** Inherited ones count. */
 function hasFields(fields: object): boolean {
-  // deno-lint-ignore guard-for-in
+  // deno-lint-ignore guard-for-in -- Inherited fields count too.
   for (const _ in fields) return true;
   return false;
 }

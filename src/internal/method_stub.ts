@@ -31,7 +31,6 @@ function isPlain(value: unknown): boolean {
 
 /** An object on which each method sends the message of its name. */
 export function stubOf(to: unknown): unknown {
-  // An address does not know its messages at run time, so nothing else can give it their methods.
-  // deno-lint-ignore cinema/plain-language
+  // deno-lint-ignore cinema/plain-language -- An address does not know the names of its messages at run time.
   return new Proxy({ to: to as Sender }, METHODS);
 }
