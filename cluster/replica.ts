@@ -1,15 +1,38 @@
 /**
- * Opens entities from a `postgres://` URL. `Entities.open` loads this module only when it is given one.
+ * Opens entities from a `postgres://` URL, as one of any number of replicas that find each other and their key in the
+ * database. `Entities.open` loads this module only when it is given such a URL.
  * @module
  */
 
 import { PostgresStore } from "../src/durable/mod.ts";
 import type { Opening } from "../src/durable/opening/parts.ts";
+import { replicaTableOf } from "../src/durable/store/postgres/replica_table.ts";
+import { ignore, randomUuid } from "../src/spi.ts";
 import { connectTo } from "./database_url.ts";
+import { ClusterNode } from "./node/cluster_node.ts";
+import { addressFrom, defaultAddress } from "./replica/address.ts";
+import { Discovery, prepareForReplicas } from "./replica/discovery.ts";
+import { FORGET_MS } from "./replica/limits.ts";
 
-/** Opens a client, a store and the entities, and adds them to the parts. */
-export async function openReplica(url: string, { parts, openEntities }: Opening): Promise<void> {
+/**
+ * Opens a client, a store, a node and the entities, and adds them to the parts. Resolves once the node has joined every
+ * process that has a lease. No kind is hosted before that, so a replica that fails has taken no shard.
+ */
+export async function openReplica(url: string, { options, system, parts, openEntities }: Opening): Promise<void> {
+  const given = options.listen === undefined ? undefined : addressFrom(options.listen);
   const { sql, schema } = await connectTo(url, parts);
   const store = parts.use(await PostgresStore.open(sql, { schema }));
-  await openEntities({ store });
+  const table = replicaTableOf(store);
+  await prepareForReplicas(table, system.clock);
+
+  const [key, addr] = await Promise.all([table.key(), given ?? defaultAddress(sql.options)]);
+  const node = parts.use(new ClusterNode(`replica-${randomUuid().slice(-12)}`, addr, { key, forgetAfter: FORGET_MS }));
+  await node.join([]);
+  await table.add(node.id, node.addr);
+
+  // This takes the lease. It comes before the search, so that of two replicas that start together, one sees the other.
+  await openEntities({ store, node });
+  const discovery = parts.use(new Discovery(table, node, system.clock));
+  await discovery.joinAll();
+  discovery.keepLooking().catch(ignore("It handles the failures of its rounds"));
 }

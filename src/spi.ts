@@ -69,7 +69,7 @@ export { type JsonLook, jsonLoss } from "./json_loss.ts";
 export type { JsonCarries, JsonLoss } from "./json_types.ts";
 export { typeOf } from "./internal/envelope.ts";
 export { PoolAddr, type PoolWorker } from "./pool.ts";
-export { type Random, systemRandom } from "./random.ts";
+export { type Random, randomUuid, systemRandom } from "./random.ts";
 export { decide, type RestartHistory } from "./supervision.ts";
 export { refuseUnknown } from "./internal/check_options.ts";
 export { textOf } from "./internal/error_text.ts";

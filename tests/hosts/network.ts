@@ -38,7 +38,7 @@ export class Host {
 
   /** Runs a command here to its end. */
   run(...command: string[]): Promise<string> {
-    return run(this.#command(command));
+    return run(this.command(command));
   }
 
   /** Says what host names mean here, from the next process on: lines as in /etc/hosts. */
@@ -48,7 +48,7 @@ export class Host {
 
   /** Adds rules of nftables to what comes in (`in`) or goes out (`out`). */
   async rules(chain: "in" | "out", ...rules: string[]): Promise<void> {
-    await run(this.#command(["nft", "-f", "-"]), rules.map((rule) => `add rule inet test ${chain} ${rule}\n`).join(""));
+    await run(this.command(["nft", "-f", "-"]), rules.map((rule) => `add rule inet test ${chain} ${rule}\n`).join(""));
   }
 
   /** Takes all of those rules away. */
@@ -73,11 +73,11 @@ export class Host {
   node(id: string, setup: Partial<NodeSetup> = {}): Promise<NodeProcess> {
     const options = { insecure: true, advertise: `${this.address}:7000`, ...setup.options };
     const all = { addr: "0.0.0.0:7000", seeds: [], ...setup, id, options };
-    return NodeProcess.start(all, (command) => this.#command(command));
+    return NodeProcess.start(all, (command) => this.command(command));
   }
 
   /** The command line that runs a command in the network of this host, and with its names. */
-  #command(command: readonly string[]): string[] {
+  command(command: readonly string[]): string[] {
     const names = 'mount --bind "$0" /etc/hosts && exec "$@"';
     const hosts = `/run/hosts-${this.#name}`;
     return [
@@ -88,10 +88,11 @@ export class Host {
   }
 }
 
-/** Hosts 10.0.0.1, 10.0.0.2 and so on, of one network. */
-export async function startHosts(count: number): Promise<Host[]> {
+/** Hosts 10.0.0.1, 10.0.0.2 and so on, of one network. The tests themselves have the addresses `own` in it. */
+export async function startHosts(count: number, own: readonly string[] = []): Promise<Host[]> {
   const bridge = `br${freshName()}`;
   await run(["ip", "-batch", "-"], `link add ${bridge} type bridge\nlink set ${bridge} up\n`);
+  for (const address of own) await run(["ip", "addr", "add", `${address}/24`, "dev", bridge]);
   return await Promise.all(Array.from({ length: count }, async (_, i) => {
     const name = freshName();
     const host = new Host(name, `10.0.0.${i + 1}`);

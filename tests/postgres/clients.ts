@@ -73,3 +73,15 @@ export async function inStore<T>(act: (trial: Trial) => Promise<T>, options: Tri
 export function newSchema(): string {
   return `test_${crypto.randomUUID()}`;
 }
+
+/** An empty database, for a program that uses the default schema. `await using` drops it. */
+export async function newDatabase(): Promise<{ readonly url: string } & AsyncDisposable> {
+  const name = `test_${crypto.randomUUID().slice(0, 8)}`;
+  const run = async (text: string): Promise<void> => {
+    await using client = postgresJs(serverUrl(), { max: 1 });
+    await client.run(text);
+  };
+  await run(`create database ${name} encoding 'UTF8' template template0`);
+  const { href } = Object.assign(new URL(serverUrl()), { pathname: name });
+  return { url: href, [Symbol.asyncDispose]: () => run(`drop database ${name} with (force)`) };
+}

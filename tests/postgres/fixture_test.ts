@@ -3,6 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
+import { replicaTableOf } from "../../src/durable/store/postgres/replica_table.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import {
   Account,
@@ -16,7 +17,7 @@ import {
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
-const RELEASED = [1, 2, 3];
+const RELEASED = [1, 2, 3, 4];
 
 for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
@@ -58,5 +59,6 @@ for (const format of RELEASED) {
     assertEquals(await noted.promise, "rich: 2000");
     assertEquals(await entities.at(Diaries, "it's Ada's 😀").send({ type: "note", text: "" }), 2);
     if (format >= 3) await assertFormat3(entities);
+    if (format >= 4) assertEquals(await replicaTableOf(store).key(), "k".repeat(96));
   });
 }

@@ -46,7 +46,7 @@ Deno.test("Nodes that know a later format bring the tables to it once, and those
     const { client, schema, run } = trial;
     const later = [...FORMATS, "alter table cinema.node add column role text;"];
     const database = new Database({ client: clientFrom(client), clock: systemClock, timeoutMs: 10_000 });
-    const opened = Array.from({ length: 4 }, () => prepareTables(database, { schema }, later));
+    const opened = Array.from({ length: 4 }, () => prepareTables(database, { schema }, { formats: later }));
     assertEquals(await Promise.all(opened), [64, 64, 64, 64]);
     await run(`insert into "${schema}".node values ('a', now(), 3, 'worker')`);
     assertStringIncludes(await refusal(trial, { schema }), "version: Cannot open");

@@ -20,8 +20,12 @@ export const hasPgBouncer: boolean = (() => {
   }
 })();
 
-/** Runs a test behind PgBouncer; `url` is where it listens. */
-export async function behindPgBouncer(server: string, act: (url: string) => Promise<void>): Promise<void> {
+/** Runs a test behind PgBouncer; `url` is where it listens, on `host`. */
+export async function behindPgBouncer(
+  server: string,
+  act: (url: string) => Promise<void>,
+  host = "127.0.0.1",
+): Promise<void> {
   const folder = await Deno.makeTempDir({ prefix: "cinema-pgbouncer-" });
   const url = new URL(server);
   const { hostname, username, password, pathname } = url;
@@ -30,13 +34,13 @@ export async function behindPgBouncer(server: string, act: (url: string) => Prom
     using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
     url.port = `${listener.addr.port}`;
   }
-  url.hostname = "127.0.0.1";
+  url.hostname = host;
   await Deno.writeTextFile(
     `${folder}/pgbouncer.ini`,
     `[databases]
 ${pathname.slice(1)} = ${target}
 [pgbouncer]
-listen_addr = 127.0.0.1
+listen_addr = ${host}
 listen_port = ${url.port}
 unix_socket_dir =
 auth_type = any

@@ -2,7 +2,7 @@
 
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { PostgresStore, StoreError } from "@cinema/cinema/durable";
-import { FORMATS, inSchema } from "../../src/durable/store/postgres/tables.ts";
+import { FORMAT_NEEDED, inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf, state, turn, Writer } from "../src/durable/engines.ts";
 import { rowsTurn } from "../src/durable/row_rules.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
@@ -61,7 +61,7 @@ for (const format of [1, 2]) {
     await client.run(`${inSchema(released, schema).replaceAll('"cinema"', `"${schema}"`)}
       create function "${schema}".die() returns trigger language plpgsql
         as 'begin perform pg_terminate_backend(pg_backend_pid()), pg_sleep(10); return new; end';
-      create trigger die before insert on "${schema}".store for each row when (new.format = ${FORMATS.length})
+      create trigger die before insert on "${schema}".store for each row when (new.format = ${FORMAT_NEEDED})
         execute function "${schema}".die()`);
     const tables = async () => [
       ...await client.run(

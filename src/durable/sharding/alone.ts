@@ -28,7 +28,8 @@ export async function aloneNode(store: SharedStore, takeOver: boolean): Promise<
   const others = nodes.filter((node) => node !== unranked);
   const members = others.filter((node) => !node.startsWith(ALONE));
   if (members.length > 0) {
-    const why = `the nodes ${members.join(", ")} use it. Pass Entities.open a node of their cluster`;
+    const why = `the nodes ${members.join(", ")} use it. Pass Entities.open a node of their cluster, or the URL if ` +
+      "they were opened from one; or stop them first";
     throw new StoreError("locked", `Cannot use ${store.name} without a node: ${why}`);
   }
   if (!takeOver && others.length > 0) throw inUseError(store.name);

@@ -18,6 +18,7 @@ import { tidy } from "./housekeeping.ts";
 import type { Answer } from "./pool.ts";
 import type { ReadFields, ReadName, ReadRequests, RunRequest } from "./reads.ts";
 import { type Reply, Requests } from "./requests.ts";
+import { prepareTables } from "./setup.ts";
 import { PostgresShard } from "./shard.ts";
 import type { ShardChanges } from "./shard_function.ts";
 import * as sql from "./statements.ts";
@@ -240,6 +241,11 @@ export class PostgresEngine implements SharedStore {
   /** Runs a statement that takes long, and must not be done twice. */
   writeLong(text: string, ...parameters: readonly string[]): Promise<Answer> {
     return this.#track(() => this.#database.writeLong(inSchema(text, this.#schema), parameters));
+  }
+
+  /** Migrates the tables to the latest format. */
+  async upgrade(): Promise<void> {
+    await this.#track(() => prepareTables(this.#database, { schema: this.#schema }, {}));
   }
 
   /** Takes a connection for a long transaction. Closing the store ends it. */

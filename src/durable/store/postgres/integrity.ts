@@ -12,7 +12,7 @@ import type { Database } from "./database.ts";
 import { repairFunctions, repairSequence } from "./repairs.ts";
 import { inSchema, OBJECTS, shardIdOf } from "./tables.ts";
 
-/** A store whose tables have the latest format. */
+/** A store whose tables have the format that it needs. */
 export interface OpenedTables {
   readonly database: Database;
   readonly schema: string;

@@ -28,14 +28,14 @@ interface Found {
 }
 
 /**
- * Creates the tables or migrates them to the latest format, and returns the number of shards per kind.
+ * Creates the tables or migrates them to the format `needed`, and returns the number of shards per kind.
  *
  * @throws {StoreError} When they cannot be used.
  */
 export async function prepareTables(
   database: Database,
   options: PostgresTablesOptions,
-  formats: readonly string[] = FORMATS,
+  { formats = FORMATS, needed = formats.length }: { readonly formats?: readonly string[]; readonly needed?: number },
 ): Promise<number> {
   const { schema = SCHEMA } = options;
   let found = await look(database, schema);
@@ -45,12 +45,12 @@ export async function prepareTables(
     throw database.refusal("unreadable", why);
   }
   const latest = formats.length;
-  for (let tries = 1; found.format < latest; tries++) {
+  for (let tries = 1; found.format < needed; tries++) {
     // A store that is refused must not have been migrated, because its own release could then no longer open it.
     checkShards(database, found, options);
     const before = found.format;
     // One transaction: after a failure, the release that wrote the store can still open it.
-    const text = stepsFrom(before, formats, options).join("\n");
+    const text = stepsFrom(before, formats.slice(0, needed), options).join("\n");
     const { fault } = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
     found = await look(database, schema);
     // The statement may have failed because another node ran it first.

@@ -17,7 +17,7 @@ import { importLines } from "./import.ts";
 import { checkIntegrity } from "./integrity.ts";
 import { checkTables, type PostgresScriptOptions, type PostgresTablesOptions, scriptFor } from "./script.ts";
 import { prepareTables } from "./setup.ts";
-import { SCHEMA } from "./tables.ts";
+import { FORMAT_NEEDED, SCHEMA } from "./tables.ts";
 
 /** The default time-out: longer than a server takes to restart. */
 const TIMEOUT_MS = 10_000;
@@ -105,7 +105,7 @@ export class PostgresStore implements Store {
       database.isOpening = true;
       await checkClient(wrapped, database);
       await database.readSettings();
-      const shards = await prepareTables(database, options);
+      const shards = await prepareTables(database, options, { needed: FORMAT_NEEDED });
       const { warnings, defect } = await checkIntegrity({ database, schema, shards });
       database.isOpening = false;
       for (const warning of [...warningsAbout(wrapped), ...warnings]) console.warn(`${database.name}: ${warning}`);

@@ -9,6 +9,7 @@ import { keyOf, kindOf } from "../turn.ts";
 import { FORMAT_1 } from "./format_1.ts";
 import { FORMAT_2 } from "./format_2.ts";
 import { FORMAT_3 } from "./format_3.ts";
+import { FORMAT_4 } from "./format_4.ts";
 
 /** The schema that statements name, unless {@linkcode inSchema} puts another one in its place. */
 export const SCHEMA = "cinema";
@@ -22,9 +23,15 @@ export function inSchema(text: string, schema: string): string {
  * The statements that make format 1 in an empty schema, then those that migrate each format to the next. A change of
  * the tables adds an entry; those before it stay as they are.
  */
-export const FORMATS: readonly string[] = [FORMAT_1, FORMAT_2, FORMAT_3];
+export const FORMATS: readonly string[] = [FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4];
 
-/** What a store of the latest format relies on, by name. Each table has a primary key. */
+/**
+ * The format that every store needs. Only replicas need more, so other programs are spared that migration, and the
+ * previous release can still open their store.
+ */
+export const FORMAT_NEEDED = 3;
+
+/** What every store relies on, by name. Each table has a primary key. */
 export const OBJECTS: Readonly<Record<"table" | "function" | "index" | "trigger", readonly string[]>> = {
   table: [
     ...["store", "node", "shard", "epoch", "state", "snapshot", "event", "answered", "timer", "tell", "cursor"],

@@ -1,0 +1,154 @@
+/**
+ * Joins a node to the replicas that have a lease in its store.
+ *
+ * A node joins only a replica whose lease it has seen renewed. A fresh copy of a database still lists the replicas of
+ * the original, and has their key, but they write no heartbeats to it.
+ * @module
+ */
+
+import { isPortClosed, tcpTransport } from "../../remote/spi.ts";
+import type { Leaseholder, Leases, ReplicaTable } from "../../src/durable/store/postgres/replica_table.ts";
+import { type Clock, Delay, ignore } from "../../src/spi.ts";
+import { parseAddress } from "../node/address.ts";
+import type { ClusterNode } from "../node/cluster_node.ts";
+import { notReplicaError, unreachableError } from "./errors.ts";
+import { GIVE_UP_MS, JOIN_MS, PROBE_MS, RUNNING_LOOK_MS, SILENT_MS, STARTING_LOOK_MS } from "./limits.ts";
+
+/**
+ * Adds the tables for replicas to a store that lacks them, once nobody uses it. A store that is refused must not have
+ * been migrated, because the release that is using it could then not start again.
+ *
+ * @throws {StoreError} If a process is running that is no replica, or the tables cannot be created.
+ */
+export async function prepareForReplicas(table: ReplicaTable, clock: Clock): Promise<void> {
+  let leases = await table.leases();
+  for (const since = leases.now; !leases.isUpgraded; leases = await table.leases()) {
+    if (leases.holders.length === 0) return await table.upgrade();
+    const running = leases.holders.find(({ heardAt }) => heardAt > since);
+    if (running !== undefined) throw notReplicaError(table.name, running);
+    await new Delay(clock, STARTING_LOOK_MS).over;
+  }
+}
+
+/** Finds the other replicas for a node that listens, and whose address and lease are in the store. */
+export class Discovery implements Disposable {
+  readonly #table: ReplicaTable;
+  readonly #node: ClusterNode;
+  readonly #clock: Clock;
+  readonly #stopped: AbortController = new AbortController();
+  #pause: Delay | undefined;
+  /** Why a join was last refused, if one was. */
+  #refusal: unknown;
+
+  constructor(table: ReplicaTable, node: ClusterNode, clock: Clock) {
+    this.#table = table;
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /**
+   * Resolves once each process that has a lease now is a member, or has lost its lease. Those that come later see the
+   * lease of this node, and join it.
+   *
+   * @throws {StoreError} If one of them keeps running, and cannot be joined.
+   */
+  async joinAll(): Promise<void> {
+    const first = await this.#table.replicas();
+    const awaited = new Set(first.holders.map(({ name }) => name));
+    for (let leases = first;; leases = await this.#table.replicas()) {
+      const members = new Set(this.#node.members.filter(({ status }) => status === "up").map(({ id }) => id));
+      const strangers = leases.holders.filter(({ name }) => awaited.has(name) && !members.has(name));
+      if (strangers.length === 0) return;
+      const running = strangers.filter(({ heardAt }) => heardAt > first.now);
+      for (const stranger of running) this.#check(stranger, first.now);
+      const silent = strangers.filter(({ heardAt }) => leases.now - heardAt >= SILENT_MS);
+      await Promise.all([
+        this.#join(running.filter((stranger) => !silent.includes(stranger))),
+        ...silent.map((stranger) => this.#endIfClosed(stranger)),
+        new Delay(this.#clock, STARTING_LOOK_MS).over,
+      ]);
+    }
+  }
+
+  /**
+   * Keeps looking until it is disposed. A replica that was without its lease while another one started knows nothing of
+   * that one, nor the other way round.
+   */
+  async keepLooking(): Promise<void> {
+    for (let since = Infinity; !this.#stopped.signal.aborted;) {
+      await (this.#pause = new Delay(this.#clock, RUNNING_LOOK_MS)).over;
+      if (this.#stopped.signal.aborted) return;
+      const leases = await this.#table.replicas().catch(ignore("The heartbeat reports a store that is away"));
+      if (leases === undefined) continue;
+      await this.#mend(leases, since).catch(ignore("The next round tries again"));
+      since = leases.now;
+    }
+  }
+
+  /** Stops looking. */
+  [Symbol.dispose](): void {
+    this.#stopped.abort();
+    this.#pause?.end();
+  }
+
+  async #mend({ holders }: Leases, since: number): Promise<void> {
+    const { id, addr, members } = this.#node;
+    // The address is removed while the lease is missing, and a failover can lose it.
+    if (holders.some((holder) => holder.name === id && holder.addr === undefined)) await this.#table.add(id, addr);
+    // The node itself keeps trying to reach the members that are down. Entities report those that stay strangers.
+    const known = new Set(members.map(({ id }) => id));
+    await this.#join(holders.filter(({ name, heardAt }) => !known.has(name) && heardAt > since));
+  }
+
+  /** Throws if there is no point in waiting for a stranger that has renewed its lease after `since`. */
+  #check(stranger: Leaseholder, since: number): void {
+    const { addr, heardAt } = stranger;
+    if (heardAt - since < GIVE_UP_MS) return;
+    if (addr === undefined) throw notReplicaError(this.#table.name, stranger);
+    throw unreachableError(this.#table.name, { own: this.#node.addr, other: addr }, this.#refusal);
+  }
+
+  /** Makes one attempt to join some replicas. */
+  async #join(replicas: readonly Leaseholder[]): Promise<void> {
+    const seeds = replicas.flatMap(({ addr }) => addr ?? []);
+    if (seeds.length === 0) return;
+    await this.#within(JOIN_MS, async (signal) => {
+      try {
+        await this.#node.join(seeds, { signal });
+      } catch (error) {
+        if (!signal.aborted) this.#refusal = error;
+      }
+    });
+  }
+
+  /**
+   * Ends the lease of a silent replica whose port is closed, so that its shards need not wait for it. Silence alone is
+   * no proof that a process has ended: if it is only cut off, it counts on its lease while it stops its singletons.
+   */
+  async #endIfClosed(replica: Leaseholder): Promise<void> {
+    const { addr } = replica;
+    if (addr === undefined) return;
+    const isClosed = addr === this.#node.addr || await this.#within(PROBE_MS, (signal) => isClosedAt(addr, signal));
+    if (isClosed) await this.#table.endLease(replica);
+  }
+
+  /** Runs `act` with a signal that aborts after `ms`. */
+  async #within<T>(ms: number, act: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const late = new AbortController();
+    const timer = this.#clock.schedule(ms, () => late.abort());
+    try {
+      return await act(late.signal);
+    } finally {
+      timer.cancel();
+    }
+  }
+}
+
+async function isClosedAt(addr: string, signal: AbortSignal): Promise<boolean> {
+  try {
+    (await tcpTransport().connect(parseAddress(addr), { signal })).close();
+    return false;
+  } catch (error) {
+    return isPortClosed(error);
+  }
+}

@@ -1,0 +1,31 @@
+/**
+ * The timing of replicas, each value with its reason.
+ * @module
+ */
+
+/** The interval at which a starting replica reads the leases, until it has joined their holders. */
+export const STARTING_LOOK_MS = 100;
+
+/** The interval at which a running replica looks for replicas that it has not met. */
+export const RUNNING_LOOK_MS = 5_000;
+
+/** How long one attempt to join lasts: several round trips, and the check that the joining node is reachable. */
+export const JOIN_MS = 2_000;
+
+/**
+ * How long a process must keep renewing its lease, without becoming a member, before a starting replica gives up. The
+ * firewall rules of a new host can take some seconds to apply.
+ */
+export const GIVE_UP_MS = 8_000;
+
+/** How long a replica whose port is closed must have been silent before its lease is ended: two missed heartbeats. */
+export const SILENT_MS = 2_500;
+
+/** How long such a replica's host has to refuse a connection. One that is gone never does. */
+export const PROBE_MS = 500;
+
+/** How long the database has to accept the connection that shows which local address leads to it. */
+export const ROUTE_MS = 3_000;
+
+/** How long a replica that has gone stays a member. Its id never returns, and the leases heal longer partitions. */
+export const FORGET_MS = 600_000;

@@ -1,0 +1,199 @@
+// Replicas that are given only a URL, each on a host of its own. `deno task test:replicas` runs these tests.
+
+import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { delay } from "@std/async";
+import { whyNoServer } from "../postgres/binaries.ts";
+import { behindPgBouncer, hasPgBouncer } from "../postgres/pgbouncer.ts";
+import { Replica, totals, until } from "../postgres/replicas/process.ts";
+import type { Setup } from "../postgres/replicas/program.ts";
+import { PostgresServer } from "../postgres/server.ts";
+import { type Host, startHosts } from "./network.ts";
+
+/** The addresses of the database. The second one is from a range for documentation, and stands for a public one. */
+const [PRIVATE, PUBLIC] = ["10.0.0.100", "203.0.113.100"];
+
+/** PostgreSQL does not run as root, and the namespaces of an ordinary user have no other user. */
+const hasOneUser = (await Deno.readTextFile("/proc/self/uid_map")).trim().endsWith(" 1");
+const ignore = hasOneUser || whyNoServer() !== undefined;
+
+const hosts = await startHosts(4, [PRIVATE, PUBLIC]);
+const [one, two, three, four] = hosts as [Host, Host, Host, Host];
+for (const [at, host] of hosts.entries()) await host.run("ip", "addr", "add", `203.0.113.${at + 1}/24`, "dev", "eth0");
+await Deno.writeTextFile("/run/hba.conf", "host all all all scram-sha-256\n");
+
+type Start = (host: Host, setup?: Partial<Setup>) => Promise<Replica>;
+
+/** A test with a server of its own. The processes that it starts are killed at its end. */
+function test(name: string, act: (start: Start, url: string) => Promise<void>, isIgnored = false): void {
+  Deno.test({ name, ignore: ignore || isIgnored }, async () => {
+    await using stack = new AsyncDisposableStack();
+    const server = stack.use(
+      await PostgresServer.start({ settings: ["listen_addresses=*", "hba_file=/run/hba.conf"] }),
+    );
+    const url = server.url.replace("127.0.0.1", PRIVATE);
+    await Promise.all(hosts.map((host) => host.allow()));
+    await act(async (host, setup) => stack.use(await Replica.start({ url, ...setup }, (c) => host.command(c))), url);
+  });
+}
+
+async function assertCluster(replicas: readonly Replica[]): Promise<void> {
+  const addrs = replicas.map(({ addr }) => addr).sort().join();
+  for (const replica of replicas) {
+    await until("A cluster", async () => (await replica.members()).sort().join() === addrs);
+  }
+}
+
+/** Drops what a host sends to, or gets from, some addresses. */
+async function cut(host: Host, ...others: string[]): Promise<void> {
+  await host.rules("in", ...others.map((other) => `ip saddr ${other} drop`));
+  await host.rules("out", ...others.map((other) => `ip daddr ${other} drop`));
+}
+
+/** Kills three replicas, and returns how long it takes until a new one has answered for all keys. */
+async function replaceAll(start: Start, setup: Partial<Setup>, beforeKill: () => Promise<unknown>): Promise<number> {
+  const old = await Promise.all([one, two, three].map((host) => start(host)));
+  await assertCluster(old);
+  assertEquals(await old[0]!.add(), totals(1));
+  await beforeKill();
+  await Promise.all(old.map((replica) => replica.kill()));
+  const killedAt = performance.now();
+  assertEquals(await (await start(four, setup)).add(), totals(2));
+  const ms = Math.round(performance.now() - killedAt);
+  console.log(`A new replica has answered ${ms} ms after the kill`);
+  return ms;
+}
+
+test("Replicas that start together listen only on their private addresses, and share their actors", async (start) => {
+  const replicas = await Promise.all([one, two, three].map((host) => start(host)));
+  await assertCluster(replicas);
+  for (const [at, replica] of replicas.entries()) {
+    const listening = (await hosts[at]!.run("ss", "-Hltn")).trim().split("\n").map((line) => line.split(/\s+/)[3]);
+    assertEquals([listening, replica.addr!.split(":")[0]], [[replica.addr], hosts[at]!.address]);
+    assertEquals(await replica.add(), totals(at + 1));
+  }
+});
+
+test("On a public address a replica listens on loopback, and the second one says to set listen", async (start, url) => {
+  const setup = { url: url.replace(PRIVATE, PUBLIC) };
+  const first = await start(one, setup);
+  assertMatch(first.addr!, /^127\.0\.0\.1:/);
+  await assertRejects(() => start(two, setup), Error, "On every replica, set the option listen");
+  assertEquals(await first.add(), totals(1));
+  await first.stop();
+  const replicas = await Promise.all([one, two].map((host) => start(host, { ...setup, listen: host.address })));
+  await assertCluster(replicas);
+  assertEquals(await replicas[1]!.add(), totals(2));
+});
+
+test("Replicas behind PgBouncer find each other", (start, url) =>
+  behindPgBouncer(url, async (pooled) => {
+    const replicas = await Promise.all([one, two].map((host) => start(host, { url: pooled })));
+    await assertCluster(replicas);
+    for (const n of [1, 2, 3, 4]) assertEquals(await replicas[n % 2]!.add(), totals(n));
+    for (const replica of replicas) await replica.stop();
+  }, PRIVATE), !hasPgBouncer);
+
+test("A rolling deployment under load fails no call", async (start) => {
+  const running = await Promise.all([one, two].map((host) => start(host)));
+  let calls = 0;
+  for (const host of [three, four]) {
+    const caller = running.at(-1)!;
+    let isReplaced = false;
+    const replacing = start(host).then(async (replica) => {
+      running.push(replica);
+      await until("It gets shards", async () => (await replica.events()).includes("shard-taken"));
+      await running.shift()!.stop();
+    }).finally(() => isReplaced = true);
+    for (; !isReplaced; await delay(20)) assertEquals(await caller.add(), totals(++calls));
+    await replacing;
+  }
+  await assertCluster(running);
+  assertEquals(await running[1]!.add(), totals(calls + 1));
+});
+
+test("After all replicas were killed, a new one does not wait for their leases", async (start) => {
+  // A lease lasts 10 s. The goal is 5 s, which a busy machine may miss.
+  assert(await replaceAll(start, {}, () => Promise.resolve()) < 8_000);
+});
+
+test("If their hosts have vanished too, it waits for the leases: the replicas may only be cut off", async (start) => {
+  const vanish = () => cut(four, one.address, two.address, three.address);
+  assert(await replaceAll(start, {}, vanish) > 8_000);
+});
+
+test("A replica that restarts on a fixed port replaces its predecessor", async (start) => {
+  const setup = { listen: `${one.address}:7946` };
+  const old = await start(one, setup);
+  assertEquals(await old.add(), totals(1));
+  await old.kill();
+  const killedAt = performance.now();
+  assertEquals(await (await start(one, setup)).add(), totals(2));
+  assert(performance.now() - killedAt < 8_000);
+});
+
+test("A partition between replicas loses no change, and heals", async (start) => {
+  const replicas = await Promise.all([one, two].map((host) => start(host)));
+  await assertCluster(replicas);
+  const [first, second] = replicas as [Replica, Replica];
+  assertEquals(await first.add(), totals(1));
+  await cut(one, two.address);
+  await until("Each is alone", async () => [...await first.members(), ...await second.members()].length === 2);
+  const sides = await Promise.all([first.add(), second.add()]);
+  // Each key is answered on exactly one side.
+  assertEquals(sides[0].map((total, at) => [total, sides[1][at]].filter((n) => n === 2).length), totals(1));
+  await one.allow();
+  await assertCluster(replicas);
+  assertEquals(await second.add(), totals(3));
+});
+
+test("A replica that was cut off from everything meets the one that has started meanwhile", async (start) => {
+  const first = await start(one);
+  assertEquals(await first.add(), totals(1));
+  await cut(one, PRIVATE, two.address);
+  const second = await start(two);
+  assertEquals(await second.add(), totals(2));
+  await one.allow();
+  await assertCluster([first, second]);
+  assertEquals(await first.add(), totals(3));
+});
+
+for (const [how, chain] of [["in", one], ["out", two]] as const) {
+  test(`A replica is refused, and disturbs nobody, if no connection gets ${how} at the running one`, async (start) => {
+    const first = await start(one);
+    assertEquals(await first.add(), totals(1));
+    await chain.rules("in", "tcp flags & (syn | ack) == syn drop");
+    const { message } = await assertRejects(() => start(two), Error);
+    assertStringIncludes(message, `a replica at ${first.addr} uses it`);
+    assertStringIncludes(message, "one process with Entities.open(system, { store })");
+    assertEquals(await first.add(), totals(2));
+    assertEquals((await first.events()).filter((kind) => /lost|given-up/.test(kind)), []);
+  });
+}
+
+test("Instances that cannot reach each other overlap as single processes, and no change is lost", async (start) => {
+  await cut(one, two.address);
+  const old = await start(one, { isAlone: true });
+  const answered: number[][] = totals(0).map(() => []);
+  const add = async (instance: Replica) => {
+    const results = await instance.add();
+    for (const [at, total] of results.entries()) if (typeof total === "number") answered[at]!.push(total);
+    return results;
+  };
+  await add(old);
+  let isClosed = false;
+  const oldLoad = (async () => {
+    while (!(isClosed = (await old.events()).includes("closed"))) await add(old);
+  })();
+  const fresh = await start(two, { isAlone: true });
+  await until("The old instance closes", async () => {
+    assertEquals((await add(fresh)).filter((total) => typeof total === "string"), []);
+    return isClosed;
+  });
+  await oldLoad;
+  assert((await add(old)).every((total) => typeof total === "string"));
+  await old.stop();
+  await add(fresh);
+  // A change that was lost, or made on two copies of an actor, would show as a total that is answered twice.
+  for (const ofKey of answered) assertEquals([new Set(ofKey).size, Math.max(...ofKey)], [ofKey.length, ofKey.at(-1)]);
+  await assertRejects(() => start(three), Error, "Stop all of those first");
+});

@@ -1,0 +1,55 @@
+/**
+ * A service with counters, for the tests of replicas. It takes a `Setup`, and then one command a line: a list of
+ * keys to add 1 to, "members" or "events". It answers each with a line of JSON, and closes when its input ends.
+ *
+ * @module
+ */
+
+import postgres from "postgres";
+import { ActorSystem, type Message } from "@cinema/cinema";
+import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+import { toLines } from "../../support/to_lines.ts";
+
+/** How the process opens its entities. */
+export interface Setup {
+  readonly url: string;
+  readonly listen?: string;
+  /** Whether it is the one process with `{ store }`, and no replica. */
+  readonly isAlone?: boolean;
+}
+
+interface Add extends Message<number> {
+  type: "add";
+}
+const Counters = entity<Add>("counter");
+class Counter extends DurableActor<Add, { total: number }> {
+  add(): number {
+    return ++this.state.total;
+  }
+}
+
+const { url, listen, isAlone }: Setup = JSON.parse(Deno.args[0]!);
+const say = (line: object): void => console.log(JSON.stringify(line));
+await using parts = new AsyncDisposableStack();
+
+async function open(): Promise<Entities> {
+  if (!isAlone) return await Entities.open(url, { listen });
+  const sql = parts.adopt(postgres(url), (sql) => sql.end());
+  const system = parts.use(new ActorSystem());
+  return await Entities.open(system, { store: parts.use(await PostgresStore.open(sql)) });
+}
+
+async function serve(entities: Entities): Promise<void> {
+  const events: string[] = [];
+  entities.events.pipeTo(new WritableStream({ write: ({ kind }) => void events.push(kind) }));
+  entities.host(Counters, () => new Counter({ total: 0 }));
+  say({ addr: entities.node?.addr });
+  for await (const line of toLines(Deno.stdin.readable)) {
+    const command: string[] | "members" | "events" = JSON.parse(line);
+    if (command === "events") say([...new Set(events)]);
+    else if (command === "members") say(entities.node!.members.filter((m) => m.status === "up").map((m) => m.addr));
+    else say(await Promise.all(command.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(String))));
+  }
+}
+
+await open().then((entities) => serve(parts.use(entities)), (error) => say({ error: `${error}` }));

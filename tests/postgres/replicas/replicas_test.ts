@@ -1,0 +1,149 @@
+// Entities that are opened from a URL, on one host. `tests/hosts/replicas.ts` has those on several.
+
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { ActorSystem } from "@cinema/cinema";
+import { ClusterNode, JoinError } from "@cinema/cinema/cluster";
+import { Entities, PostgresStore, StoreError } from "@cinema/cinema/durable";
+import { isPrivate } from "../../../cluster/replica/address.ts";
+import { Account, Accounts, Balance, Diaries, Diary } from "../../src/durable/fixtures/actors.ts";
+import { isLong, newDatabase, newSchema, postgresJs } from "../clients.ts";
+import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
+import { freePort } from "../server.ts";
+import { until } from "./process.ts";
+
+const FORMAT_3 = await Deno.readTextFile(new URL("../fixtures/format_3.sql", import.meta.url));
+
+const membersOf = ({ node }: Entities) => node!.members.filter(({ status }) => status === "up").map(({ id }) => id);
+
+/** Opening a URL again replaces what the process has open there, so each replica gets a URL of its own. */
+async function open(url: string, options: { listen?: string } = {}): Promise<Entities> {
+  const own = new URL(url);
+  own.searchParams.set("application_name", crypto.randomUUID());
+  const entities = await Entities.open(own, options);
+  entities.host(Accounts, () => new Account(new Balance()));
+  entities.host(Diaries, () => new Diary({ texts: [] }));
+  return entities;
+}
+
+/** Three replicas start together, and each reaches the same actors. */
+async function assertFormCluster(url: string): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const replicas = await Promise.all([1, 2, 3].map(async () => stack.use(await open(url))));
+  await until("All are members", () => replicas.every((replica) => membersOf(replica).length === 3));
+  const keys = Array.from({ length: 20 }, (_, n) => `${n}`);
+  for (const [n, replica] of replicas.entries()) {
+    assertMatch(replica.node!.addr, /^127\.0\.0\.1:[1-9]/);
+    const deposits = keys.map((key) => replica.at(Accounts, key).send({ type: "deposit", cents: 1 }));
+    assertEquals(await Promise.all(deposits), keys.map(() => n + 1));
+  }
+}
+
+async function formatAt(url: string): Promise<number> {
+  await using client = postgresJs(url);
+  return (await client.run("select max(format) from cinema.store") as [{ max: number }])[0].max;
+}
+
+Deno.test("Replicas that start together on an empty database form one cluster", async () => {
+  await using database = await newDatabase();
+  await assertFormCluster(database.url);
+});
+
+Deno.test({ name: "So they do behind PgBouncer in transaction mode", ignore: !hasPgBouncer || !isLong }, async () => {
+  await using database = await newDatabase();
+  await behindPgBouncer(database.url, assertFormCluster);
+});
+
+Deno.test("A replica listens where it is told to, and lets nobody in who lacks the key", async () => {
+  await using database = await newDatabase();
+  const listen = `localhost:${freePort()}`;
+  await using entities = await open(database.url, { listen });
+  assertEquals(entities.node!.addr, listen);
+  await using outsider = new ClusterNode("outsider", "127.0.0.1:0", { key: "x".repeat(96) });
+  assertEquals((await assertRejects(() => outsider.join([listen]), JoinError)).code, "key");
+  for (const wrong of ["0.0.0.0", "0.0.0.0:7000", "::", "[::]:7000", "", "http://one", 7000 as never]) {
+    await assertRejects(() => open(database.url, { listen: wrong }), TypeError);
+  }
+});
+
+Deno.test("Only addresses that the Internet does not route count as private", () => {
+  const inside = ["10.0.0.1", "172.16.0.1", "172.31.9.9", "192.168.1.1", "100.64.0.1", "100.127.0.1", "fdaa:0:1::3"];
+  const outside = ["172.15.0.1", "172.32.0.1", "192.169.0.1", "100.63.0.1", "100.128.0.1", "101.0.0.1", "fd::1", ""];
+  assertEquals([...inside, ...outside, "2001:db8::1", "fe80::1", "127.0.0.1"].filter(isPrivate), inside);
+});
+
+Deno.test("Only a URL upgrades a store to format 4, and not while another kind of process uses it", async () => {
+  await using database = await newDatabase();
+  await using client = postgresJs(database.url);
+  await client.run(FORMAT_3);
+  {
+    await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+    await using store = await PostgresStore.open(client.client);
+    await using _alone = await Entities.open(system, { store });
+    const { reason, message } = await assertRejects(() => open(database.url), StoreError);
+    assertEquals([reason, await formatAt(database.url)], ["locked", 3]);
+    assertStringIncludes(message, "Stop all of those first");
+  }
+  await using entities = await open(database.url);
+  assertEquals(await entities.at(Accounts, "ada").send({ type: "deposit", cents: 0 }), 2_114);
+  assertEquals(await formatAt(database.url), 4);
+});
+
+Deno.test("A role that may not create tables is told which script to run, and its grants stay enough", async () => {
+  await using database = await newDatabase();
+  await using owner = postgresJs(database.url, { max: 1 });
+  const role = newSchema();
+  const { href } = Object.assign(new URL(database.url), { username: role, password: "secret" });
+  await owner.run(`create role "${role}" login password 'secret'`);
+  try {
+    await assertRejects(() => open(href), StoreError, "run what PostgresStore.script() returns");
+    await owner.run(`${FORMAT_3} grant usage on schema cinema to "${role}";
+      grant select, insert, update, delete on all tables in schema cinema to "${role}"`);
+    await assertRejects(() => open(href), StoreError, "run what PostgresStore.script({ from: 3 }) returns");
+    await owner.run(PostgresStore.script({ from: 3 }));
+    await using entities = await open(href);
+    assertEquals(await entities.at(Accounts, "ada").send({ type: "deposit", cents: 0 }), 2_114);
+  } finally {
+    await owner.run(`drop owned by "${role}"; drop role "${role}"`);
+  }
+});
+
+Deno.test(
+  { name: "A replica on a fresh copy of a database does not join the original's", ignore: !isLong },
+  async () => {
+    await using database = await newDatabase();
+    await using copy = await newDatabase();
+    await using original = await open(database.url);
+    await using from = postgresJs(database.url);
+    await using to = postgresJs(copy.url, { max: 1 });
+    const [{ key }] = await from.run("select key from cinema.cluster_key") as [{ key: string }];
+    const { id, addr } = original.node!;
+    await to.run(`${PostgresStore.script()} insert into cinema.cluster_key(key) values ('${key}');
+    insert into cinema.replica values ('${id}', '${addr}'); insert into cinema.node values ('${id}', now(), 3)`);
+    await using other = await open(copy.url);
+    assertEquals([membersOf(original), membersOf(other)], [[id], [other.node!.id]]);
+  },
+);
+
+Deno.test({ name: "A lost address is recorded again, and those of former replicas go", ignore: !isLong }, async () => {
+  await using database = await newDatabase();
+  await using client = postgresJs(database.url);
+  await using entities = await open(database.url);
+  await client.run("update cinema.replica set name = 'former', added_at = now() - interval '1 hour'");
+  const names = async () => (await client.run("select name from cinema.replica") as { name: string }[]);
+  await until("Its address is back", async () => (await names()).some(({ name }) => name === entities.node!.id));
+  assertEquals((await names()).length, 1);
+});
+
+Deno.test({ name: "Each store has a key of its own, which is in no export", ignore: !isLong }, async () => {
+  const keys: string[] = [];
+  for (const _ of [1, 2]) {
+    await using database = await newDatabase();
+    await using client = postgresJs(database.url);
+    await (await open(database.url)).close();
+    const [{ key }] = await client.run("select key from cinema.cluster_key") as [{ key: string }];
+    await using store = await PostgresStore.open(client.client);
+    assert(!(await new Response(store.export()).text()).includes(key));
+    keys.push(key);
+  }
+  assertNotEquals(keys[0], keys[1]);
+});
