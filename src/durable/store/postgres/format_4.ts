@@ -7,7 +7,7 @@
  * It locks no table that nodes use, and changes nothing that they call. The tables may exist already, if the rows of a
  * store of format 3 were copied into the tables of a later script.
  */
-export const FORMAT_4: string = `-- The secret of the replicas. Whoever can read it can join them.
+export const FORMAT_4 = `-- The secret of the replicas. Whoever can read it can join them.
 create table if not exists cinema.cluster_key(one boolean primary key default true check (one), key text not null);
 
 -- Where each replica listens, by its name in the table "node".
