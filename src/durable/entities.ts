@@ -256,7 +256,8 @@ export class Entities implements AsyncDisposable {
 
   static async #openAll(where: Where, options: OpenOptions): Promise<Entities> {
     const parts = new AsyncDisposableStack();
-    const system = parts.use(new ActorSystem());
+    const { surviveUnhandledRejections = false } = options;
+    const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
     let entities!: Entities;
     const openEntities = async (on: EntitiesOptions): Promise<void> => {
       entities = await Entities.#openOn(system, on);

@@ -16,7 +16,7 @@ const SEND = ["timeout", "signal"];
 export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   open: {
     call: "open() with a path or a URL",
-    names: ["listen"],
+    names: ["listen", "surviveUnhandledRejections"],
     instead: {
       ...each(["store", "node", "takeOver", "cacheSize"], (name) => `Entities.open(system, { ${name} })`),
       ...each(["host", "hostname", "port"], () => 'listen: "host:port"'),

@@ -18,6 +18,13 @@ export interface OpenOptions {
    * @default {a free port of the private address that leads to the database, or else of 127.0.0.1}
    */
   readonly listen?: string | undefined;
+  /**
+   * The option of `ActorSystem`: whether the process survives unhandled rejections that cannot be traced to an actor.
+   * Set it in a service, and declare the entities with `await using`.
+   *
+   * @default {false}
+   */
+  readonly surviveUnhandledRejections?: boolean | undefined;
 }
 
 /** One call of `Entities.open` that is under way. */
