@@ -13,8 +13,8 @@
  * @module
  */
 
-import { ActorSystem, MessageError, Rejection } from "@cinema/cinema";
-import { Entities, SqliteStore } from "@cinema/cinema/durable";
+import { ask, MessageError, Rejection } from "@cinema/cinema";
+import { Entities } from "@cinema/cinema/durable";
 import { interrupted } from "../interrupted.ts";
 import { Accounts, Carts, countBooks, hostShop, type Order, PRICES, Shelves } from "./shop.ts";
 
@@ -30,34 +30,33 @@ async function ship(order: Order, idempotencyKey: string): Promise<void> {
   if (!response.ok) throw new Error(`The parcel service has answered with ${response.status}`);
 }
 
-await using system = new ActorSystem();
-await using store = await SqliteStore.open(path);
-await using entities = await Entities.open(system, { store });
+await using entities = await Entities.open(path);
 hostShop(entities, ship);
 for (const sku of Object.keys(PRICES)) {
   // However often the shop starts, the shelf is filled once.
-  await entities.at(Shelves, sku, { idempotencyKey: "opening" }).send({ type: "fill", count: 50 });
+  await ask(entities.at(Shelves, sku, { idempotencyKey: "opening" })).fill({ count: 50 });
 }
-
-/** What customers may send to their cart and to their account. */
-const OFFERED: Readonly<Record<string, readonly string[]>> = {
-  carts: ["put", "checkout"],
-  accounts: ["deposit", "left"],
-};
 
 async function serve(request: Request): Promise<Response> {
   const { pathname } = new URL(request.url);
   if (pathname === "/books") return Response.json(await countBooks(entities));
-  const [, place = "", customer = "", type = ""] = pathname.split("/");
-  if (request.method !== "POST" || !Object.hasOwn(OFFERED, place) || !OFFERED[place]!.includes(type)) {
-    return Response.json({ error: "There is nothing here" }, { status: 404 });
-  }
+  const [, place, customer = "", action] = pathname.split("/");
+  const options = { idempotencyKey: request.headers.get("idempotency-key") ?? undefined };
   try {
-    const message = { ...await request.json(), type };
-    const options = { idempotencyKey: request.headers.get("idempotency-key") ?? undefined };
-    const kind = place === "carts" ? Carts : Accounts;
-    const reply = await entities.at<never>(kind as never, decodeURIComponent(customer), options).send(message as never);
-    return Response.json(reply ?? null);
+    const cart = ask(entities.at(Carts, decodeURIComponent(customer), options));
+    const account = ask(entities.at(Accounts, decodeURIComponent(customer), options));
+    switch (`${request.method} ${place}/${action}`) {
+      case "POST carts/put":
+        return Response.json(await cart.put(await request.json()) ?? null);
+      case "POST carts/checkout":
+        return Response.json(await cart.checkout());
+      case "POST accounts/deposit":
+        return Response.json(await account.deposit(await request.json()));
+      case "POST accounts/left":
+        return Response.json(await account.left());
+      default:
+        return Response.json({ error: "There is nothing here" }, { status: 404 });
+    }
   } catch (error) {
     if (error instanceof Rejection) return Response.json({ error: error.message }, { status: 409 });
     // With its key the customer may send it again, whatever became of it.

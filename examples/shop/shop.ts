@@ -4,16 +4,17 @@
  * @module
  */
 
-import { type Message, Rejection } from "@cinema/cinema";
+import { ask, type MessagesOf, Rejection } from "@cinema/cinema";
 import {
-  DurableActor,
-  type DurableContext,
+  type DurableContextOf,
+  DurableMethodActor,
   type Entities,
   type Entity,
   entity,
+  type StrictContext,
   type Workflow,
   workflow,
-  type WorkflowCode,
+  type WorkflowWithCode,
 } from "@cinema/cinema/durable";
 
 /** What the shop sells, and for how many cents. */
@@ -24,28 +25,17 @@ export type Items = Record<string, number>;
 
 // ------------------------------------------------------------------------------------------------------ carts
 
-/** Puts things into the cart. */
-export interface Put extends Message {
-  readonly type: "put";
-  readonly sku: string;
-  readonly count: number;
-}
-/** Orders what is in the cart, and gives the key of the order. */
-export interface Checkout extends Message<string> {
-  readonly type: "checkout";
-}
-
 /** The cart of each customer. */
-export const Carts: Entity<Put | Checkout> = entity<Put | Checkout>("cart");
+export const Carts: Entity<MessagesOf<Cart>> = entity<Cart>("cart");
 
-class Cart extends DurableActor<Put | Checkout, { items: Items; orders: number }> {
-  put({ sku, count }: Put): void {
+class Cart extends DurableMethodActor<{ items: Items; orders: number }> {
+  put({ sku, count }: { sku: string; count: number }): void {
     if (!Object.hasOwn(PRICES, sku)) throw new Rejection(`There is no ${sku}`);
     if (!Number.isInteger(count) || count < 1 || count > 100) throw new Rejection("A cart takes 1 to 100 of a kind");
     this.state.items[sku] = (this.state.items[sku] ?? 0) + count;
   }
-  /** The cart is empty, and the order has begun: both, or neither. */
-  checkout(_: Checkout, ctx: DurableContext<Checkout>): string {
+  /** Empties the cart and begins the order: both, or neither. Returns the key of the order. */
+  checkout(_: object, ctx: DurableContextOf<Cart>): string {
     const { items } = this.state;
     if (Object.keys(items).length === 0) throw new Rejection("The cart is empty");
     const order = `${ctx.key}-${++this.state.orders}`;
@@ -57,23 +47,8 @@ class Cart extends DurableActor<Put | Checkout, { items: Items; orders: number }
 
 // --------------------------------------------------------------------------------------------------- accounts
 
-/** Pays money in. */
-export interface Deposit extends Message<number> {
-  readonly type: "deposit";
-  readonly cents: number;
-}
-/** Pays for an order. */
-export interface Pay extends Message<number> {
-  readonly type: "pay";
-  readonly cents: number;
-}
-/** How much is left. */
-export interface Left extends Message<number> {
-  readonly type: "left";
-}
-
 /** The account of each customer. */
-export const Accounts: Entity<Deposit | Pay | Left> = entity<Deposit | Pay | Left>("account");
+export const Accounts: Entity<MessagesOf<Account>> = entity<Account>("account");
 
 /** An account keeps its history: each method is an event. */
 export class Balance {
@@ -86,13 +61,13 @@ export class Balance {
   }
 }
 
-class Account extends DurableActor<Deposit | Pay | Left, Balance> {
-  deposit({ cents }: Deposit): number {
+class Account extends DurableMethodActor<Balance> {
+  deposit({ cents }: { cents: number }): number {
     if (!Number.isInteger(cents) || cents < 1) throw new Rejection("A deposit is at least one cent");
     this.persist({ type: "deposited", cents });
     return this.state.cents;
   }
-  pay({ cents }: Pay): number {
+  pay({ cents }: { cents: number }): number {
     if (cents > this.state.cents) throw new Rejection("Not enough money");
     this.persist({ type: "paid", cents });
     return this.state.cents;
@@ -104,25 +79,14 @@ class Account extends DurableActor<Deposit | Pay | Left, Balance> {
 
 // ---------------------------------------------------------------------------------------------------- shelves
 
-/** Puts so many things onto the shelf, or back onto it. */
-export interface Fill extends Message<number> {
-  readonly type: "fill";
-  readonly count: number;
-}
-/** Takes so many from it. */
-export interface Take extends Message<number> {
-  readonly type: "take";
-  readonly count: number;
-}
-
 /** The shelf of each thing that is sold. */
-export const Shelves: Entity<Fill | Take> = entity<Fill | Take>("shelf");
+export const Shelves: Entity<MessagesOf<Shelf>> = entity<Shelf>("shelf");
 
-class Shelf extends DurableActor<Fill | Take, { left: number }> {
-  fill({ count }: Fill): number {
+class Shelf extends DurableMethodActor<{ left: number }> {
+  fill({ count }: { count: number }): number {
     return this.state.left += count;
   }
-  take({ count }: Take): number {
+  take({ count }: { count: number }): number {
     if (count > this.state.left) throw new Rejection("There is not enough of it");
     return this.state.left -= count;
   }
@@ -139,45 +103,46 @@ export interface Order {
 /** Sends things to a customer, once for each key. What it rejects with a `Rejection` it has not done. */
 export type Ship = (order: Order, idempotencyKey: string) => Promise<void>;
 
-/** The orders; the result is what was paid. */
-export const Orders: Workflow<Order, number> = workflow<Order, number>("order");
-
-/** The parcel of each order. */
+/** The parcel of each order. Its code needs a parcel service, so it is declared by its name, and `hostShop` has the code. */
 export const Parcels: Workflow<Order, void> = workflow<Order>("parcel");
+
+/** The orders; the result is what was paid. If the parcel is refused, that undoes the steps before it. */
+export const Orders: WorkflowWithCode<Order, number> = workflow("order", async (order: Order, ctx) => {
+  const cents = await takeAndCharge(order, ctx);
+  await ctx.call(Parcels, ctx.key, order);
+  return cents;
+});
+
+/** Takes the things from the shelves, charges for them, and returns their price. */
+async function takeAndCharge({ customer, items }: Order, { step }: StrictContext<Order>): Promise<number> {
+  const cents = Object.entries(items).reduce((sum, [sku, count]) => sum + count * PRICES[sku]!, 0);
+  for (const [sku, count] of Object.entries(items)) {
+    await step(`take ${sku}`, ({ at }) => ask(at(Shelves, sku)).take({ count }), {
+      undo: (_, { at }) => ask(at(Shelves, sku)).fill({ count }),
+    });
+  }
+  await step("charge", ({ at }) => ask(at(Accounts, customer)).pay({ cents }), {
+    undo: (_, { at }) => ask(at(Accounts, customer)).deposit({ cents }),
+  });
+  return cents;
+}
 
 /** Lets this process run the shop. */
 export function hostShop(entities: Entities, ship: Ship): void {
   entities.host(Carts, () => new Cart({ items: {}, orders: 0 }));
   entities.host(Accounts, () => new Account(new Balance()));
   entities.host(Shelves, () => new Shelf({ left: 0 }));
-  const shipping: WorkflowCode<Order, void> = (order, { step }) =>
+  const shipping = (order: Order, { step }: StrictContext<Order>) =>
     step("ship", ({ idempotencyKey }) => ship(order, idempotencyKey));
   // The parcel service gets ten requests at a time, from all nodes together, and customers take turns.
-  entities.host(Parcels, shipping, { strict: true, queue: { limit: 10, group: ({ customer }) => customer } });
-  // If the parcel is refused, its rejection is thrown in the order, and undoes the steps before it.
-  entities.host(Orders, ordering((order, { key, call }) => call(Parcels, key, order)), {
-    strict: true,
-    version: "parcels",
-    older: { "0": ordering(shipping) }, // for orders in the store that ship by themselves
-  });
-}
-
-/** The code of an order: it takes the things from the shelves, charges for them, and has them delivered. */
-function ordering(deliver: WorkflowCode<Order, void>): WorkflowCode<Order, number> {
-  return async (order, ctx) => {
-    let cents = 0;
-    for (const [sku, count] of Object.entries(order.items)) {
-      cents += count * PRICES[sku]!;
-      await ctx.step(`take ${sku}`, ({ at }) => at(Shelves, sku).send({ type: "take", count }), {
-        undo: (_, { at }) => at(Shelves, sku).send({ type: "fill", count }),
-      });
-    }
-    await ctx.step("charge", ({ at }) => at(Accounts, order.customer).send({ type: "pay", cents }), {
-      undo: (_, { at }) => at(Accounts, order.customer).send({ type: "deposit", cents }),
-    });
-    await deliver(order, ctx);
+  entities.host(workflow(Parcels.name, shipping), { queue: { limit: 10, group: ({ customer }) => customer } });
+  // Orders that began before there were parcels ship by themselves.
+  const shipsItself = async (order: Order, ctx: StrictContext<Order>) => {
+    const cents = await takeAndCharge(order, ctx);
+    await shipping(order, ctx);
     return cents;
   };
+  entities.host(Orders, { version: "parcels", older: { "0": shipsItself } });
 }
 
 /** What the shop and its customers have, and how its orders have ended. */
@@ -200,9 +165,9 @@ export async function countBooks(entities: Entities): Promise<Books> {
   }
   let cents = 0;
   let things = 0;
-  for await (const key of entities.keys(Accounts)) cents += await entities.at(Accounts, key).send({ type: "left" });
+  for await (const key of entities.keys(Accounts)) cents += await ask(entities.at(Accounts, key)).left();
   for await (const key of entities.keys(Shelves)) {
-    things += await entities.at(Shelves, key).send({ type: "take", count: 0 });
+    things += await ask(entities.at(Shelves, key)).take({ count: 0 });
   }
   return { cents, things, orders };
 }
