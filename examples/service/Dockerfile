@@ -4,7 +4,7 @@ COPY . .
 RUN deno install --entrypoint main.ts && chown -R deno:deno "$DENO_DIR"
 USER deno
 ENV HOST=0.0.0.0
-EXPOSE 8080 7946
+EXPOSE 8080
 HEALTHCHECK --interval=10s --start-period=30s \
   CMD ["deno", "eval", "--no-config", "Deno.exit((await fetch('http://127.0.0.1:8080/health')).ok ? 0 : 1)"]
 # Deno starts without a shell, so that it gets the SIGTERM.

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { MessageError, Rejection } from "@cinema/cinema";
+import { ask, MessageError, Rejection } from "@cinema/cinema";
 import type { Entities } from "@cinema/cinema/durable";
 import { checkId, checkInteger, readBody } from "./input.ts";
 import { TransferIds, Transfers, Wallets } from "./wallets.ts";
@@ -26,15 +26,15 @@ interface Route {
 export function api(entities: Entities): (request: Request) => Promise<Response> {
   const routes = [
     route("PUT", "/wallets/:wallet", async (id) => {
-      return Response.json({ cents: await entities.at(Wallets, id("wallet")).send({ type: "open" }) });
+      return Response.json({ cents: await ask(entities.at(Wallets, id("wallet"))).open() });
     }),
     route("GET", "/wallets/:wallet", async (id) => {
-      return Response.json({ cents: await entities.at(Wallets, id("wallet")).send({ type: "balance" }) });
+      return Response.json({ cents: await ask(entities.at(Wallets, id("wallet"))).balance() });
     }),
     route("PUT", "/wallets/:wallet/deposits/:deposit", async (id, request) => {
       const cents = checkInteger("cents", (await readBody(request, ["cents"]))["cents"], CENTS);
       const wallet = entities.at(Wallets, id("wallet"), { idempotencyKey: id("deposit") });
-      return Response.json({ cents: await wallet.send({ type: "deposit", cents }) });
+      return Response.json({ cents: await ask(wallet).deposit({ cents }) });
     }),
     route("PUT", "/transfers/:transfer", async (id, request) => {
       const { from, to, cents, delayMs = 0 } = await readBody(request, ["from", "to", "cents", "delayMs"]);
@@ -44,7 +44,7 @@ export function api(entities: Entities): (request: Request) => Promise<Response>
         cents: checkInteger("cents", cents, CENTS),
         delayMs: checkInteger("delayMs", delayMs, DELAY_MS),
       };
-      await entities.at(TransferIds, id("transfer")).send({ type: "reserve", transfer });
+      await ask(entities.at(TransferIds, id("transfer"))).reserve({ transfer });
       const isNew = await entities.at(Transfers, id("transfer")).start(transfer);
       return Response.json({ isNew }, { status: 202 });
     }),

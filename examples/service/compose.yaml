@@ -1,4 +1,4 @@
-# Two nodes and PostgreSQL. The three secrets come from the file .env: README.md says how to make it.
+# Two replicas and PostgreSQL. The two secrets come from the file .env: README.md says how to make it.
 
 x-node: &node
   build: .
@@ -6,29 +6,18 @@ x-node: &node
   stop_grace_period: 25s # a node hands its wallets over before it ends
   depends_on:
     postgres: { condition: service_healthy }
-
-x-settings: &settings
-  DATABASE_URL: postgres://wallets:${POSTGRES_PASSWORD:?see README.md}@postgres/wallets
-  SEEDS: node-1:7946,node-2:7946
-  CLUSTER_KEY: ${CLUSTER_KEY:?see README.md}
-  OBSERVER_TOKEN: ${OBSERVER_TOKEN:?see README.md}
+  environment:
+    DATABASE_URL: postgres://wallets:${POSTGRES_PASSWORD:?see README.md}@postgres/wallets
+    OBSERVER_TOKEN: ${OBSERVER_TOKEN:?see README.md}
 
 services:
   node-1:
     <<: *node
     ports: ["127.0.0.1:8080:8080"]
-    environment:
-      <<: *settings
-      NODE_ID: node-1
-      ADVERTISE: node-1:7946
 
   node-2:
     <<: *node
     ports: ["127.0.0.1:8081:8080"]
-    environment:
-      <<: *settings
-      NODE_ID: node-2
-      ADVERTISE: node-2:7946
 
   postgres:
     image: postgres:18

@@ -6,6 +6,7 @@ import { Entities, MemoryStore } from "@cinema/cinema/durable";
 import { Simulation } from "@cinema/cinema/testing";
 import { assertEquals } from "@std/assert";
 import { api } from "./api.ts";
+import { health } from "./lifecycle.ts";
 import { hostWallets } from "./wallets.ts";
 
 const HOUR_MS = 3_600_000;
@@ -24,14 +25,15 @@ async function setUp(seeds?: string[]) {
       await node?.join(seeds!);
       const entities = await Entities.open(new ActorSystem(process), { store: process.reach(database), node });
       hostWallets(entities);
-      return api(entities);
+      const wallets = api(entities);
+      return (request: Request) => request.url.endsWith("/health") ? health(entities) : wallets(request);
     });
     return async (line, body) => {
       const [method, path] = line.split(" ") as [string, string];
       const response = await sim.run(
         handle(new Request(`http://${host}${path}`, { method, body: JSON.stringify(body) })),
       );
-      return [response.status, await response.json()];
+      return [response.status, response.body && await response.json()];
     };
   }
 
@@ -91,12 +93,15 @@ Deno.test("when a node dies, the other one finishes its transfers", async () => 
   assertEquals(await two("GET /wallets/bob"), [200, { cents: 100 }]);
 });
 
-Deno.test("while the database is away, clients are told to send again", async () => {
+Deno.test("while the database is away, clients are told to send again, and the health check fails", async () => {
   const { sim, one } = await setUp(["one:7000"]);
+  assertEquals(await one("GET /health"), [204, null]);
   const outage = sim.partition(["one"], ["store"]);
+  assertEquals(await one("GET /health"), [503, null]);
   assertEquals((await one("PUT /wallets/bob/deposits/gift", { cents: 50 }))[0], 503);
   outage.heal();
   await sim.advance(15_000);
+  assertEquals(await one("GET /health"), [204, null]);
   assertEquals(await one("PUT /wallets/bob/deposits/gift", { cents: 50 }), [200, { cents: 50 }]);
 });
 

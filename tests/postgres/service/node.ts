@@ -1,18 +1,16 @@
 /**
- * A process of `examples/service/`, as one node of a cluster on loopback.
+ * A process of `examples/service/`, as one replica on loopback.
  *
  * @module
  */
 
 import { toLines } from "../../support/to_lines.ts";
 
-/** A node that can be started, ended and started again at the same addresses. `await using` kills it. */
+/** A node that can be started, ended and started again at the same URL. `await using` kills it. */
 export class ServiceNode implements AsyncDisposable {
   readonly id: string;
   /** Where clients reach it. */
   readonly url: URL = new URL(`http://127.0.0.1:${freePort()}`);
-  /** Where nodes reach it. */
-  readonly clusterPort: number = freePort();
   /** How often it has logged each kind of event. */
   readonly logged: Map<string, number> = new Map();
   #child: Deno.ChildProcess | undefined;
@@ -24,7 +22,7 @@ export class ServiceNode implements AsyncDisposable {
 
   /** Resolves when it takes requests. */
   async start(settings: Record<string, string>): Promise<void> {
-    const own = { NODE_ID: this.id, HOST: "127.0.0.1", PORT: this.url.port, CLUSTER_PORT: `${this.clusterPort}` };
+    const own = { HOST: "127.0.0.1", PORT: this.url.port };
     this.#child = new Deno.Command(Deno.execPath(), {
       args: ["run", "--quiet", "--config", "deno.json", "--allow-net", "--allow-env", "examples/service/main.ts"],
       cwd: new URL("../../../", import.meta.url),
@@ -47,12 +45,6 @@ export class ServiceNode implements AsyncDisposable {
     const [{ code }] = await Promise.all([child.status, this.#reading]);
     clearTimeout(patience);
     if (signal === "SIGTERM" && code !== 0) throw new Error(`${this.id} has ended with the code ${code} after SIGTERM`);
-  }
-
-  /** Resolves with its exit code when it ends by itself. */
-  async ended(): Promise<number> {
-    const [{ code }] = await Promise.all([this.#child!.status, this.#reading]);
-    return code;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * Runs `examples/service/` as two processes on a PostgreSQL of their own, under 20 requests a second. About twice a
+ * Runs `examples/service/` as two replicas on a PostgreSQL of their own, under 20 requests a second. About twice a
  * minute a node is killed or shut down, or both are killed. At the end each acknowledged transfer must have ended as it
  * should, and each wallet must have what the books of the clients say.
  *
@@ -27,11 +27,7 @@ await using server = await PostgresServer.start({ settings: ["fsync=on", "full_p
 await using one = new ServiceNode("node-1");
 await using two = new ServiceNode("node-2");
 const nodes = [one, two];
-const settings = {
-  DATABASE_URL: server.url,
-  CLUSTER_KEY: crypto.randomUUID(),
-  SEEDS: nodes.map(({ clusterPort }) => `127.0.0.1:${clusterPort}`).join(),
-};
+const settings = { DATABASE_URL: server.url };
 await Promise.all(nodes.map((node) => node.start(settings)));
 const customers = new Customers(nodes.map(({ url }) => url), new SeededRandom(seed + 1));
 await customers.open();
