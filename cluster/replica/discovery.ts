@@ -64,7 +64,7 @@ export class Discovery implements Disposable {
       const silent = strangers.filter(({ heardAt }) => leases.now - heardAt >= SILENT_MS);
       await Promise.all([
         this.#join(running.filter((stranger) => !silent.includes(stranger))),
-        ...silent.map((stranger) => this.#endIfClosed(stranger)),
+        ...silent.map((stranger) => this.#endIfGone(stranger)),
         new Delay(this.#clock, STARTING_LOOK_MS).over,
       ]);
     }
@@ -121,15 +121,14 @@ export class Discovery implements Disposable {
     });
   }
 
-  /**
-   * Ends the lease of a silent replica whose port is closed, so that its shards need not wait for it. Silence alone is
-   * no proof that a process has ended: if it is only cut off, it counts on its lease while it stops its singletons.
-   */
-  async #endIfClosed(replica: Leaseholder): Promise<void> {
+  /** Ends the lease of a silent replica unless its port accepts connections, so that its shards need not wait. */
+  async #endIfGone(replica: Leaseholder): Promise<void> {
     const { addr } = replica;
     if (addr === undefined) return;
-    const isClosed = addr === this.#node.addr || await this.#within(PROBE_MS, (signal) => isClosedAt(addr, signal));
-    if (isClosed) await this.#table.endLease(replica);
+    const port = addr === this.#node.addr ? "closed" : await this.#within(PROBE_MS, (signal) => probe(addr, signal));
+    if (port === "open") return;
+    // A host that does not answer may only be cut off.
+    await this.#table.endLease(replica, { mayBeRunning: port === "unreachable" });
   }
 
   /** Runs `act` with a signal that aborts after `ms`. */
@@ -144,11 +143,11 @@ export class Discovery implements Disposable {
   }
 }
 
-async function isClosedAt(addr: string, signal: AbortSignal): Promise<boolean> {
+async function probe(addr: string, signal: AbortSignal): Promise<"open" | "closed" | "unreachable"> {
   try {
     (await tcpTransport().connect(parseAddress(addr), { signal })).close();
-    return false;
+    return "open";
   } catch (error) {
-    return isPortClosed(error);
+    return isPortClosed(error) ? "closed" : "unreachable";
   }
 }

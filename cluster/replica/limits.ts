@@ -18,10 +18,10 @@ export const JOIN_MS = 2_000;
  */
 export const GIVE_UP_MS = 8_000;
 
-/** How long a replica whose port is closed must have been silent before its lease is ended: two missed heartbeats. */
+/** How long a replica that accepts no connection must have been silent before its lease is ended: two missed heartbeats. */
 export const SILENT_MS = 2_500;
 
-/** How long such a replica's host has to refuse a connection. One that is gone never does. */
+/** How long such a replica's host has to accept a connection, which it does even while the process is busy. */
 export const PROBE_MS = 500;
 
 /** How long the database has to accept the connection that shows which local address leads to it. */

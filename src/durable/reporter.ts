@@ -149,7 +149,9 @@ function failureOf(event: DurableEvent): Failure | undefined {
           "other's shards, and workflows may wait until one has stopped: give each process its own id";
         return { stream: "~store/nodes", text, cause: undefined };
       }
-      const remedy = "join them to it, end a process that has no node, or give each cluster a schema";
+      const remedy = "join them to it, end a process that has no node, or give each cluster a schema. " +
+        "Replicas that were opened from a URL must reach each other: " +
+        "set the option listen, or use one process with { store }";
       const text = `Nodes outside this cluster use the store (${event.nodes.join(", ")}): ${remedy}`;
       return { stream: "~store/nodes", text, cause: undefined };
     }

@@ -51,7 +51,7 @@ async function cut(host: Host, ...others: string[]): Promise<void> {
 
 /** Kills three replicas, and returns how long it takes until a new one has answered for all keys. */
 async function replaceAll(start: Start, setup: Partial<Setup>, beforeKill: () => Promise<unknown>): Promise<number> {
-  const old = await Promise.all([one, two, three].map((host) => start(host)));
+  const old = await Promise.all([one, two, three].map((host) => start(host, setup)));
   await assertCluster(old);
   assertEquals(await old[0]!.add(), totals(1));
   await beforeKill();
@@ -116,9 +116,14 @@ test("After all replicas were killed, a new one does not wait for their leases",
   assert(await replaceAll(start, {}, () => Promise.resolve()) < 8_000);
 });
 
-test("If their hosts have vanished too, it waits for the leases: the replicas may only be cut off", async (start) => {
-  const vanish = () => cut(four, one.address, two.address, three.address);
-  assert(await replaceAll(start, {}, vanish) > 8_000);
+const vanish = () => cut(four, one.address, two.address, three.address);
+
+test("Nor does it if their addresses have vanished too, as those of containers do", async (start) => {
+  assert(await replaceAll(start, {}, vanish) < 8_000);
+});
+
+test("It does wait for a vanished replica with a singleton, which may only be cut off", async (start) => {
+  assert(await replaceAll(start, { hasSingleton: true }, vanish) > 8_000);
 });
 
 test("A replica that restarts on a fixed port replaces its predecessor", async (start) => {
@@ -143,7 +148,22 @@ test("A partition between replicas loses no change, and heals", async (start) =>
   assertEquals(sides[0].map((total, at) => [total, sides[1][at]].filter((n) => n === 2).length), totals(1));
   await one.allow();
   await assertCluster(replicas);
-  assertEquals(await second.add(), totals(3));
+  for (const [at, total] of (await second.add()).entries()) {
+    // A message that was on its way may have arrived when the network came back.
+    const mayHaveArrived = sides.some((side) => `${side[at]}`.startsWith("unknown"));
+    assert(total === 3 || (total === 4 && mayHaveArrived), `${total} after ${sides.map((side) => side[at])}`);
+  }
+});
+
+test("A replica whose lease was ended while it ran answers nothing from its old state", async (start) => {
+  const first = await start(one);
+  assertEquals(await first.add(), totals(1));
+  await cut(one, PRIVATE, two.address);
+  const second = await start(two);
+  assertEquals(await second.add(), totals(2));
+  await one.allow();
+  const late = await first.add();
+  assert(late.every((total) => total === 3 || typeof total === "string"), `${late}`);
 });
 
 test("A replica that was cut off from everything meets the one that has started meanwhile", async (start) => {

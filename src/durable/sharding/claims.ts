@@ -96,7 +96,7 @@ export class Claims {
     const shard = store.shard(name, index);
     // In-memory actors leave no data behind, so any host can have them.
     const terms = hosting instanceof KeyedKind
-      ? { isNewest: true }
+      ? { isNewest: true, isInMemory: true }
       : { version: versionOf(hosting), isNewest: kind.isNewest(versionOf(hosting)) };
     let taken = await shard.take(peers.self, { ...terms, over });
     if (taken.owner !== undefined && peers.hasEnded(taken.owner)) {

@@ -102,6 +102,8 @@ export interface TakeTerms {
   readonly version?: number;
   /** Whether no host has newer code, as after a rollback. The node then takes a shard of any version. */
   readonly isNewest?: boolean;
+  /** Whether its actors live in memory. They write nothing, so only the lease keeps two nodes from running them. */
+  readonly isInMemory?: boolean;
 }
 
 /** The answer to {@linkcode SharedShard.take}, with the shard's version. A refusal names the owner if it is alive. */

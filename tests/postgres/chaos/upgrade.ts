@@ -1,12 +1,13 @@
 /**
  * A cluster of each released commit, on PostgreSQL and under load, is replaced node by node by this checkout. The first
- * new node migrates the tables, if need be, while the old ones go on. Every request must be answered, and the history
- * is checked as in `soak.ts`. It is a part of `deno task test:rolling`.
+ * new node migrates the tables, if need be, while the old ones go on, and then the script adds the tables for replicas.
+ * Every request must be answered, and the history is checked as in `soak.ts`. It is a part of `deno task test:rolling`.
  *
  * @module
  */
 
 import { delay } from "@std/async";
+import { PostgresStore } from "@cinema/cinema/durable";
 import { checkOut } from "../../support/check_out.ts";
 import { CLIENTS } from "../clients.ts";
 import { PostgresServer } from "../server.ts";
@@ -21,7 +22,7 @@ const READY_MS = 10_000;
 /** How long a machine is without a process. */
 const RESTART_MS = 1_000;
 
-async function replaceAll(trial: Trial): Promise<void> {
+async function replaceAll(trial: Trial, server: PostgresServer): Promise<void> {
   for (const host of trial.hosts) {
     await delay(READY_MS);
     await host.shutDown();
@@ -29,6 +30,7 @@ async function replaceAll(trial: Trial): Promise<void> {
     host.checkout = ".";
     await trial.startAll();
     console.log(`${host.id} is upgraded`);
+    if (host === trial.hosts[0]) await server.value(PostgresStore.script({ from: 3 }));
   }
   await delay(READY_MS);
 }
@@ -48,7 +50,7 @@ async function upgradeFrom(commit: string): Promise<number> {
     trial.add({ id: `node-${at + 1}`, client, skewMs: 0, database: server.url }).checkout = folder;
   }
   await trial.startAll();
-  const history = await trial.load(1, replaceAll(trial));
+  const history = await trial.load(1, replaceAll(trial, server));
   const unanswered = history.filter(({ result }) => typeof result === "string");
   const problems = unanswered.map(({ message, startedAt, result }) =>
     `${message.type} at ${Math.round(startedAt)} ms: ${result}`

@@ -43,7 +43,7 @@ export class Replica implements AsyncDisposable {
     throw new Error(error);
   }
 
-  /** Adds 1 to each of the `KEYS`. The result has a total, or the text of an error, for each. */
+  /** Adds 1 to each of the `KEYS`. The result has a total, or the outcome and text of an error, for each. */
   add(): Promise<(number | string)[]> {
     return this.#ask(KEYS);
   }

@@ -6,7 +6,7 @@
  */
 
 import postgres from "postgres";
-import { ActorSystem, type Message } from "@cinema/cinema";
+import { Actor, ActorSystem, type Message } from "@cinema/cinema";
 import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
 import { toLines } from "../../support/to_lines.ts";
 
@@ -16,6 +16,8 @@ export interface Setup {
   readonly listen?: string;
   /** Whether it is the one process with `{ store }`, and no replica. */
   readonly isAlone?: boolean;
+  /** Whether it also runs a singleton. */
+  readonly hasSingleton?: boolean;
 }
 
 interface Add extends Message<number> {
@@ -27,9 +29,15 @@ class Counter extends DurableActor<Add, { total: number }> {
     return ++this.state.total;
   }
 }
+class Poller extends Actor<Add> {
+  add(): number {
+    return 0;
+  }
+}
 
-const { url, listen, isAlone }: Setup = JSON.parse(Deno.args[0]!);
+const { url, listen, isAlone, hasSingleton }: Setup = JSON.parse(Deno.args[0]!);
 const say = (line: object): void => console.log(JSON.stringify(line));
+const failure = (error: { outcome?: string }): string => `${error.outcome}: ${error}`;
 await using parts = new AsyncDisposableStack();
 
 async function open(): Promise<Entities> {
@@ -43,12 +51,15 @@ async function serve(entities: Entities): Promise<void> {
   const events: string[] = [];
   entities.events.pipeTo(new WritableStream({ write: ({ kind }) => void events.push(kind) }));
   entities.host(Counters, () => new Counter({ total: 0 }));
+  if (hasSingleton) {
+    entities.hostInMemory(entity<Add>("poller"), () => new Poller(), { always: ["one"] });
+  }
   say({ addr: entities.node?.addr });
   for await (const line of toLines(Deno.stdin.readable)) {
     const command: string[] | "members" | "events" = JSON.parse(line);
     if (command === "events") say([...new Set(events)]);
     else if (command === "members") say(entities.node!.members.filter((m) => m.status === "up").map((m) => m.addr));
-    else say(await Promise.all(command.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(String))));
+    else say(await Promise.all(command.map((key) => entities.at(Counters, key).send({ type: "add" }).catch(failure))));
   }
 }
 

@@ -6,7 +6,7 @@
 import { systemClock } from "../../../clock.ts";
 import { backendOf } from "../store.ts";
 import type { PostgresEngine } from "./engine.ts";
-import { LEASE } from "./sql.ts";
+import { IN_MEMORY_MARK, LEASE } from "./sql.ts";
 import type { PostgresStore } from "./store.ts";
 import { FORMATS } from "./tables.ts";
 
@@ -39,6 +39,9 @@ const ADD = `with gone as (delete from cinema.replica where name in (select name
   insert into cinema.replica(name, addr) values ($1, $2) on conflict do nothing`;
 
 const END_LEASE = `delete from cinema.node where name = $1 and ${msOf("heard_at")} = $2::text::bigint`;
+
+const END_DURABLE_LEASE = `${END_LEASE}
+  and not exists (select from cinema.shard where owner = $1 and starts_with(claim, '${IN_MEMORY_MARK}'))`;
 
 /** The replicas of a store. */
 export function replicaTableOf(store: PostgresStore): ReplicaTable {
@@ -82,9 +85,13 @@ export class ReplicaTable {
     await this.#engine.ask("record the address of this replica", ADD, name, addr);
   }
 
-  /** Ends the lease of a process, unless it has been renewed since it was read. */
-  async endLease({ name, heardAt }: Leaseholder): Promise<void> {
-    await this.#engine.ask("end the lease of a replica that has ended", END_LEASE, name, heardAt);
+  /**
+   * Ends the lease of a process, unless it has been renewed since it was read. One that `mayBeRunning` keeps it if it
+   * has actors in memory. Durable actors need no such care, because the store refuses the writes of a former owner.
+   */
+  async endLease({ name, heardAt }: Leaseholder, { mayBeRunning }: { readonly mayBeRunning: boolean }): Promise<void> {
+    const text = mayBeRunning ? END_DURABLE_LEASE : END_LEASE;
+    await this.#engine.ask("end the lease of a silent replica", text, name, heardAt);
   }
 
   async #leases(addr: string): Promise<Leases> {

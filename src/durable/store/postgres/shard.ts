@@ -31,7 +31,7 @@ import {
 import type { PostgresEngine } from "./engine.ts";
 import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./reads.ts";
 import type { Found } from "./requests.ts";
-import { CLAIM_MARK } from "./sql.ts";
+import { CLAIM_MARK, IN_MEMORY_MARK } from "./sql.ts";
 
 type Settled = Awaited<ReturnType<SharedShard["settle"]>>;
 
@@ -70,8 +70,9 @@ export class PostgresShard implements SharedShard {
     this.id = id;
   }
 
-  async take(node: string, { over = -1, version = 0, isNewest = false }: TakeTerms = {}): Promise<Taken> {
-    const next = CLAIM_MARK + newClaimId();
+  async take(node: string, given: TakeTerms = {}): Promise<Taken> {
+    const { over = -1, version = 0, isNewest = false, isInMemory = false } = given;
+    const next = (isInMemory ? IN_MEMORY_MARK : CLAIM_MARK) + newClaimId();
     const terms = { node, next, over, version, "is_newest": isNewest };
     const answer = await this.#engine.change("take a shard", "take", this.id, terms);
     const [epoch, id, position, timeline, owner, newest] = answer as [...ClaimFields, string, string | null, number];
