@@ -18,7 +18,7 @@ export const JOIN_MS = 2_000;
  */
 export const GIVE_UP_MS = 8_000;
 
-/** How long a replica that accepts no connection must have been silent before its lease is ended: two missed heartbeats. */
+/** How long a replica that accepts no connection must be silent before its lease is ended: two missed heartbeats. */
 export const SILENT_MS = 2_500;
 
 /** How long such a replica's host has to accept a connection, which it does even while the process is busy. */

@@ -28,7 +28,7 @@ export class Replica implements AsyncDisposable {
     this.#lines = toLines(this.#child.stdout)[Symbol.asyncIterator]();
   }
 
-  /** Resolves when it has opened its entities. If that fails, it must end by itself, and this rejects with its error. */
+  /** Resolves when its entities are open. If that fails, it must end by itself, and this rejects with its error. */
   static async start(
     setup: Setup,
     onHost = (command: readonly string[]): readonly string[] => command,
