@@ -1,8 +1,10 @@
 /**
- * Makes a PostgreSQL client from a URL as providers print it.
+ * Makes a PostgreSQL client from a URL as providers print it. Their URLs have parameters for libpq, Prisma and
+ * node-postgres, which the client would pass on to the server as settings that it does not know.
  * @module
  */
 
+import process from "node:process";
 import postgres from "postgres";
 import { SCHEMA } from "../src/durable/store/postgres/tables.ts";
 
@@ -12,9 +14,95 @@ export interface Connected {
   readonly schema: string;
 }
 
+/** Parameters that tune another client or tag the URL. None of them selects the data or protects the connection. */
+const IGNORED = [
+  ...["pool_timeout", "socket_timeout", "statement_cache_size", "max_connection_lifetime"],
+  ...["max_idle_connection_lifetime", "pool_mode", "supa", "workaround", "uselibpqcompat", "client_encoding"],
+  ...["keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout"],
+  ...["fallback_application_name", "load_balance_hosts", "sslcompression", "sslsni"],
+];
+
+/** Parameters that the client cannot follow, and what to do instead. */
+const REFUSED: Readonly<Record<string, string>> = {
+  hostaddr: "write the address as the host",
+  sslidentity: "pass PEM files as sslcert and sslkey",
+  sslpassword: "pass a key without a password as sslkey",
+};
+
+/** What `sslmode` or `ssl` can say, and the client's word for it. */
+const TLS_MODES: ReadonlyMap<string, string> = new Map([
+  ...["disable", "allow", "prefer", "require", "verify-ca", "verify-full"].map((mode) => [mode, mode] as const),
+  ...["true", "1"].map((yes) => [yes, "verify-full"] as const),
+  ...["false", "0"].map((no) => [no, "disable"] as const),
+  ["no-verify", "require"],
+]);
+
+/** A scheme, a user and a password, hosts with ports, a database, and parameters. */
+const PARTS =
+  /^(\w+:\/\/(?:[^/?]*@)?(?:(?:\[[^\]]*\]|[^:/?#@,[]*)(?::\d*)?(?:,|(?=[/?]|$)))+(?:\/[^?#@]*)?)(?:\?([^#]*))?$/;
+
 /** Makes a client, which ends with the parts. It connects at its first query. */
-export function connectTo(url: string, parts: AsyncDisposableStack): Promise<Connected> {
-  const sql = postgres(url, { backoff: 0.5 });
+export function connectTo(given: string, parts: AsyncDisposableStack): Connected {
+  const { url, schema } = translate(given, process.env);
+  // A pooler may stall on statements that are sent without waiting for the previous answer.
+  const sql = postgres(url, { "backoff": 0.5, "max_pipeline": 1, "onnotice": () => {} });
   parts.defer(() => sql.end({ timeout: 1 }));
-  return Promise.resolve({ sql, schema: SCHEMA });
+  return { sql, schema };
+}
+
+/**
+ * The URL as the client understands it, and the schema that it names.
+ *
+ * @throws {TypeError} If it cannot be read. The error never shows the URL, which may have a password.
+ */
+export function translate(
+  given: string,
+  env: Readonly<Record<string, string | undefined>>,
+): { readonly url: string; readonly schema: string } {
+  const [, base, text] = PARTS.exec(given.trimEnd()) ?? [];
+  const query = new URLSearchParams(text);
+  if (base === undefined || query.keys().some((name) => name.includes("@"))) {
+    throw refusal(
+      'it must have the form postgres://user:password@host:port/database. Write "/", "?" and "#" in a password as ' +
+        "%2F, %3F and %23",
+    );
+  }
+  const take = (name: string): string | undefined => {
+    const value = query.getAll(name).at(-1);
+    query.delete(name);
+    return value;
+  };
+  for (const name of IGNORED) take(name);
+  for (const [name, remedy] of Object.entries(REFUSED)) {
+    if (query.has(name)) throw refusal(`its parameter ${name} is not supported; ${remedy}`);
+  }
+  if (take("gssencmode") === "require") throw refusal("gssencmode=require is not supported; use sslmode=require");
+  query.delete("target_session_attrs", "any");
+  if (take("pgbouncer") === "true") query.set("prepare", "false");
+  // By default an attempt may hang for longer than a lease lasts.
+  if (!query.has("connect_timeout")) query.set("connect_timeout", "10");
+  const max = take("connection_limit") ?? take("max");
+  if (max !== undefined && !/^[1-9]\d*$/.test(max)) throw refusal("its connection_limit must be a whole number >= 1");
+  if (max !== undefined) query.set("max", max);
+
+  // For Prisma, sslcert is the server's certificate. For libpq it is the client's, which comes with a key.
+  if (query.has("sslcert") && !query.has("sslkey") && !query.has("sslrootcert")) {
+    query.set("sslrootcert", take("sslcert")!);
+  }
+  const [ssl, isStrict] = [take("ssl"), take("sslaccept") === "strict"];
+  // As libpq does, it prefers TLS. Heroku and RDS require that, and print no parameter for it.
+  const unsaid = query.has("sslrootcert") || query.has("sslcert") ? "require" : "prefer";
+  const mode = TLS_MODES.get(take("sslmode") ?? ssl ?? (env["PGSSLMODE"] || env["PGSSL"] || unsaid));
+  if (mode === undefined) {
+    throw refusal("its sslmode must be disable, allow, prefer, require, verify-ca or verify-full");
+  }
+  query.set("sslmode", isStrict && mode !== "disable" ? "verify-full" : mode);
+
+  // Prisma puts schema=public into every URL. That schema is the program's, and Supabase publishes its tables.
+  const schema = take("schema") || "public";
+  return { url: `${base}?${query}`, schema: schema === "public" ? SCHEMA : schema };
+}
+
+function refusal(why: string): TypeError {
+  return new TypeError(`Cannot use the PostgreSQL URL: ${why}`);
 }

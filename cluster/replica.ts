@@ -20,7 +20,7 @@ import { FORGET_MS } from "./replica/limits.ts";
  */
 export async function openReplica(url: string, { options, system, parts, openEntities }: Opening): Promise<void> {
   const given = options.listen === undefined ? undefined : addressFrom(options.listen);
-  const { sql, schema } = await connectTo(url, parts);
+  const { sql, schema } = connectTo(url, parts);
   const store = parts.use(await PostgresStore.open(sql, { schema }));
   const table = replicaTableOf(store);
   await prepareForReplicas(table, system.clock);

@@ -13,14 +13,14 @@ import { ignore } from "../internal/ignore.ts";
 import type { DurableProbe } from "../internal/instrument.ts";
 import { Semaphore } from "../internal/semaphore.ts";
 import type { AnyMessage } from "../message.ts";
-import { ActorSystem, runtimeOf } from "../system.ts";
+import { type ActorSystem, runtimeOf } from "../system.ts";
 import type { AnyDurable, DurableHandlers, EventOf } from "./actor/durable_actor.ts";
 import { HostedKind, type HostOptions } from "./actor/hosted_kind.ts";
 import { RowBudget } from "./collection/row_budget.ts";
 import type { DurableEvent } from "./common/events.ts";
 import { checkKey, checkKindName, type Entity, isWorkflow, type Kind, type Workflow } from "./common/kind.ts";
 import { OPTIONS } from "./common/known_options.ts";
-import { CACHE_LENGTH, CLOSING_STEPS_MS, PAGE_ROWS, RECOVERIES_MAX } from "./common/limits.ts";
+import { CACHE_LENGTH, PAGE_ROWS, RECOVERIES_MAX } from "./common/limits.ts";
 import { EntitiesView, type Hosted } from "./entities_view.ts";
 import { featuresOf } from "./features.ts";
 import { Feeds } from "./feed/feeds.ts";
@@ -33,10 +33,11 @@ import { LocalHome } from "./host/local_home.ts";
 import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./host/projection.ts";
 import { ProjectionStart } from "./host/projection_start.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
-import { setInternals } from "./internals.ts";
-import { type OpenOptions, openParts } from "./opening/parts.ts";
+import { internalsOf, setInternals } from "./internals.ts";
+import type { Core } from "./opening/generation.ts";
+import { openOwned, OwnedEntities } from "./opening/owned_entities.ts";
+import type { OpenOptions } from "./opening/parts.ts";
 import type { ClusterNode } from "./opening/platform.ts";
-import { type Where, whereOf } from "./opening/where.ts";
 import { configureQueue, queueStatus } from "./queue/client.ts";
 import type { QueueStatus } from "./queue/options.ts";
 import { QUEUES } from "./queue/queue.ts";
@@ -162,10 +163,13 @@ export interface Hostable<in out M extends AnyMessage> {
  * ```
  */
 export class Entities implements AsyncDisposable {
+  static {
+    // For `instanceof`.
+    Object.setPrototypeOf(OwnedEntities.prototype, this.prototype);
+  }
+
   readonly #system: ActorSystem;
   readonly #node: EntityNode | undefined;
-  /** What was opened for these entities, and is closed after them. */
-  #parts: AsyncDisposableStack | undefined;
   readonly #clock: Clock;
   /** Whether other nodes may host what this one does not. */
   readonly #isClustered: boolean;
@@ -227,6 +231,9 @@ export class Entities implements AsyncDisposable {
    * Opens a store, a system and the entities, and closes them all together. A path names a SQLite file, which is
    * created if necessary. Processes that are given the same `postgres://` URL form a cluster.
    *
+   * Opening the same place again in one process, as hot reload does, replaces the earlier entities. Calls through those
+   * and their addresses then go to the new ones, so host every kind in the module that calls this.
+   *
    * @throws {TypeError} If `where` is neither a path nor such a URL, for example because a variable is not set.
    * @throws {StoreError} When the store cannot be used.
    */
@@ -249,29 +256,8 @@ export class Entities implements AsyncDisposable {
     if (typeof first === "object" && first !== null && !(first instanceof URL)) {
       return await Entities.#openOn(first as ActorSystem, options);
     }
-    const where: Where = given.length === 0 ? { is: "memory" } : whereOf(first);
-    refuseUnknown(OPTIONS.open, options);
-    return await Entities.#openAll(where, options);
-  }
-
-  static async #openAll(where: Where, options: OpenOptions): Promise<Entities> {
-    const parts = new AsyncDisposableStack();
-    const { surviveUnhandledRejections = false } = options;
-    const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
-    let entities!: Entities;
-    const openEntities = async (on: EntitiesOptions): Promise<void> => {
-      entities = await Entities.#openOn(system, on);
-      // Once they own the parts, they are closing already when this runs.
-      parts.defer(() => entities.#closing === undefined ? entities.close() : undefined);
-    };
-    try {
-      await openParts(where, { options, system, parts, openEntities });
-    } catch (error) {
-      await parts.disposeAsync().catch(ignore("It would only hide why opening failed"));
-      throw error;
-    }
-    entities.#parts = parts;
-    return entities;
+    const openCore = async (system: ActorSystem, on: EntitiesOptions) => (await Entities.#openOn(system, on)).#core();
+    return await openOwned(given, openCore) as unknown as Entities;
   }
 
   static async #openOn(system: ActorSystem, options: EntitiesOptions): Promise<Entities> {
@@ -360,7 +346,7 @@ export class Entities implements AsyncDisposable {
     this.#check("host a kind");
     const [code, options] = codeAndOptions(kind, first, second);
     const { name } = kind;
-    if (this.#hosted.has(name)) throw new TypeError(`Cannot host "${name}" twice`);
+    if (this.#hosted.has(name)) throw hostedTwice(name);
     if (!this.#home.isStored) {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
@@ -424,7 +410,7 @@ export class Entities implements AsyncDisposable {
     options: InMemoryOptions<M> = {},
   ): void {
     this.#check("host a kind");
-    if (this.#hosted.has(kind.name)) throw new TypeError(`Cannot host "${kind.name}" twice`);
+    if (this.#hosted.has(kind.name)) throw hostedTwice(kind.name);
     const hosting = new KeyedKind(kind.name, make as unknown as (key: string) => AnyActor, options as never);
     this.#hosted.set(kind.name, hosting);
     this.#home.hostInMemory(hosting);
@@ -671,16 +657,26 @@ export class Entities implements AsyncDisposable {
    * @throws {RangeError} If the timeout is not a number >= 0.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    const { timeout = this.#parts === undefined ? 0 : CLOSING_STEPS_MS } = options;
+    const { timeout = 0 } = options;
     checkNumber("timeout", timeout, { orInfinity: true });
-    return this.#closing ??= this.#parts === undefined
-      ? this.#close(timeout)
-      : this.#close(timeout).finally(() => this.#parts!.disposeAsync());
+    return this.#closing ??= this.#close(timeout);
   }
 
   /** Closes. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #core(): Core {
+    return {
+      entities: this,
+      home: this.#home,
+      feeds: this.#feeds,
+      builtIns: this.#builtIns,
+      internals: internalsOf(this)!,
+      hosted: this.#hosted,
+      drainSteps: (timeoutMs) => this.#drainSteps(timeoutMs),
+    };
   }
 
   /** Waits for the running steps of workflows, and starts no others. */
@@ -726,6 +722,13 @@ export class Entities implements AsyncDisposable {
   #check(action: string): void {
     if (this.#closing !== undefined) throw new CinemaError(`Cannot ${action}: the entities are closed`);
   }
+}
+
+function hostedTwice(kind: string): TypeError {
+  return new TypeError(
+    `Cannot host "${kind}" twice. If hot reload has run this code again, host the kind in the module that calls ` +
+      "Entities.open(pathOrUrl), and do not keep the entities on globalThis",
+  );
 }
 
 async function homeOf(context: ShardedContext, options: EntitiesOptions): Promise<EntitiesHome> {

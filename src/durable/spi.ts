@@ -8,7 +8,7 @@ export { codeOf } from "./common/error_codes.ts";
 export { CONTENT, KeyedRef } from "./host/entity_ref.ts";
 export type { EventBatch } from "./feed/cache.ts";
 export { isCursor, viewOf, withView } from "./feed/cursor.ts";
-export { type Feeds, feedsOf, type Subscription } from "./feed/feeds.ts";
+export { type FeedReaders, feedsOf, type Subscription } from "./feed/feeds.ts";
 export type { PresenceChange } from "./feed/presence.ts";
 export { resetItem } from "./feed/stream.ts";
 export { type EntitiesInternals, internalsOf } from "./internals.ts";

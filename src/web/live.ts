@@ -5,7 +5,7 @@
 
 import type { AnyMessage } from "../../mod.ts";
 import type { Entity } from "../durable/mod.ts";
-import type { Feeds, Subscription } from "../durable/spi.ts";
+import type { FeedReaders, Subscription } from "../durable/spi.ts";
 import type { Clock, ClockTimer } from "../spi.ts";
 import type { ClientFailure } from "./failure.ts";
 import { LIVE_INTERVAL_MS } from "./limits.ts";
@@ -24,7 +24,7 @@ export interface QuestionOptions {
   readonly kind: Entity<AnyMessage>;
   readonly key: string;
   readonly message: AnyMessage;
-  readonly feeds: Feeds;
+  readonly feeds: FeedReaders;
   readonly clock: Clock;
   endOf(error: unknown): ClientFailure | undefined;
   /** Nobody watches it any more. */

@@ -8,7 +8,7 @@ import type { Entity, OutputItem, Workflow } from "../durable/mod.ts";
 import {
   checkKey,
   checkOutputKey,
-  type Feeds,
+  type FeedReaders,
   isCursor,
   PRESENCE_LENGTH_MAX,
   type PresenceChange,
@@ -61,14 +61,14 @@ interface Entry {
 /** The subscriptions of one gateway. */
 export class Sources {
   readonly #door: Door;
-  readonly #feeds: Feeds;
+  readonly #feeds: FeedReaders;
   /** By version. */
   readonly #pages: Map<Listed, EventPages[]> = new Map();
   readonly #questions: Map<string, Question> = new Map();
   /** All readers of a key get the same change, which is encoded once. */
   readonly #changes: WeakMap<PresenceChange, string> = new WeakMap();
 
-  constructor(door: Door, feeds: Feeds) {
+  constructor(door: Door, feeds: FeedReaders) {
     this.#door = door;
     this.#feeds = feeds;
   }

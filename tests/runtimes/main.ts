@@ -7,8 +7,11 @@ import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { RUNTIMES } from "../../src/internal/requirements.ts";
 import { checkTag, makePackage } from "../gate/release.ts";
+import { whyNoServer } from "../postgres/binaries.ts";
+import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
 import { testGateway } from "./gateway.ts";
+import { testHotReload } from "./hot_reload.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
 import { HOME, Project, type Runtime } from "./project.ts";
 import { Registry } from "./registries.ts";
@@ -291,6 +294,15 @@ long("the package runs under loaders, test runners, bundlers and inherited flags
   const project = await Project.create(NODE, { ...FIRST_FILES, ...await toolFiles() });
   await testTools(t, await follow(project, "Node.js, from the archive"));
 });
+
+for (const runtime of [DENO, NODE, BUN]) {
+  long(`${runtime.package ?? "deno"}: hot reload runs the new code, and keeps the state`, async (t) => {
+    await archive();
+    const project = await follow(await Project.create(runtime, FIRST_FILES), `${runtime.name}, from the archive`);
+    await using server = whyNoServer() === undefined ? await PostgresServer.start() : undefined;
+    await testHotReload(t, project, server?.url);
+  });
+}
 
 long("a bundle runs the quick start, and a counter that survives, on all runtimes", async () => {
   const project = await follow(await linked(), "A bundle");

@@ -59,7 +59,6 @@ const DURABLE_ROOMS: readonly string[] = [
   "workflow/client/",
   "schedule/",
   "repair/",
-  "opening/",
 ].map((room) => `src/durable/${room}`);
 
 /** The layer of a room of `src/durable/`, or of a folder in that. */
@@ -86,6 +85,8 @@ export const LAYERS: readonly Layer[] = [
     files: ["src/durable/opening/", "src/durable/store/", "cluster/mod.ts", "cluster/replica.ts"],
     packages: [],
   },
+  // A part of the entrance, as `entities.ts` is.
+  { path: "src/durable/opening/", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
   durableLayer("src/durable/store/sqlite/", ["node:sqlite"]),
   durableLayer("src/durable/schedule/", ["croner"]),
@@ -243,6 +244,7 @@ export const DENO_ADAPTERS: readonly string[] = [
   "cluster/node/system_lookup.ts",
   "src/web/upgrade.ts",
   "remote/transport/tcp.ts",
+  "src/durable/opening/platform.ts",
   "src/durable/store/sqlite/platform.ts",
   "src/internal/async_context.ts",
 ];

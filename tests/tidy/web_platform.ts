@@ -7,3 +7,5 @@ import type { Store } from "../../src/durable/store/store.ts";
 export type ClusterNode = EntityNode;
 export declare const SqliteStore: { open(path: string): Promise<Store> };
 export declare function loadReplica(): Promise<OpenReplica>;
+export declare function absolutePath(path: string): string;
+export declare function isNextBuild(): boolean;

@@ -24,7 +24,7 @@ import { KeyedKind } from "../host/keyed_actors.ts";
 import type { Mailboxes } from "../host/routes.ts";
 import { keyOf, kindOf, streamOf } from "../store/turn.ts";
 import { Cache } from "./cache.ts";
-import { decodeCursor } from "./cursor.ts";
+import { type Cursor, decodeCursor } from "./cursor.ts";
 import { type ChangeSink, Feed } from "./feed.ts";
 import { IN_MEMORY } from "./followed_actor.ts";
 import { Leases, type LeasesHost } from "./leases.ts";
@@ -74,10 +74,32 @@ export interface FeedsHost {
   readonly emit: (event: DurableEvent) => void;
 }
 
-const FEEDS: WeakMap<object, Feeds> = new WeakMap();
+/** What readers need of feeds. */
+export interface FeedReaders
+  extends Pick<Feeds, "isClosed" | "failure" | "checkFollowable" | "follow" | "watch" | "query"> {
+  join(...args: Parameters<Feeds["join"]>): Omit<PresenceSubscription, "id">;
+}
+
+const FEEDS: WeakMap<object, FeedReaders> = new WeakMap();
+
+/** Makes the feeds of entities known. */
+export function setFeeds(entities: object, feeds: FeedReaders): void {
+  FEEDS.set(entities, feeds);
+}
+
+/**
+ * Returns the cursor of a start, if it has one.
+ *
+ * @throws {TypeError | RangeError} If the cursor or `last` is invalid.
+ */
+export function checkStart(kind: Kind, { after, last }: Start): Cursor | undefined {
+  const cursor = after === undefined ? undefined : decodeCursor(after);
+  if (last === undefined || last === Infinity || (Number.isSafeInteger(last) && last >= 0)) return cursor;
+  throw new RangeError(`Cannot follow "${kind.name}": last must be a whole number >= 0, but is ${last}`);
+}
 
 /** The feeds of an `Entities`. */
-export function feedsOf(entities: object): Feeds {
+export function feedsOf(entities: object): FeedReaders {
   return FEEDS.get(entities)!;
 }
 
@@ -99,7 +121,7 @@ export class Feeds {
 
   constructor(host: FeedsHost) {
     const { system: { clock }, home, emit } = host;
-    FEEDS.set(host.entities, this);
+    setFeeds(host.entities, this);
     this.#host = host;
     this.publisher = new Publisher(clock);
     this.publisher.receiver = (updates) => {
@@ -152,10 +174,7 @@ export class Feeds {
    * @throws {TypeError | RangeError} If the key, the cursor or `last` is invalid.
    */
   follow(kind: Kind, key: string, { after, last, counted }: Start, sink: EventSink): EventSubscription {
-    const cursor = after === undefined ? undefined : decodeCursor(after);
-    if (last !== undefined && last !== Infinity && !(Number.isSafeInteger(last) && last >= 0)) {
-      throw new RangeError(`Cannot follow "${kind.name}": last must be a whole number >= 0, but is ${last}`);
-    }
+    const cursor = checkStart(kind, { after, last });
     const [feed, leases] = this.#open(kind, key);
     // A cursor alone says where the reader begins, and after a reset it gets everything.
     let mark = cursor === undefined || last !== undefined ? this.#marks.request(feed.stream) : undefined;

@@ -9,7 +9,7 @@ import { onAbort } from "../../internal/abort_listeners.ts";
 import type { Kind } from "../common/kind.ts";
 import { PAGE_ROWS } from "../common/limits.ts";
 import type { FeedEvent } from "./cache.ts";
-import type { EventSubscription, Feeds } from "./feeds.ts";
+import type { EventSubscription, FeedReaders } from "./feeds.ts";
 
 /** Options of {@linkcode Entities.follow}. Without any, the stream begins with the actor's first event. */
 export interface FollowOptions {
@@ -53,7 +53,7 @@ export function resetItem(isTruncated: boolean): Reset {
 
 /** Takes one batch at a time from its feed, when its reader has read the last one. */
 export function followStream<E>(
-  feeds: Feeds,
+  feeds: FeedReaders,
   kind: Kind,
   key: string,
   options: FollowOptions,

@@ -3,6 +3,8 @@
  * @module
  */
 
+// deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
+
 import type { OpenReplica } from "./parts.ts";
 
 export type { ClusterNode } from "../../../cluster/mod.ts";
@@ -11,4 +13,18 @@ export { SqliteStore } from "../store/sqlite/store.ts";
 /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
 export async function loadReplica(): Promise<OpenReplica> {
   return (await import("../../../cluster/replica.ts")).openReplica;
+}
+
+/** Resolves a path against the working directory, without a look at the file. */
+export function absolutePath(path: string): string {
+  return process.getBuiltinModule("node:path").resolve(path);
+}
+
+/** Whether this process runs the program's modules only for `next build`. It never asks for a permission. */
+export function isNextBuild(): boolean {
+  const variable = "NEXT_PHASE";
+  if (typeof Deno !== "undefined" && Deno.permissions.querySync({ name: "env", variable }).state !== "granted") {
+    return false;
+  }
+  return globalThis.process?.env[variable] === "phase-production-build";
 }

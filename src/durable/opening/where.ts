@@ -4,6 +4,7 @@
  */
 
 import { pathOf } from "../store/sqlite/path.ts";
+import { absolutePath } from "./platform.ts";
 
 /** Where entities keep their data. */
 export type Where =
@@ -29,7 +30,7 @@ export function whereOf(given: unknown): Where {
   }
   if (typeof text !== "string") throw new TypeError(`Cannot open a value of the type ${typeof text}: ${EXPECTED}`);
   if (/^postgres(ql)?:\/\//i.test(text)) return { is: "postgres", url: text };
-  if (/postgres(ql)?:\/\//i.test(text)) {
+  if (/[^\w+]postgres(ql)?:\/\//i.test(text)) {
     const remedy = "remove what comes before it, such as a quote, a space, a variable's name or a command";
     throw new TypeError(
       `Cannot open a PostgreSQL URL that does not begin with postgres:// or postgresql://: ${remedy}`,
@@ -46,4 +47,18 @@ export function whereOf(given: unknown): Where {
     throw new TypeError('Cannot open ":memory:": for a store in memory, call Entities.open() without an argument');
   }
   return { is: "sqlite", path: pathOf(given as string | URL) };
+}
+
+/** The parameters of a URL that select a store. The others only say how to connect to it. */
+const SELECTING = ["host", "port", "dbname", "user", "schema", "options"];
+
+/** A name that is the same whenever a store is opened again, even with another password or other settings. */
+export function placeNameOf(where: Where): string | undefined {
+  if (where.is === "memory") return undefined;
+  if (where.is === "sqlite") return absolutePath(where.path);
+  // Poolers tell their customers apart by the user.
+  const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(where.url.trimEnd())!;
+  const parameters = new URLSearchParams(query);
+  parameters.delete("schema", "public");
+  return JSON.stringify([user, target, ...SELECTING.map((name) => parameters.get(name))]);
 }

@@ -15,7 +15,11 @@ import type { InspectedEvent, InspectedRow, Inspector, PendingDelivery } from ".
 import { type ActorOperation, idFrom, type Page, type Read } from "./operations.ts";
 
 /** The inspector of the actor `stream`. Its operations take the same way as those on workflows. */
-export function inspect(client: WorkflowClient, home: EntitiesHome, stream: string): Inspector {
+export function inspect(
+  client: WorkflowClient,
+  home: Pick<EntitiesHome, "streamIn" | "sendersTo">,
+  stream: string,
+): Inspector {
   const ask = <R>(operation: ActorOperation, shard = ""): Promise<R> =>
     client.operate<R, ActorOperation>(home.streamIn(shard) ?? stream, operation);
   const repair = async (action: "retry" | "drop", text: string): Promise<boolean> => {

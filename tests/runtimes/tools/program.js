@@ -52,5 +52,8 @@ export async function run() {
   await using copy = await SqliteStore.open(`${folder}/copy.db`);
   const first = await durable(system, store);
   await copy.import(store.export());
+  // The second replaces the first, as in a hot reload.
+  await using _first = await Entities.open(`${folder}/owned.db`);
+  await using _second = await Entities.open(`${folder}/owned.db`);
   return `${first} ${await durable(system, copy)} ${await cluster(system)}`;
 }

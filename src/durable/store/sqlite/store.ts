@@ -10,6 +10,7 @@ import type { Backend, ProgressOptions, Store } from "../store.ts";
 import { SqliteEngine } from "./engine.ts";
 import { HeldFile } from "./held_file.ts";
 import { openFile } from "./open.ts";
+import { openPaths, withReloadAdvice } from "./open_paths.ts";
 import { pathOf } from "./path.ts";
 import { eraseFile, shrinkFile } from "./reclaim.ts";
 import type { LockedFile } from "./requests.ts";
@@ -75,6 +76,7 @@ export class SqliteStore implements Store {
     this.#thread = thread;
     this.#engine = new SqliteEngine(locked, thread);
     this.#file = file;
+    openPaths().add(locked.path);
   }
 
   /**
@@ -97,7 +99,7 @@ export class SqliteStore implements Store {
       await openFile(thread, { name, locked, file, durability });
       return new SqliteStore(locked, thread, file);
     } catch (cause) {
-      const error = storeError(`Cannot open ${name}`, cause);
+      const error = withReloadAdvice(storeError(`Cannot open ${name}`, cause), name);
       await thread.close(error).catch(ignore("It would only hide why the file could not be opened"));
       file?.release();
       throw error;
@@ -210,6 +212,7 @@ export class SqliteStore implements Store {
       throw storeError(`Cannot close ${this.#path}`, cause);
     } finally {
       this.#file.release();
+      openPaths().delete(this.#path);
     }
   }
 

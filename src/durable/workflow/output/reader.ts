@@ -12,7 +12,7 @@ import { ignore } from "../../../internal/ignore.ts";
 import type { EventOf } from "../../actor/durable_actor.ts";
 import { FOLLOW_RENEW_MS, FOLLOW_RETRY } from "../../common/limits.ts";
 import { decodeCursor, encodeCursor, NO_EVENT } from "../../feed/cursor.ts";
-import type { Feeds, Subscription } from "../../feed/feeds.ts";
+import type { FeedReaders, Subscription } from "../../feed/feeds.ts";
 import { type Followed, followStream } from "../../feed/stream.ts";
 import { streamOf } from "../../store/turn.ts";
 import { decodeValue } from "../../value/values.ts";
@@ -24,7 +24,7 @@ import { type OutputStatus, outputStatus, type StatusHost } from "./status.ts";
 
 /** What the readers of outputs need of their entities. */
 export interface OutputsHost extends StatusHost {
-  readonly feeds: Feeds;
+  readonly feeds: FeedReaders;
 }
 
 const START = encodeCursor({ seq: 0, at: NO_EVENT });

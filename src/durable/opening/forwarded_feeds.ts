@@ -1,0 +1,128 @@
+/**
+ * Subscriptions that continue in the next generation after a hot reload.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import type { AnyMessage } from "../../message.ts";
+import { checkKey, type Kind } from "../common/kind.ts";
+import type { ChangeSink } from "../feed/feed.ts";
+import {
+  checkStart,
+  type EventSubscription,
+  type FeedReaders,
+  type Feeds,
+  type PresenceSubscription,
+  type Start,
+  type Subscription,
+} from "../feed/feeds.ts";
+import type { PresenceSink } from "../feed/presence.ts";
+import type { EventSink, Sink } from "../feed/reader.ts";
+import type { Forwarder } from "./forwarder.ts";
+import type { Generation } from "./generation.ts";
+
+/** The feeds of whichever generation serves a place. */
+export class ForwardedFeeds implements FeedReaders {
+  readonly #forwarder: Forwarder;
+  readonly #own: Feeds;
+
+  constructor(forwarder: Forwarder, own: Feeds) {
+    this.#forwarder = forwarder;
+    this.#own = own;
+  }
+
+  get isClosed(): boolean {
+    return !this.#forwarder.isBetween && this.#forwarder.current.core.feeds.isClosed;
+  }
+
+  get failure(): Error | undefined {
+    return this.#forwarder.current.core.feeds.failure;
+  }
+
+  /** The class of the state is that of the code which opened these entities. */
+  checkFollowable(kind: Kind, state: abstract new (...args: never) => object): void {
+    this.#own.checkFollowable(kind, state);
+  }
+
+  follow(kind: Kind, key: string, start: Start, sink: EventSink): EventSubscription {
+    checkStart(kind, start);
+    let { after } = start;
+    const lasting = new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+      return feeds.follow(kind, key, { ...start, after }, {
+        room: () => sink.room(),
+        events: (batch, version) => (after = batch.cursor, sink.events(batch, version)),
+        reset: (isTruncated) => (after = undefined, sink.reset(isTruncated)),
+        ended,
+      });
+    });
+    return { wake: () => lasting.current?.wake(), close: () => lasting.close() };
+  }
+
+  /** An entry belongs to its generation, so presence ends with it, and the page joins again. */
+  join(kind: Kind, key: string, text: string | undefined, sink: PresenceSink): Omit<PresenceSubscription, "id"> {
+    const lasting = new Lasting(this.#forwarder, { kind, key, sink }, (feeds) => feeds.join(kind, key, text, sink));
+    return {
+      set: (next) => (text = next, lasting.current?.set(next)),
+      whole: () => lasting.current!.whole(),
+      close: () => lasting.close(),
+    };
+  }
+
+  watch(kind: Kind, key: string, sink: ChangeSink): Subscription {
+    return new Lasting(this.#forwarder, { kind, key, sink }, (feeds, ended) => {
+      return feeds.watch(kind, key, { changed: () => sink.changed(), ended });
+    });
+  }
+
+  query(kind: Kind, key: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
+    return this.#forwarder.call(kind.name, options, ({ core }) => core.feeds.query(kind, key, message, options));
+  }
+}
+
+/** Subscribes as soon as its kind is served, and again whenever its generation gives way. */
+class Lasting<S extends Subscription> implements Subscription {
+  current: S | undefined;
+  readonly #forwarder: Forwarder;
+  readonly #kind: string;
+  readonly #sink: Sink;
+  readonly #subscribe: (feeds: Feeds, ended: Sink["ended"]) => S;
+  #generation: Generation | undefined;
+  #isClosed = false;
+
+  constructor(
+    forwarder: Forwarder,
+    { kind, key, sink }: { readonly kind: Kind; readonly key: string; readonly sink: Sink },
+    subscribe: (feeds: Feeds, ended: Sink["ended"]) => S,
+  ) {
+    checkKey(key);
+    this.#forwarder = forwarder;
+    this.#kind = kind.name;
+    this.#sink = sink;
+    this.#subscribe = subscribe;
+    this.#open();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.current?.close();
+  }
+
+  #open(): void {
+    if (this.#isClosed) return;
+    const delay = this.#forwarder.delayOf(this.#kind);
+    if (delay !== undefined) return this.#openAfter(delay);
+    const generation = this.#forwarder.current;
+    if (generation === this.#generation) return this.#sink.ended();
+    this.#generation = generation;
+    // Outputs are a built-in kind, which a new generation hosts only on demand.
+    generation.core.builtIns.found(this.#kind);
+    this.current = this.#subscribe(generation.core.feeds, (error) => {
+      if (error !== undefined || !generation.isReplaced) return this.#sink.ended(error);
+      this.#openAfter(Promise.resolve());
+    });
+  }
+
+  #openAfter(delay: Promise<void>): void {
+    delay.then(() => this.#open()).catch((error) => this.#isClosed || this.#sink.ended(error));
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * What one call of `Entities.open` with a path or a URL has opened. Hot reload replaces it by the next generation.
+ * @module
+ */
+
+import { systemClock } from "../../clock.ts";
+import { contextOwner } from "../../internal/async_context.ts";
+import { waitAtMost } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { RUNTIMES } from "../../internal/requirements.ts";
+import type { AnyMessage } from "../../message.ts";
+import { ActorSystem, runtimeOf } from "../../system.ts";
+import { Delivery } from "../actor/delivery.ts";
+import { CLOSING_STEPS_MS, RELOAD_CALLS_MS } from "../common/limits.ts";
+import type { Entities, EntitiesOptions } from "../entities.ts";
+import type { Feeds } from "../feed/feeds.ts";
+import type { BuiltIns } from "../host/built_ins.ts";
+import type { EntitiesHome } from "../host/home.ts";
+import { type AsyncVariable, newAsyncVariable } from "../host/try_scope.ts";
+import type { EntitiesInternals } from "../internals.ts";
+import { type OpenOptions, openParts } from "./parts.ts";
+import type { Where } from "./where.ts";
+
+/** Open entities, and what calls need of their private parts. */
+export interface Core {
+  readonly entities: Entities;
+  readonly home: EntitiesHome;
+  readonly feeds: Feeds;
+  readonly builtIns: BuiltIns;
+  readonly internals: EntitiesInternals;
+  /** By the name of the kind. */
+  readonly hosted: ReadonlyMap<string, unknown>;
+  /** Waits for the running steps of workflows, and starts no others. */
+  drainSteps(timeoutMs: number): Promise<void>;
+}
+
+/** Opens entities on parts that are open already. */
+export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promise<Core>;
+
+/** Entities with the system, the store and the node that they own. Other copies of this library call it too. */
+export class Generation {
+  readonly core: Core;
+  /** Set when it begins to close for a successor, to which its unfinished waits and subscriptions then move. */
+  isReplaced = false;
+  readonly #parts: AsyncDisposableStack;
+  #calls = 0;
+  #idle: PromiseWithResolvers<void> | undefined;
+  #inProjection: AsyncVariable<true> | undefined;
+  #closing: Promise<void> | undefined;
+
+  private constructor(core: Core, parts: AsyncDisposableStack) {
+    this.core = core;
+    this.#parts = parts;
+  }
+
+  /** Opens everything, or leaves nothing open. */
+  static async open(where: Where, options: OpenOptions, openCore: OpenCore): Promise<Generation> {
+    if (typeof AsyncDisposableStack === "undefined") {
+      throw new Error(`Cannot open entities: this runtime is too old; it needs ${RUNTIMES}, or later`);
+    }
+    const parts = new AsyncDisposableStack();
+    const { surviveUnhandledRejections = false } = options;
+    const system = parts.use(new ActorSystem({ surviveUnhandledRejections }));
+    let core!: Core;
+    const openEntities = async (on: EntitiesOptions): Promise<void> => {
+      core = await openCore(system, on);
+      parts.use(core.entities);
+    };
+    try {
+      await openParts(where, { options, system, parts, openEntities });
+    } catch (error) {
+      await parts.disposeAsync().catch(ignore("It would only hide why opening failed"));
+      throw error;
+    }
+    return new Generation(core, parts);
+  }
+
+  /** Whether the running code is one of its actors or projections. Closing waits for those, so they must not wait. */
+  get isCalling(): boolean {
+    return contextOwner()?.runtime === runtimeOf(this.core.entities.system) || this.#inProjection?.getStore() === true;
+  }
+
+  /** Runs the function of a projection. */
+  inProjection<R>(run: () => R): R {
+    return (this.#inProjection ??= newAsyncVariable()).run(true, run);
+  }
+
+  /** The message as this generation's copy of the library expects it. Only a delivery has a class. */
+  adopt(message: AnyMessage, origin: Delivery["origin"]): AnyMessage {
+    return new Delivery(message, origin);
+  }
+
+  /** Makes a call, which {@linkcode Generation.idle} waits for. */
+  async track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
+    this.#calls++;
+    try {
+      return await call(this);
+    } finally {
+      if (--this.#calls === 0) {
+        this.#idle?.resolve();
+        this.#idle = undefined;
+      }
+    }
+  }
+
+  /** Resolves when no call is under way. */
+  async idle(): Promise<void> {
+    if (this.#calls > 0) await (this.#idle ??= Promise.withResolvers()).promise;
+  }
+
+  /** Closes for a successor. It serves while steps finish; from `holdCalls` on, it only answers the calls it has. */
+  async giveWay(holdCalls: () => void): Promise<void> {
+    if (this.#closing === undefined) await this.core.drainSteps(CLOSING_STEPS_MS);
+    this.isReplaced = true;
+    holdCalls();
+    await waitAtMost(systemClock, RELOAD_CALLS_MS, this.idle());
+    await this.close(0);
+  }
+
+  /** Waits for running steps, and then closes the entities and their parts. */
+  close(timeout: number): Promise<void> {
+    return this.#closing ??= this.core.entities.close({ timeout }).finally(() => this.#parts.disposeAsync());
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * `next build` runs a program's modules in several processes at once, often on a machine without the database. So
+ * during a build, the store is open only while calls need it, and the processes take turns.
+ * @module
+ */
+
+import { systemClock } from "../../clock.ts";
+import { Delay } from "../../internal/delay.ts";
+import { textOf } from "../../internal/error_text.ts";
+import { StoreError } from "../common/errors.ts";
+import { BUILD_LOCK_MS, BUILD_OPEN_MS } from "../common/limits.ts";
+import type { Generation } from "./generation.ts";
+import type { Place } from "./place.ts";
+
+/** Opens the store for calls, and closes it soon after. */
+export class BuildPlace implements Place {
+  latest: Generation;
+  isBetween = true;
+  readonly #open: () => Promise<Generation>;
+  readonly #installs: ((into: Generation) => unknown)[] = [];
+  #opening: Promise<void> | undefined;
+  /** Ends when the store is closed again. */
+  #serving: Promise<void> | undefined;
+  #isClosed = false;
+
+  /** `standIn` is in memory. It checks what is hosted, and never gets a call. */
+  constructor(standIn: Generation, open: () => Promise<Generation>) {
+    this.latest = standIn;
+    this.#open = open;
+  }
+
+  delayOf(): Promise<void> | undefined {
+    if (!this.isBetween || (this.#serving !== undefined && this.latest.isCalling)) return undefined;
+    return this.#opening ??= this.#openForCalls().finally(() => this.#opening = undefined);
+  }
+
+  expects(): boolean {
+    return false;
+  }
+
+  install<R>(standIn: Generation, install: (into: Generation) => R): R {
+    const result = install(standIn);
+    this.#installs.push(install);
+    if (!this.isBetween) install(this.latest);
+    return result;
+  }
+
+  async close(standIn: Generation): Promise<void> {
+    await Promise.allSettled([this.#opening]);
+    this.#isClosed = true;
+    await this.#serving;
+    this.isBetween = false;
+    await standIn.close(0);
+  }
+
+  async #openForCalls(): Promise<void> {
+    await this.#serving;
+    if (this.#isClosed) return void (this.isBetween = false);
+    const generation = this.latest = await this.#openInTurn();
+    this.#serving = this.#serve(generation).finally(() => this.#serving = undefined);
+    for (const install of this.#installs) install(generation);
+    this.isBetween = false;
+  }
+
+  async #serve(generation: Generation): Promise<void> {
+    await new Delay(systemClock, BUILD_OPEN_MS).over;
+    await generation.giveWay(() => this.isBetween = true).catch((error) => console.warn(textOf(error)));
+  }
+
+  async #openInTurn(): Promise<Generation> {
+    for (const end = systemClock.now() + BUILD_LOCK_MS;; await new Delay(systemClock, BUILD_OPEN_MS / 5).over) {
+      try {
+        return await this.#open();
+      } catch (error) {
+        if (!(error instanceof StoreError && error.reason === "locked")) throw error;
+        if (systemClock.now() < end) continue;
+        const remedy = "Stop the server that has the store, or make the call only for requests: `await connection()`";
+        throw new StoreError("locked", `A call during next build failed. ${error.message}. ${remedy}`, {
+          cause: error,
+        });
+      }
+    }
+  }
+}

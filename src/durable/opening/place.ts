@@ -1,0 +1,135 @@
+/**
+ * A file or a database that this process has open. Opening it again, as hot reload does, replaces its generation.
+ * @module
+ */
+
+import { type ClockTimer, systemClock } from "../../clock.ts";
+import { Delay } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { RELOAD_HOSTING_MS } from "../common/limits.ts";
+import type { Generation } from "./generation.ts";
+
+/** Where the calls of entities go. */
+export interface Place {
+  readonly latest: Generation;
+  /** Whether `latest` has closed or is closing, and a successor will serve the calls. */
+  readonly isBetween: boolean;
+  /** Nothing if a call to this kind can go to `latest` now; or else a promise after which to ask again. */
+  delayOf(kind: string): Promise<void> | undefined;
+  /** Whether an earlier generation hosted this kind, and the latest has not come to that yet. */
+  expects(kind: string): boolean;
+  /** Hosts a kind or starts a projection, in the generation of the entities that were asked to. */
+  install<R>(generation: Generation, install: (into: Generation) => R): R;
+  /** Closes a generation that its owner no longer needs. */
+  close(generation: Generation, timeoutMs: number): Promise<void>;
+}
+
+/** Next.js loads several copies of this library. Raise the number when copies can no longer work together. */
+const PLACES = Symbol.for("@cinema/cinema places 1");
+
+/** The place of a name, for all copies of this library; without a name, one that nobody can open again. */
+export function placeAt(name: string | undefined): SharedPlace {
+  if (name === undefined) return new SharedPlace(ignore("No list has it"));
+  const places = (globalThis as { [PLACES]?: Map<string, SharedPlace> })[PLACES] ??= new Map<string, SharedPlace>();
+  if (!places.has(name)) places.set(name, new SharedPlace(() => places.delete(name)));
+  return places.get(name)!;
+}
+
+/** Opens one generation at a time, and holds calls back from the end of one until the next hosts their kind. */
+export class SharedPlace implements Place {
+  latest!: Generation;
+  isBetween = false;
+  /** Whether the latest generation is still closing. */
+  #isGivingWay = false;
+  readonly #forget: () => void;
+  /** The calls of `open` that have not finished, and the last of them. */
+  #openings = 0;
+  #turn: Promise<unknown> = Promise.resolve();
+  #isOpen = false;
+  readonly #expected: Set<string> = new Set();
+  #expectation: ClockTimer | undefined;
+  #changed: PromiseWithResolvers<void> = Promise.withResolvers();
+
+  constructor(forget: () => void) {
+    this.#forget = forget;
+  }
+
+  /** Closes the latest generation, if there is one, and opens the next. */
+  open(open: () => Promise<Generation>): Promise<Generation> {
+    this.#openings++;
+    const opened = this.#turn.then(() => this.#replace(open));
+    this.#turn = opened.catch(ignore("The caller gets the error"));
+    return opened;
+  }
+
+  delayOf(kind: string): Promise<void> | undefined {
+    if (!this.isBetween) return this.#expected.has(kind) ? this.#changed.promise : undefined;
+    return this.#isGivingWay && this.latest.isCalling ? undefined : this.#changed.promise;
+  }
+
+  expects(kind: string): boolean {
+    return this.#expected.has(kind);
+  }
+
+  install<R>(generation: Generation, install: (into: Generation) => R): R {
+    const result = install(generation);
+    for (const kind of this.#expected) if (generation.core.hosted.has(kind)) this.#expected.delete(kind);
+    if (this.#expected.size === 0) this.#expectation?.cancel();
+    this.#announce();
+    return result;
+  }
+
+  async close(generation: Generation, timeoutMs: number): Promise<void> {
+    try {
+      await generation.close(timeoutMs);
+    } finally {
+      if (generation === this.latest && this.#isOpen) this.#ended();
+    }
+  }
+
+  async #replace(open: () => Promise<Generation>): Promise<Generation> {
+    try {
+      if (this.#isOpen) await this.#closeLatest();
+      this.latest = await open();
+      this.#isOpen = true;
+      // The new code may no longer have a kind. Its calls then fail as those to any kind that is not hosted.
+      if (this.#expected.size > 0) {
+        this.#expectation = systemClock.schedule(RELOAD_HOSTING_MS, () => this.#expectNone());
+      }
+      return this.latest;
+    } finally {
+      this.#openings--;
+      this.isBetween = false;
+      if (this.#isOpen) this.#announce();
+      else this.#ended();
+    }
+  }
+
+  async #closeLatest(): Promise<void> {
+    // A module that has opened just before gets to host its kinds.
+    await new Delay(systemClock, 0).over;
+    this.#isGivingWay = true;
+    await this.latest.giveWay(() => this.isBetween = true).catch(ignore("Its owner gets the error from close()"));
+    this.#isGivingWay = this.#isOpen = false;
+    this.#expectation?.cancel();
+    const { hosted, builtIns } = this.latest.core;
+    for (const kind of hosted.keys()) if (!builtIns.has(kind)) this.#expected.add(kind);
+  }
+
+  #ended(): void {
+    this.#isOpen = false;
+    this.#expectNone();
+    if (this.#openings === 0) this.#forget();
+  }
+
+  #expectNone(): void {
+    this.#expectation?.cancel();
+    this.#expected.clear();
+    this.#announce();
+  }
+
+  #announce(): void {
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
+  }
+}

@@ -1,0 +1,199 @@
+// The installed package under the tools that run a module again after an edit, on SQLite and on PostgreSQL.
+
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { freePort } from "../postgres/server.ts";
+import type { Project } from "./project.ts";
+
+const PACKAGES = "next@16.5.3 react@19 react-dom@19 vite@8.4.6";
+
+/** Ms after which a server that has not started or reloaded has hung. */
+const LIMIT_MS = 120_000;
+
+/** The file that is edited. It is not the one that opens the store. */
+function counter(version: string): Record<string, string> {
+  return {
+    "counter.js": `import { DurableMethodActor, workflow } from "@cinema/cinema/durable";
+      export class Counter extends DurableMethodActor {
+        next() { return "${version} " + ++this.state.total; }
+      }
+      export const Waits = workflow("wait", async (_, { receive }) => (await receive("go"), "${version}"));`,
+  };
+}
+
+const FILES = {
+  "cinema.js": `import { ask } from "@cinema/cinema";
+    import { Entities, entity } from "@cinema/cinema/durable";
+    import { Counter, Waits } from "./counter.js";
+    const Counters = entity("counter");
+    const entities = await Entities.open(process.env.WHERE);
+    entities.host(Counters, () => new Counter({ total: 0 }));
+    entities.host(Waits);
+    export const next = (key) => ask(entities.at(Counters, key, { idempotencyKey: crypto.randomUUID() })).next();
+    export async function answer(url) {
+      const [action, waiting] = [new URL(url, "http://127.0.0.1").searchParams.get("do"), entities.at(Waits, "a")];
+      if (action === "start") return String(await waiting.start());
+      if (action === "go") await waiting.send({ type: "go" });
+      return action === null ? await next("a") : await waiting.result();
+    }`,
+  "serve.js": `import { answer } from "./cinema.js";
+    const fetch = async ({ url }) => new Response(await answer(url));
+    const address = { hostname: "127.0.0.1", port: Number(process.env.PORT) };
+    globalThis.Bun ? Bun.serve({ ...address, fetch }) : Deno.serve(address, fetch);`,
+  "vite.js": `import { createServer } from "node:http";
+    import * as vite from "vite";
+    const ssr = { noExternal: process.argv[2] === "inlined" ? ["@cinema/cinema"] : [] };
+    const modules = await vite.createServer({ appType: "custom", ssr, server: { middlewareMode: true, ws: false } });
+    createServer(async ({ url }, response) => {
+      try {
+        response.end(await (await modules.ssrLoadModule("/cinema.js")).answer(url));
+      } catch (error) {
+        response.writeHead(500).end(error.stack);
+      }
+    }).listen(process.env.PORT, "127.0.0.1");`,
+  // Several processes build, whatever the machine. Pages and routes each get their own copy of the library.
+  "next.config.js": "export default { experimental: { cpus: 3, preloadEntriesOnStart: false } };",
+  "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",
+  "app/api/route.js": `import { answer } from "../../cinema.js";
+    export const GET = async ({ url }) => new Response(await answer(url));`,
+  "app/page/page.js": page('export const dynamic = "force-dynamic";', "a"),
+  "offline.cjs": `const online = fetch;
+    globalThis.fetch = (to, options) =>
+      /^https:/.test(to.url ?? to) ? Promise.reject(new Error("This test is offline")) : online(to, options);`,
+};
+
+function page(settings: string, key: string): string {
+  return `import { next } from "../../cinema.js"; ${settings}
+    export default async function Page() { return <output>{await next("${key}")}</output>; }`;
+}
+
+/** A server of a project, and its replies so far. */
+class Site implements AsyncDisposable {
+  readonly #url: string;
+  readonly #server: ReturnType<Project["serve"]>;
+  readonly #totals: number[] = [];
+
+  constructor(project: Project, command: string) {
+    const port = project.env["PORT"] = `${freePort()}`;
+    this.#url = `http://127.0.0.1:${port}`;
+    this.#server = project.serve(command);
+  }
+
+  async get(path: string): Promise<string> {
+    const response = await fetch(this.#url + path, { signal: AbortSignal.timeout(LIMIT_MS) });
+    const text = await response.text();
+    assert(response.ok, `${path}: ${text.slice(0, 1_000)}\n${this.#server.output()}`);
+    return /<output>(.*?)<\/output>/.exec(text)?.[1] ?? text;
+  }
+
+  /** Counts, and returns the version of the code that has. */
+  async count(path: string): Promise<string> {
+    const [version, total] = (await this.get(path)).split(" ");
+    this.#totals.push(Number(total));
+    return version!;
+  }
+
+  /** Counts until a version answers. Only a server that `mayBeDown` may fail to. */
+  async reach(version: string, { path = "/api", mayBeDown = false } = {}): Promise<void> {
+    for (const end = Date.now() + LIMIT_MS;; await new Promise((resolve) => setTimeout(resolve, 50))) {
+      assert(Date.now() < end, `"${version}" did not answer\n${this.#server.output()}`);
+      try {
+        if (await this.count(path) === version) return;
+      } catch (error) {
+        if (!(mayBeDown && error instanceof TypeError)) throw error;
+      }
+    }
+  }
+
+  /** No count was lost or made twice. A restart may cut off the reply to one, which leaves a gap. */
+  assertCounts(mayHaveGaps = false): void {
+    const totals = this.#totals.toSorted((a, b) => a - b);
+    assertEquals(totals, mayHaveGaps ? [...new Set(totals)] : totals.map((_, index) => index + 1));
+  }
+
+  [Symbol.asyncDispose](): PromiseLike<void> {
+    return this.#server[Symbol.asyncDispose]();
+  }
+}
+
+async function testEdits(project: Project, command: string, { paths = ["/api"], restarts = false }): Promise<void> {
+  await using site = new Site(project, command);
+  await site.reach("one", { mayBeDown: true });
+  assertEquals(await site.get("/api?do=start"), "true");
+  for (const version of ["one", "two", "three"]) {
+    if (version !== "one") await project.write(counter(version));
+    await site.reach(version, { mayBeDown: restarts });
+    for (const path of [...paths, ...paths]) assertEquals(await site.count(path), version);
+  }
+  assertEquals(await site.get("/api?do=go"), "three");
+  site.assertCounts(restarts);
+}
+
+async function testProduction(project: Project): Promise<void> {
+  // A build that makes no call needs no store.
+  await project.sh("WHERE= npx next build");
+  const prerendered = ["x", "y", "z"].map((name) => [`app/${name}/page.js`, page("", "built")]);
+  await project.write(Object.fromEntries(prerendered));
+  await project.sh("npx next build");
+  await project.sh("rm -r app/x app/y app/z");
+
+  await using site = new Site(project, "npx next start --hostname 127.0.0.1");
+  await site.reach("one", { mayBeDown: true });
+  await site.get("/api?do=start");
+  const result = site.get("/api?do=result");
+  // The first request for the page loads the module again, in the midst of these calls.
+  let isLoaded = false;
+  const callers = Array.from({ length: 8 }, async () => {
+    while (!isLoaded) await site.count("/api");
+  });
+  await Promise.all([site.count("/page").finally(() => isLoaded = true), ...callers]);
+  for (const path of ["/api", "/page"]) await site.count(path);
+  assertEquals([await site.get("/api?do=go"), await result], ["one", "one"]);
+  site.assertCounts();
+  const built = await Promise.all(["/x", "/y", "/z"].map((path) => site.get(path)));
+  assertEquals(built.sort(), ["one 1", "one 2", "one 3"]);
+}
+
+/** Today's form with a store of its own cannot be reloaded, and says what can. */
+async function testOwnStore(project: Project): Promise<void> {
+  const opens = `import { SqliteStore } from "@cinema/cinema/durable";
+    const opened = await SqliteStore.open("data/own.db").then(() => "one 1", (error) => error.message);
+    Bun.serve({ hostname: "127.0.0.1", port: process.env.PORT, fetch: () => new Response(opened) });`;
+  await project.write({ "own.js": opens });
+  await using site = new Site(project, "bun --hot own.js");
+  await site.reach("one", { mayBeDown: true });
+  await project.write({ "own.js": `${opens} // edited` });
+  await site.reach("Cannot");
+  assertStringIncludes(await site.get("/"), "in this very process. If hot reload");
+}
+
+/** Tries each tool of the project's runtime, with a file and with a new schema of the database, if there is one. */
+export async function testHotReload(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
+  const { name } = project.runtime;
+  await project.write(FILES);
+  if (name === "Node.js") {
+    await project.sh(`npm install ${PACKAGES}`);
+    project.env["NEXT_TELEMETRY_DISABLED"] = "1";
+    project.env["NODE_OPTIONS"] = `--require ${project.folder}/offline.cjs`;
+  }
+  const edits = (command: string, options = {}) => () => testEdits(project, command, options);
+  const tools = {
+    "Node.js": {
+      "Vite": edits("node vite.js"),
+      "Vite, with the library inlined": edits("node vite.js inlined"),
+      "next dev": edits("npx next dev --hostname 127.0.0.1", { paths: ["/api", "/page"] }),
+      "next build and next start": () => testProduction(project),
+    },
+    "Bun": { "bun --hot": edits("bun --hot serve.js") },
+    "Deno": { "deno --watch": edits("deno run --allow-all --watch serve.js", { restarts: true }) },
+  }[name];
+  for (const [tool, test] of Object.entries(tools)) {
+    const id = `test_${crypto.randomUUID().slice(0, 8)}`;
+    const stores = { "SQLite": `data/${id}.db`, ...database && { "PostgreSQL": `${database}?schema=${id}` } };
+    for (const [store, where] of Object.entries(stores)) {
+      project.env["WHERE"] = where;
+      await project.write(counter("one"));
+      await t.step(`${tool}, on ${store}`, test);
+    }
+  }
+  if (name === "Bun") await t.step("a store that the program has opened", () => testOwnStore(project));
+}
