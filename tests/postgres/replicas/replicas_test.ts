@@ -9,32 +9,27 @@ import { Account, Accounts, Balance, Diaries, Diary } from "../../src/durable/fi
 import { isLong, newDatabase, newSchema, postgresJs } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
 import { freePort } from "../server.ts";
-import { until } from "./process.ts";
+import { Replica, totals, until } from "./process.ts";
 
 const FORMAT_3 = await Deno.readTextFile(new URL("../fixtures/format_3.sql", import.meta.url));
 
 const membersOf = ({ node }: Entities) => node!.members.filter(({ status }) => status === "up").map(({ id }) => id);
 
-/** Opening a URL again replaces what the process has open there, so each replica gets a URL of its own. */
 async function open(url: string, options: { listen?: string } = {}): Promise<Entities> {
-  const own = new URL(url);
-  own.searchParams.set("application_name", crypto.randomUUID());
-  const entities = await Entities.open(own, options);
+  const entities = await Entities.open(url, options);
   entities.host(Accounts, () => new Account(new Balance()));
   entities.host(Diaries, () => new Diary({ texts: [] }));
   return entities;
 }
 
-/** Three replicas start together, and each reaches the same actors. */
+/** Three processes start together, and each reaches the same actors. */
 async function assertFormCluster(url: string): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const replicas = await Promise.all([1, 2, 3].map(async () => stack.use(await open(url))));
-  await until("All are members", () => replicas.every((replica) => membersOf(replica).length === 3));
-  const keys = Array.from({ length: 20 }, (_, n) => `${n}`);
+  const replicas = await Promise.all([1, 2, 3].map(async () => stack.use(await Replica.start({ url }))));
   for (const [n, replica] of replicas.entries()) {
-    assertMatch(replica.node!.addr, /^127\.0\.0\.1:[1-9]/);
-    const deposits = keys.map((key) => replica.at(Accounts, key).send({ type: "deposit", cents: 1 }));
-    assertEquals(await Promise.all(deposits), keys.map(() => n + 1));
+    await until("All are members", async () => (await replica.members()).length === 3);
+    assertMatch(replica.addr!, /^127\.0\.0\.1:[1-9]/);
+    assertEquals(await replica.add(), totals(n + 1));
   }
 }
 
@@ -45,7 +40,7 @@ async function formatAt(url: string): Promise<number> {
 
 Deno.test("Replicas that start together on an empty database form one cluster", async () => {
   await using database = await newDatabase();
-  await assertFormCluster(database.url);
+  await assertFormCluster(`${database.url}?schema=shop`);
 });
 
 Deno.test({ name: "So they do behind PgBouncer in transaction mode", ignore: !hasPgBouncer || !isLong }, async () => {
