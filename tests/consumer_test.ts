@@ -340,7 +340,7 @@ function sources(folder: string, some: readonly string[]): Record<string, string
 }
 
 /** What no module imports and belongs nevertheless. */
-const PAPERS = /^(?:LICENSE|deno\.json|.+\.(?:md|proto))$/;
+const PAPERS = /^(?:LICENSE|deno\.json|.+\/package\.json|.+\.(?:md|proto))$/;
 
 /** The files of the package that are needed by a program that imports all of it, and what these import. */
 async function modulesOf(consumer: Consumer): Promise<{ files: string[]; imports: string[] }> {

@@ -241,7 +241,8 @@ export class Entities implements AsyncDisposable {
   /** Opens entities with a system of their own, and a store in memory that is lost when they close. */
   static open(): Promise<Entities>;
   /**
-   * Opens the actors of a store that the program has opened, and will close. Without a store, only in-memory actors can be hosted.
+   * Opens the actors of a store that the program has opened, and will close. Without a store, only in-memory actors can
+   * be hosted.
    *
    * Without a `node`, this process takes the store over: its previous owner can no longer store or answer. With a
    * `node`, all nodes that use the store run its actors together.
@@ -651,8 +652,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. What `open` has opened is
-   * closed too; a system, a store or a node that it was given stays open. Calling it again returns the same promise.
+   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. What `open` has opened
+   * is closed too; a system, a store or a node that it was given stays open. Calling it again returns the same promise.
    *
    * @throws {RangeError} If the timeout is not a number >= 0.
    */

@@ -59,6 +59,11 @@ const archive = once(async () => {
   await project.sh(isShort ? "tar -C .. -czf ../cinema.tgz release" : commands("Make the archive"));
 });
 
+/** A PostgreSQL server, if this machine has one. */
+async function database(): Promise<PostgresServer | undefined> {
+  return whyNoServer() === undefined ? await PostgresServer.start() : undefined;
+}
+
 /** Follows a section of the page, which ends with the greeting of the quick start. */
 async function follow(project: Project, heading: string): Promise<Project> {
   assertEquals((await project.sh(commands(heading))).split("\n").at(-1), GREETING);
@@ -292,14 +297,15 @@ long("examples/service passes its tests and serves, when it is copied as its REA
 long("the package runs under loaders, test runners, bundlers and inherited flags", async (t) => {
   await archive();
   const project = await Project.create(NODE, { ...FIRST_FILES, ...await toolFiles() });
-  await testTools(t, await follow(project, "Node.js, from the archive"));
+  await using server = await database();
+  await testTools(t, await follow(project, "Node.js, from the archive"), server?.url);
 });
 
 for (const runtime of [DENO, NODE, BUN]) {
   long(`${runtime.package ?? "deno"}: hot reload runs the new code, and keeps the state`, async (t) => {
     await archive();
     const project = await follow(await Project.create(runtime, FIRST_FILES), `${runtime.name}, from the archive`);
-    await using server = whyNoServer() === undefined ? await PostgresServer.start() : undefined;
+    await using server = await database();
     await testHotReload(t, project, server?.url);
   });
 }

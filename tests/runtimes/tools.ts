@@ -33,6 +33,25 @@ function fakeTimersTest(api: string, isFakeFirst: boolean): string {
   }, ${isFakeFirst}), 60_000);`;
 }
 
+/** A program that opens entities, and prints 0. */
+function opens(where: string): string {
+  return `import { Entities } from "@cinema/cinema/durable";
+    Entities.open(${where}).then(async (entities) => {
+      console.log((await entities.projections()).length);
+      await entities.close();
+    });`;
+}
+
+/** Each bundle runs where there is no `node_modules`, so it must have the PostgreSQL client in it. */
+const ALONE =
+  'rm -rf ../alone && mv out/url ../alone && cd ../alone && echo \'{"type":"module"}\' > package.json && node';
+const BUNDLES_WITH_URL = {
+  "esbuild": `npx esbuild url.js --bundle --platform=node --format=esm --minify --outdir=out/url && ${ALONE} url.js`,
+  "Vite": `npx vite build --ssr url.js -c bundle.config.js --outDir out/url && ${ALONE} url.js`,
+  "webpack": "npx webpack ./url.js --mode production --target node --output-path out/url " +
+    `--output-filename [name].cjs && ${ALONE} main.cjs`,
+};
+
 const FILES = {
   "main.js": `${THREADED} runThreaded(JSON.parse(process.argv[2] ?? "{}")).then(console.log);`,
   "entry.js": 'import { run } from "./program.js"; run().then(console.log);',
@@ -50,6 +69,11 @@ const FILES = {
       advanceAsync: (ms) => clock.tickAsync(ms),
     }, process.argv[2] === "before");`,
   "bundle.config.js": "export default { ssr: { noExternal: true } };",
+  "memory.js": opens(""),
+  "url.js": opens("process.env.DATABASE_URL"),
+  "browser.config.js": 'export default { build: { rollupOptions: { input: "memory.js" } } };',
+  "no_postgres.js": `import { registerHooks } from "node:module";
+    registerHooks({ resolve: (name, context, next) => next(name === "postgres" ? "not-loaded" : name, context) });`,
   "preload.cjs": 'process.env.MODE = "dev";',
   "commonjs/package.json": "{}",
   "commonjs/main.ts": `${THREADED} runThreaded().then(console.log);`,
@@ -81,10 +105,26 @@ export async function toolFiles(): Promise<Record<string, string>> {
 }
 
 /** Runs the program under each tool, in a project on Node.js that has the package and {@linkcode toolFiles}. */
-export async function testTools(t: Deno.TestContext, project: Project): Promise<void> {
+export async function testTools(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
   await project.sh(`npm install --save-dev ${PACKAGES.join(" ")}`);
   for (const [name, command] of Object.entries(COMMANDS)) {
     await t.step(name, async () => assertEquals((await project.sh(command)).split("\n").at(-1), RESULT));
+  }
+  await t.step("a program on SQLite loads no PostgreSQL client, and one in memory builds for a browser", async () => {
+    assertEquals(await project.sh("node --import ./no_postgres.js entry.js"), RESULT);
+    await project.sh(`npx esbuild memory.js --bundle --format=esm --outfile=out/browser/esbuild.js
+      npx vite build -c browser.config.js --outDir out/browser/vite
+      npx webpack ./memory.js --mode production --output-path out/browser/webpack`);
+    assertEquals(await project.sh("node out/browser/esbuild.js"), "0");
+  });
+  if (database !== undefined) {
+    project.env["DATABASE_URL"] = database;
+    for (const [name, command] of Object.entries(BUNDLES_WITH_URL)) {
+      await t.step(
+        `${name}, with a URL`,
+        async () => assertEquals((await project.sh(command)).split("\n").at(-1), "0"),
+      );
+    }
   }
   await t.step("Sinon", async () => void await project.sh("node sinon.js before && node sinon.js after"));
   // The name of a test file is a pattern, which also matches the tests of fake timers.

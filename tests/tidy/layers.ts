@@ -79,10 +79,11 @@ export const LAYERS: readonly Layer[] = [
     packages: [],
   },
   { path: "src/testing/", files: ["src/"], packages: [] },
-  // The one import that leads upwards: it is lazy, and only a `postgres://` URL needs it.
+  // The imports that lead upwards: a lazy one that only a `postgres://` URL needs, and the type of a node.
+  { path: "src/durable/opening/server_only/", files: ["cluster/replica.ts"], packages: [] },
   {
     path: "src/durable/opening/platform.ts",
-    files: ["src/durable/opening/", "src/durable/store/", "cluster/mod.ts", "cluster/replica.ts"],
+    files: ["src/durable/opening/", "src/durable/store/", "cluster/mod.ts"],
     packages: [],
   },
   // A part of the entrance, as `entities.ts` is.

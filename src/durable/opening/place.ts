@@ -101,6 +101,8 @@ export class SharedPlace implements Place {
       this.#openings--;
       this.isBetween = false;
       if (this.#isOpen) this.#announce();
+      // The place is kept, so that the replaced entities follow a later attempt that succeeds.
+      else if (this.latest?.isReplaced) this.#expectNone();
       else this.#ended();
     }
   }

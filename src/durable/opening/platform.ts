@@ -12,7 +12,9 @@ export { SqliteStore } from "../store/sqlite/store.ts";
 
 /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
 export async function loadReplica(): Promise<OpenReplica> {
-  return (await import("../../../cluster/replica.ts")).openReplica;
+  const { openReplica } = await import("./server_only/replica.ts");
+  if (openReplica !== undefined) return openReplica;
+  throw new Error("Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js");
 }
 
 /** Resolves a path against the working directory, without a look at the file. */

@@ -182,6 +182,21 @@ Deno.test("of modules that load at once the last one runs, and a late host() of 
   }).finally(() => console.warn = warn);
 });
 
+Deno.test("after a reload that fails, calls fail too, until another succeeds", () =>
+  inFolder(async (folder) => {
+    const path = `${folder}/app.db`;
+    const { counter } = await load(path, "one");
+    await assertRejects(() =>
+      Entities.open(path, {
+        get surviveUnhandledRejections(): never {
+          throw new RangeError();
+        },
+      }), RangeError);
+    await assertRejects(() => counter.add(), MailboxClosedError);
+    await using _ = (await load(path, "two")).entities;
+    assertEquals(await counter.add(), "two 1");
+  }));
+
 Deno.test("a projection that calls an actor during a reload does not hold it up", () =>
   inFolder(async (folder) => {
     const { entities, counter, Tally } = await load(`${folder}/app.db`, "one");
