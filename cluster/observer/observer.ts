@@ -37,8 +37,8 @@ import { Troubles } from "./troubles.ts";
 
 /** Options of {@linkcode observer}. */
 export interface ObserverOptions {
-  /** This process's cluster node. If set, the page also shows the cluster. */
-  readonly cluster?: ClusterNode | undefined;
+  /** This process's cluster node, such as `entities.node`. If set, the page also shows the cluster. */
+  readonly cluster?: ClusterNode | Pick<ClusterNode, "~peers" | "id" | "addr" | "members" | "events"> | undefined;
   /**
    * A secret of at least 16 random characters that grants access from anywhere. Use TLS, or the token is sent in clear
    * text. Without a token, only requests from this machine are answered.
@@ -182,7 +182,8 @@ class ObserverServer {
   #ended: EndReason | undefined;
 
   constructor(system: ActorSystem, options: ObserverOptions) {
-    const { cluster, token, name = cluster?.id ?? "Actor system", clock = systemClock } = options;
+    const cluster = options.cluster as ClusterNode | undefined;
+    const { token, name = cluster?.id ?? "Actor system", clock = systemClock } = options;
     this.#access = new Access(token);
     const control = isSwitchedOn(options, "control");
     const disclosure = new Disclosure(isSwitchedOn(options, "data"), options.hide ?? []);

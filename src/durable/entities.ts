@@ -37,7 +37,7 @@ import { internalsOf, setInternals } from "./internals.ts";
 import type { Core } from "./opening/generation.ts";
 import { openOwned, OwnedEntities } from "./opening/owned_entities.ts";
 import type { OpenOptions } from "./opening/parts.ts";
-import type { ClusterNode } from "./opening/platform.ts";
+import type { ReplicaNode } from "./opening/replica_node.ts";
 import { configureQueue, queueStatus } from "./queue/client.ts";
 import type { QueueStatus } from "./queue/options.ts";
 import { QUEUES } from "./queue/queue.ts";
@@ -302,8 +302,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /** This process's node of the cluster, if the entities have one. */
-  get node(): ClusterNode | undefined {
-    return this.#node as ClusterNode | undefined;
+  get node(): ReplicaNode | undefined {
+    return this.#node as ReplicaNode | undefined;
   }
 
   /**

@@ -26,6 +26,8 @@
  *
  * @module
  */
+import "./opening/server_platform.ts";
+
 export {
   DurableActor,
   type DurableContext,
@@ -44,6 +46,7 @@ export { Collection, type KeyPrefix, type RangeOptions } from "./collection/coll
 export type { CollectionKey } from "./store/row_keys.ts";
 export { type CloseOptions, Entities, type EntitiesOptions, type Hostable, type KeysOptions } from "./entities.ts";
 export type { OpenOptions } from "./opening/parts.ts";
+export type { ReplicaNode } from "./opening/replica_node.ts";
 export type { AtOptions, EntityRef } from "./host/entity_ref.ts";
 export {
   ActorHeldError,

@@ -82,8 +82,8 @@ export const LAYERS: readonly Layer[] = [
   // The imports that lead upwards: a lazy one that only a `postgres://` URL needs, and the type of a node.
   { path: "src/durable/opening/server_only/", files: ["cluster/replica.ts"], packages: [] },
   {
-    path: "src/durable/opening/platform.ts",
-    files: ["src/durable/opening/", "src/durable/store/", "cluster/mod.ts"],
+    path: "src/durable/opening/replica_node.ts",
+    files: ["src/durable/sharding/", "cluster/node/events.ts"],
     packages: [],
   },
   // A part of the entrance, as `entities.ts` is.
@@ -245,7 +245,7 @@ export const DENO_ADAPTERS: readonly string[] = [
   "cluster/node/system_lookup.ts",
   "src/web/upgrade.ts",
   "remote/transport/tcp.ts",
-  "src/durable/opening/platform.ts",
+  "src/durable/opening/server_platform.ts",
   "src/durable/store/sqlite/platform.ts",
   "src/internal/async_context.ts",
 ];

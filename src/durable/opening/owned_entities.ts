@@ -34,7 +34,7 @@ import { Generation, type OpenCore } from "./generation.ts";
 import { BuildPlace } from "./next_build.ts";
 import type { OpenOptions } from "./parts.ts";
 import { type Place, placeAt } from "./place.ts";
-import { isNextBuild } from "./platform.ts";
+import { platform } from "./platform.ts";
 import { placeNameOf, type Where, whereOf } from "./where.ts";
 
 const MEMORY: Where = { is: "memory" };
@@ -43,7 +43,7 @@ const MEMORY: Where = { is: "memory" };
 export async function openOwned(given: readonly [unknown?, OpenOptions?], openCore: OpenCore): Promise<OwnedEntities> {
   const [first, options = {}] = given;
   refuseUnknown(OPTIONS.open, options);
-  if (given.length > 0 && isNextBuild()) {
+  if (given.length > 0 && platform().isNextBuild()) {
     const standIn = await Generation.open(MEMORY, {}, openCore);
     const place = new BuildPlace(standIn, () => Generation.open(whereOf(first), options, openCore));
     return new OwnedEntities(place, standIn);

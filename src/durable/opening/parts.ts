@@ -7,7 +7,7 @@ import type { ActorSystem } from "../../system.ts";
 import type { EntityNode } from "../sharding/peers.ts";
 import { MemoryStore } from "../store/memory/store.ts";
 import type { Store } from "../store/store.ts";
-import { loadReplica, SqliteStore } from "./platform.ts";
+import { platform } from "./platform.ts";
 import type { Where } from "./where.ts";
 
 /** Options of `Entities.open` with a path or a URL. */
@@ -42,7 +42,7 @@ export type OpenReplica = (url: string, opening: Opening) => Promise<void>;
 
 /** Opens the entities and what they run on. */
 export async function openParts(where: Where, opening: Opening): Promise<void> {
-  if (where.is === "postgres") return await (await loadReplica())(where.url, opening);
-  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await SqliteStore.open(where.path));
+  if (where.is === "postgres") return await (await platform().loadReplica())(where.url, opening);
+  const store = opening.parts.use(where.is === "memory" ? new MemoryStore() : await platform().openSqlite(where.path));
   await opening.openEntities({ store });
 }

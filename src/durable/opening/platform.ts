@@ -1,32 +1,31 @@
 /**
- * What opening a path or a URL needs beyond the web's standards. The rest of the entities can do without it.
+ * What opening a path or a URL needs beyond the web's standards. `/durable` plugs it in when it loads, so that the
+ * entities and the test kit can be checked and run without it.
  * @module
  */
 
-// deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
-
+import type { Store } from "../store/store.ts";
 import type { OpenReplica } from "./parts.ts";
 
-export type { ClusterNode } from "../../../cluster/mod.ts";
-export { SqliteStore } from "../store/sqlite/store.ts";
-
-/** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
-export async function loadReplica(): Promise<OpenReplica> {
-  const { openReplica } = await import("./server_only/replica.ts");
-  if (openReplica !== undefined) return openReplica;
-  throw new Error("Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js");
+/** The stores and the facts of a server's runtime. */
+export interface Platform {
+  openSqlite(path: string): Promise<Store & AsyncDisposable>;
+  /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
+  loadReplica(): Promise<OpenReplica>;
+  /** Resolves a path against the working directory, without a look at the file. */
+  absolutePath(path: string): string;
+  /** Whether this process runs the program's modules only for `next build`. */
+  isNextBuild(): boolean;
 }
 
-/** Resolves a path against the working directory, without a look at the file. */
-export function absolutePath(path: string): string {
-  return process.getBuiltinModule("node:path").resolve(path);
+let plugged: Platform | undefined;
+
+/** Makes the platform known. */
+export function setPlatform(given: Platform): void {
+  plugged = given;
 }
 
-/** Whether this process runs the program's modules only for `next build`. It never asks for a permission. */
-export function isNextBuild(): boolean {
-  const variable = "NEXT_PHASE";
-  if (typeof Deno !== "undefined" && Deno.permissions.querySync({ name: "env", variable }).state !== "granted") {
-    return false;
-  }
-  return globalThis.process?.env[variable] === "phase-production-build";
+/** The platform, which is there wherever a program can reach `Entities.open`. */
+export function platform(): Platform {
+  return plugged!;
 }

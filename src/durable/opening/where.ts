@@ -4,7 +4,7 @@
  */
 
 import { pathOf } from "../store/sqlite/path.ts";
-import { absolutePath } from "./platform.ts";
+import { platform } from "./platform.ts";
 
 /** Where entities keep their data. */
 export type Where =
@@ -55,7 +55,7 @@ const SELECTING = ["host", "port", "dbname", "user", "schema", "options"];
 /** A name that is the same whenever a store is opened again, even with another password or other settings. */
 export function placeNameOf(where: Where): string | undefined {
   if (where.is === "memory") return undefined;
-  if (where.is === "sqlite") return absolutePath(where.path);
+  if (where.is === "sqlite") return platform().absolutePath(where.path);
   // Poolers tell their customers apart by the user.
   const [, user = "", target, query] = /:\/\/(?:([^:/?]*)[^/?]*@)?([^?]*)(.*)/s.exec(where.url.trimEnd())!;
   const parameters = new URLSearchParams(query);
