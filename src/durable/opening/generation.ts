@@ -45,6 +45,11 @@ export class Generation {
   readonly #parts: AsyncDisposableStack;
   #calls = 0;
   #idle: PromiseWithResolvers<void> | undefined;
+  readonly #answered = (): void => {
+    if (--this.#calls > 0) return;
+    this.#idle?.resolve();
+    this.#idle = undefined;
+  };
   #inProjection: AsyncVariable<true> | undefined;
   #closing: Promise<void> | undefined;
 
@@ -91,16 +96,11 @@ export class Generation {
   }
 
   /** Makes a call, which {@linkcode Generation.idle} waits for. */
-  async track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
+  track<R>(call: (generation: Generation) => Promise<R>): Promise<R> {
+    const reply = call(this);
     this.#calls++;
-    try {
-      return await call(this);
-    } finally {
-      if (--this.#calls === 0) {
-        this.#idle?.resolve();
-        this.#idle = undefined;
-      }
-    }
+    reply.then(this.#answered, this.#answered);
+    return reply;
   }
 
   /** Resolves when no call is under way. */

@@ -161,12 +161,12 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
     });
   }
 
-  count(kind: Kind, options?: CountOptions): Promise<number> {
-    return this.#forwarder.call(kind?.name, options, ({ core }) => core.entities.count(kind, options));
+  async count(kind: Kind, options?: CountOptions): Promise<number> {
+    return await this.#forwarder.call(kind?.name, options, ({ core }) => core.entities.count(kind, options));
   }
 
-  queue(kind: Kind, options?: SendOptions): Promise<QueueStatus> {
-    return this.#forwarder.call(kind?.name, options, ({ core }) => core.entities.queue(kind, options));
+  async queue(kind: Kind, options?: SendOptions): Promise<QueueStatus> {
+    return await this.#forwarder.call(kind?.name, options, ({ core }) => core.entities.queue(kind, options));
   }
 
   held(kind: Kind): ReturnType<Entities["held"]> {
@@ -177,12 +177,12 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
     return this.#latest.troubles();
   }
 
-  projections(): Promise<readonly StoredProjection[]> {
-    return this.#forwarder.call("", undefined, ({ core }) => core.entities.projections());
+  async projections(): Promise<readonly StoredProjection[]> {
+    return await this.#forwarder.call("", undefined, ({ core }) => core.entities.projections());
   }
 
-  retireProjection(name: string): Promise<boolean> {
-    return this.#forwarder.call("", undefined, ({ core }) => core.entities.retireProjection(name));
+  async retireProjection(name: string): Promise<boolean> {
+    return await this.#forwarder.call("", undefined, ({ core }) => core.entities.retireProjection(name));
   }
 
   close({ timeout = CLOSING_STEPS_MS }: CloseOptions = {}): Promise<void> {

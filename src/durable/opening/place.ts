@@ -63,12 +63,12 @@ export class SharedPlace implements Place {
   }
 
   delayOf(kind: string): Promise<void> | undefined {
-    if (!this.isBetween) return this.#expected.has(kind) ? this.#changed.promise : undefined;
+    if (!this.isBetween) return this.expects(kind) ? this.#changed.promise : undefined;
     return this.#isGivingWay && this.latest.isCalling ? undefined : this.#changed.promise;
   }
 
   expects(kind: string): boolean {
-    return this.#expected.has(kind);
+    return this.#expected.size > 0 && this.#expected.has(kind);
   }
 
   install<R>(generation: Generation, install: (into: Generation) => R): R {
