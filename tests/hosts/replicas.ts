@@ -144,14 +144,17 @@ test("A partition between replicas loses no change, and heals", async (start) =>
   await cut(one, two.address);
   await until("Each is alone", async () => [...await first.members(), ...await second.members()].length === 2);
   const sides = await Promise.all([first.add(), second.add()]);
-  // Each key is answered on exactly one side.
-  assertEquals(sides[0].map((total, at) => [total, sides[1][at]].filter((n) => n === 2).length), totals(1));
   await one.allow();
   await assertCluster(replicas);
-  for (const [at, total] of (await second.add()).entries()) {
+  for (const [at, last] of (await second.add()).entries()) {
+    const results = sides.map((side) => side[at]);
+    // Both sides answer for a key whose shard has moved meanwhile, but never from the same state.
+    const answered = results.filter((result) => typeof result === "number").sort();
+    assert(["2", "2,3"].includes(answered.join()), results.join());
     // A message that was on its way may have arrived when the network came back.
-    const mayHaveArrived = sides.some((side) => `${side[at]}`.startsWith("unknown"));
-    assert(total === 3 || (total === 4 && mayHaveArrived), `${total} after ${sides.map((side) => side[at])}`);
+    const unknown = results.filter((result) => `${result}`.startsWith("unknown"));
+    const unanswered = Number(last) - 2 - answered.length;
+    assert(unanswered >= 0 && unanswered <= unknown.length, `${last} after ${results}`);
   }
 });
 
