@@ -33,7 +33,11 @@ import { LocalHome } from "./host/local_home.ts";
 import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./host/projection.ts";
 import { ProjectionStart } from "./host/projection_start.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
-import { setInternals } from "./internals.ts";
+import { internalsOf, setInternals } from "./internals.ts";
+import type { Core } from "./opening/generation.ts";
+import { openOwned, OwnedEntities } from "./opening/owned_entities.ts";
+import type { OpenOptions } from "./opening/parts.ts";
+import type { ReplicaNode } from "./opening/replica_node.ts";
 import { configureQueue, queueStatus } from "./queue/client.ts";
 import type { QueueStatus } from "./queue/options.ts";
 import { QUEUES } from "./queue/queue.ts";
@@ -50,6 +54,7 @@ import { type ShardedContext, ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
 import type { WorkflowCode } from "./workflow/api/code.ts";
+import { codeAndOptions, type WorkflowWithCode } from "./workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "./workflow/api/kind.ts";
 import { WorkflowClient } from "./workflow/client/client.ts";
 import { workflowRef } from "./workflow/client/ref.ts";
@@ -59,7 +64,7 @@ import { WorkflowPlan } from "./workflow/run/plan.ts";
 import { workflowsIn } from "./workflow/run/workflows.ts";
 import { WorkflowProcess } from "./workflow/steps/process.ts";
 
-/** Options of {@linkcode Entities.open}. */
+/** Options of {@linkcode Entities.open} with a system. */
 export interface EntitiesOptions {
   /**
    * The store for durable actors. Closing the entities does not close it. Without a store, only in-memory actors can be
@@ -95,7 +100,7 @@ export interface CloseOptions {
    * Ms to wait for the steps of workflows that are running. No others begin meanwhile. Those that take longer are
    * aborted, and run again in the next process.
    *
-   * @default {0}
+   * @default {10_000 for entities that were opened without a system, or else 0}
    */
   readonly timeout?: number | undefined;
 }
@@ -158,6 +163,13 @@ export interface Hostable<in out M extends AnyMessage> {
  * ```
  */
 export class Entities implements AsyncDisposable {
+  static {
+    // For `instanceof`.
+    Object.setPrototypeOf(OwnedEntities.prototype, this.prototype);
+  }
+
+  readonly #system: ActorSystem;
+  readonly #node: EntityNode | undefined;
   readonly #clock: Clock;
   /** Whether other nodes may host what this one does not. */
   readonly #isClustered: boolean;
@@ -190,7 +202,10 @@ export class Entities implements AsyncDisposable {
   #isDrained = false;
   #hasLostStore = false;
 
-  private constructor(system: ActorSystem, isClustered: boolean) {
+  private constructor(system: ActorSystem, node: EntityNode | undefined) {
+    const isClustered = node !== undefined;
+    this.#system = system;
+    this.#node = node;
     this.#isClustered = isClustered;
     this.#clock = system.clock;
     const parts = { home: () => this.#home, hosted: this.#hosted, emit: this.#emit };
@@ -213,7 +228,21 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Opens the actors of a store. Without a store, only in-memory actors can be hosted.
+   * Opens a store, a system and the entities, and closes them all together. A path names a SQLite file, which is
+   * created if necessary. Processes that are given the same `postgres://` URL form a cluster.
+   *
+   * Opening the same place again in one process, as hot reload does, replaces the earlier entities. Calls through those
+   * and their addresses then go to the new ones, so host every kind in the module that calls this.
+   *
+   * @throws {TypeError} If `where` is neither a path nor such a URL, for example because a variable is not set.
+   * @throws {StoreError} When the store cannot be used.
+   */
+  static open(where: string | URL, options?: OpenOptions): Promise<Entities>;
+  /** Opens entities with a system of their own, and a store in memory that is lost when they close. */
+  static open(): Promise<Entities>;
+  /**
+   * Opens the actors of a store that the program has opened, and will close. Without a store, only in-memory actors can
+   * be hosted.
    *
    * Without a `node`, this process takes the store over: its previous owner can no longer store or answer. With a
    * `node`, all nodes that use the store run its actors together.
@@ -222,10 +251,20 @@ export class Entities implements AsyncDisposable {
    * @throws {TypeError} When a store for one process is given with a node.
    * @throws {RangeError} When `cacheSize` is not a number >= 0.
    */
-  static async open(system: ActorSystem, options: EntitiesOptions = {}): Promise<Entities> {
+  static open(system: ActorSystem, options?: EntitiesOptions): Promise<Entities>;
+  static async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
+    const [first, options = {}] = given;
+    if (typeof first === "object" && first !== null && !(first instanceof URL)) {
+      return await Entities.#openOn(first as ActorSystem, options);
+    }
+    const openCore = async (system: ActorSystem, on: EntitiesOptions) => (await Entities.#openOn(system, on)).#core();
+    return await openOwned(given, openCore) as unknown as Entities;
+  }
+
+  static async #openOn(system: ActorSystem, options: EntitiesOptions): Promise<Entities> {
     const { store, cacheSize = CACHE_LENGTH } = options;
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
-    const entities = new Entities(system, options.node !== undefined);
+    const entities = new Entities(system, options.node);
     entities.#builtIns = new BuiltIns([OUTPUTS, QUEUES, SCHEDULES], (name) => entities.#hosted.has(name), (kind) => {
       if (entities.#isDrained) return;
       const hosting = kind.host(context);
@@ -257,6 +296,16 @@ export class Entities implements AsyncDisposable {
     return entities;
   }
 
+  /** The system in which the actors run. Ordinary actors can be spawned in it too. */
+  get system(): ActorSystem {
+    return this.#system;
+  }
+
+  /** This process's node of the cluster, if the entities have one. */
+  get node(): ReplicaNode | undefined {
+    return this.#node as ReplicaNode | undefined;
+  }
+
   /**
    * A stream of operational events from now on. It ends when the entities are closed. Until it is cancelled, failures
    * go to it instead of the system's `onUnobservedFailure`.
@@ -278,6 +327,11 @@ export class Entities implements AsyncDisposable {
     make: () => Hostable<M> & DurableHandlers<M>,
     options?: HostOptions,
   ): void;
+  /** Runs the workflows of a kind that was declared with its code, and resumes unfinished ones. */
+  host<I, R, M extends AnyMessage>(
+    kind: WorkflowWithCode<I, R, M>,
+    options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & { readonly strict?: true },
+  ): void;
   /**
    * Runs workflows of a kind in this process, and resumes unfinished ones.
    *
@@ -289,10 +343,11 @@ export class Entities implements AsyncDisposable {
     code: WorkflowCode<I, R, M>,
     options?: WorkflowOptions<I, R, M>,
   ): void;
-  host(kind: Kind, code: unknown, options: unknown = {}): void {
+  host(kind: Kind, first?: unknown, second?: unknown): void {
     this.#check("host a kind");
+    const [code, options] = codeAndOptions(kind, first, second);
     const { name } = kind;
-    if (this.#hosted.has(name)) throw new TypeError(`Cannot host "${name}" twice`);
+    if (this.#hosted.has(name)) throw hostedTwice(name);
     if (!this.#home.isStored) {
       const remedy = "open the entities with a store, or use hostInMemory() for ordinary actors";
       throw new TypeError(`Cannot host "${name}" without a store, because its state would be lost: ${remedy}`);
@@ -356,7 +411,7 @@ export class Entities implements AsyncDisposable {
     options: InMemoryOptions<M> = {},
   ): void {
     this.#check("host a kind");
-    if (this.#hosted.has(kind.name)) throw new TypeError(`Cannot host "${kind.name}" twice`);
+    if (this.#hosted.has(kind.name)) throw hostedTwice(kind.name);
     const hosting = new KeyedKind(kind.name, make as unknown as (key: string) => AnyActor, options as never);
     this.#hosted.set(kind.name, hosting);
     this.#home.hostInMemory(hosting);
@@ -597,8 +652,8 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. The store stays open.
-   * Calling it again returns the same promise.
+   * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. What `open` has opened
+   * is closed too; a system, a store or a node that it was given stays open. Calling it again returns the same promise.
    *
    * @throws {RangeError} If the timeout is not a number >= 0.
    */
@@ -611,6 +666,18 @@ export class Entities implements AsyncDisposable {
   /** Closes. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #core(): Core {
+    return {
+      entities: this,
+      home: this.#home,
+      feeds: this.#feeds,
+      builtIns: this.#builtIns,
+      internals: internalsOf(this)!,
+      hosted: this.#hosted,
+      drainSteps: (timeoutMs) => this.#drainSteps(timeoutMs),
+    };
   }
 
   /** Waits for the running steps of workflows, and starts no others. */
@@ -656,6 +723,13 @@ export class Entities implements AsyncDisposable {
   #check(action: string): void {
     if (this.#closing !== undefined) throw new CinemaError(`Cannot ${action}: the entities are closed`);
   }
+}
+
+function hostedTwice(kind: string): TypeError {
+  return new TypeError(
+    `Cannot host "${kind}" twice. If hot reload has run this code again, host the kind in the module that calls ` +
+      "Entities.open(pathOrUrl), and do not keep the entities on globalThis",
+  );
 }
 
 async function homeOf(context: ShardedContext, options: EntitiesOptions): Promise<EntitiesHome> {

@@ -7,8 +7,11 @@ import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { RUNTIMES } from "../../src/internal/requirements.ts";
 import { checkTag, makePackage } from "../gate/release.ts";
+import { whyNoServer } from "../postgres/binaries.ts";
+import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
 import { testGateway } from "./gateway.ts";
+import { testHotReload } from "./hot_reload.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
 import { HOME, Project, type Runtime } from "./project.ts";
 import { Registry } from "./registries.ts";
@@ -55,6 +58,11 @@ const archive = once(async () => {
   const project = await Project.create(DENO);
   await project.sh(isShort ? "tar -C .. -czf ../cinema.tgz release" : commands("Make the archive"));
 });
+
+/** A PostgreSQL server, if this machine has one. */
+async function database(): Promise<PostgresServer | undefined> {
+  return whyNoServer() === undefined ? await PostgresServer.start() : undefined;
+}
 
 /** Follows a section of the page, which ends with the greeting of the quick start. */
 async function follow(project: Project, heading: string): Promise<Project> {
@@ -289,8 +297,18 @@ long("examples/service passes its tests and serves, when it is copied as its REA
 long("the package runs under loaders, test runners, bundlers and inherited flags", async (t) => {
   await archive();
   const project = await Project.create(NODE, { ...FIRST_FILES, ...await toolFiles() });
-  await testTools(t, await follow(project, "Node.js, from the archive"));
+  await using server = await database();
+  await testTools(t, await follow(project, "Node.js, from the archive"), server?.url);
 });
+
+for (const runtime of [DENO, NODE, BUN]) {
+  long(`${runtime.package ?? "deno"}: hot reload runs the new code, and keeps the state`, async (t) => {
+    await archive();
+    const project = await follow(await Project.create(runtime, FIRST_FILES), `${runtime.name}, from the archive`);
+    await using server = await database();
+    await testHotReload(t, project, server?.url);
+  });
+}
 
 long("a bundle runs the quick start, and a counter that survives, on all runtimes", async () => {
   const project = await follow(await linked(), "A bundle");

@@ -72,7 +72,11 @@ function durableLayer(path: string, packages: readonly string[] = []): Layer {
 export const LAYERS: readonly Layer[] = [
   { path: "mod.ts", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
   // It is sent to browsers, so it has none of the server's code.
-  { path: "src/web/browser/", files: ["src/web/browser/", "src/values/tags.ts"], packages: [] },
+  {
+    path: "src/web/browser/",
+    files: ["src/web/browser/", "src/values/tags.ts", "src/internal/method_stub.ts"],
+    packages: [],
+  },
   { path: "src/values/tags.ts", files: [], packages: [] },
   {
     path: "src/web/",
@@ -80,6 +84,15 @@ export const LAYERS: readonly Layer[] = [
     packages: [],
   },
   { path: "src/testing/", files: ["src/"], packages: [] },
+  // The imports that lead upwards: a lazy one that only a `postgres://` URL needs, and the type of a node.
+  { path: "src/durable/opening/server_only/", files: ["cluster/replica.ts"], packages: [] },
+  {
+    path: "src/durable/opening/replica_node.ts",
+    files: ["src/durable/sharding/", "cluster/node/events.ts"],
+    packages: [],
+  },
+  // A part of the entrance, as `entities.ts` is.
+  { path: "src/durable/opening/", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
   durableLayer("src/durable/store/sqlite/", ["node:sqlite"]),
   durableLayer("src/durable/schedule/", ["croner"]),
@@ -140,6 +153,12 @@ export const LAYERS: readonly Layer[] = [
     ],
     packages: ["node:v8", "node:worker_threads"],
   },
+  // What `Entities.open` loads for a `postgres://` URL.
+  ...["cluster/replica.ts", "cluster/replica/", "cluster/database_url.ts"].map((path) => ({
+    path,
+    files: ["cluster/", "mod.ts", "src/spi.ts", "src/durable/", "remote/mod.ts", "remote/spi.ts"],
+    packages: ["postgres", "node:"],
+  })),
   {
     path: "cluster/",
     except: ["cluster/observer/", "cluster/telemetry/", "cluster/threads/"],
@@ -231,6 +250,7 @@ export const DENO_ADAPTERS: readonly string[] = [
   "cluster/node/system_lookup.ts",
   "src/web/upgrade.ts",
   "remote/transport/tcp.ts",
+  "src/durable/opening/server_platform.ts",
   "src/durable/store/sqlite/platform.ts",
   "src/internal/async_context.ts",
 ];

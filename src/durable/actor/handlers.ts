@@ -3,6 +3,7 @@
  * @module
  */
 
+import { callMethod, takesFields } from "../../internal/dispatch.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { AwaitedReads } from "../collection/awaited_reads.ts";
 import {
@@ -94,10 +95,14 @@ export function handleMessage(
   const { type } = message;
   beginTurn(actor, events);
   try {
-    return checkSynchronous(methodOf(actor, type)!.call(actor, message, context), type, DECLARE_ASYNC);
+    return checkSynchronous(callHandler(actor, message, context), type, DECLARE_ASYNC);
   } finally {
     beginTurn(actor, undefined);
   }
+}
+
+function callHandler(actor: AnyDurable, message: AnyMessage, context: DurableContext<never>): unknown {
+  return (takesFields(actor) ? callMethod : methodOf(actor, message.type)!).call(actor, message, context);
 }
 
 /** What {@linkcode awaitMessage} needs besides the actor and the message. */
@@ -119,7 +124,7 @@ export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call:
   const { context, events, reads, run } = call;
   beginTurn(actor, events);
   try {
-    const reply = await run(() => methodOf(actor, type)!.call(actor, message, context) as Promise<unknown>);
+    const reply = await run(() => callHandler(actor, message, context) as Promise<unknown>);
     if (!reads?.isPending) return reply;
     throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
   } finally {

@@ -10,7 +10,7 @@ import type { Kind } from "../common/kind.ts";
 import { PAGE_ROWS } from "../common/limits.ts";
 import { decode } from "../value/storable.ts";
 import type { FeedEvent } from "./cache.ts";
-import type { EventSubscription, Feeds } from "./feeds.ts";
+import type { EventSubscription, FeedReaders } from "./feeds.ts";
 
 /** Options of {@linkcode Entities.follow}. Without any, the stream begins with the actor's first event. */
 export interface FollowOptions {
@@ -54,7 +54,7 @@ export function resetItem(isTruncated: boolean): Reset {
 
 /** Takes one batch at a time from its feed, when its reader has read the last one. */
 export function followStream<E>(
-  feeds: Feeds,
+  feeds: FeedReaders,
   kind: Kind,
   key: string,
   options: FollowOptions,

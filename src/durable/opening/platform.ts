@@ -1,0 +1,31 @@
+/**
+ * What opening a path or a URL needs beyond the web's standards. `/durable` plugs it in when it loads, so that the
+ * entities and the test kit can be checked and run without it.
+ * @module
+ */
+
+import type { Store } from "../store/store.ts";
+import type { OpenReplica } from "./parts.ts";
+
+/** The stores and the facts of a server's runtime. */
+export interface Platform {
+  openSqlite(path: string): Promise<Store & AsyncDisposable>;
+  /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
+  loadReplica(): Promise<OpenReplica>;
+  /** Resolves a path against the working directory, without a look at the file. */
+  absolutePath(path: string): string;
+  /** Whether this process runs the program's modules only for `next build`. */
+  isNextBuild(): boolean;
+}
+
+let plugged: Platform | undefined;
+
+/** Makes the platform known. */
+export function setPlatform(given: Platform): void {
+  plugged = given;
+}
+
+/** The platform, which is there wherever a program can reach `Entities.open`. */
+export function platform(): Platform {
+  return plugged!;
+}
