@@ -232,7 +232,8 @@ for (const runtime of isShort ? [NODE] : ALL) {
     const shared = COUNTER.replace("data/counters.db", path);
     const owner = await project();
     // A second attempt in the same process must not end the lock of the first.
-    const holding = `await SqliteStore.open("${path}").then(() => process.exit(1), () => {});\nconsole.log(`;
+    const holding = `const { SqliteStore: Second } = await import("@cinema/cinema/durable");
+      await Second.open("${path}").then(() => process.exit(1), () => {});\nconsole.log(`;
     await owner.write({
       "owner.ts": `${shared.replace("console.log(", holding)}await new Promise((end) => setTimeout(end, 300_000));`,
     });
