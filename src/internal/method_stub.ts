@@ -11,8 +11,8 @@ interface Sender {
 const METHODS: ProxyHandler<{ readonly to: Sender }> = {
   get({ to }, type) {
     // Awaiting, printing or serializing the object must not send a message.
-    if (typeof type !== "string" || type === "then" || type === "toJSON" || type in Object.prototype) {
-      return Reflect.get(Object.prototype, type);
+    if (typeof type !== "string" || type === "then" || type === "toJSON" || type in {}) {
+      return Reflect.get({}, type);
     }
     return (given?: object, options?: unknown) => {
       const fields = given === undefined ? {} : given;
@@ -26,7 +26,7 @@ const METHODS: ProxyHandler<{ readonly to: Sender }> = {
 function isPlain(value: unknown): boolean {
   // The prototype of a plain object is null, or the `Object.prototype` of any realm.
   const prototype = Object.getPrototypeOf(value ?? 0);
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+  return !prototype || !Object.getPrototypeOf(prototype);
 }
 
 /** An object on which each method sends the message of its name. */

@@ -51,8 +51,9 @@ export type ReservedCheck<T> = T extends ReservedType | "state" | "persist"
  *
  * @typeParam M The messages.
  */
-export type MessageLoss<M extends AnyMessage> = M extends AnyMessage
-  ? Exclude<JsonCarries<{ [P in keyof M as P extends "~reply" ? never : P]: M[P] }> | JsonCarries<Reply<M>>, "JSON">
+export type MessageLoss<M extends AnyMessage> = M extends AnyMessage ?
+    | `${Exclude<JsonCarries<{ [P in keyof M as P extends "~reply" ? never : P]: M[P] }>, "JSON">}, in ${M["type"]}()`
+    | `${Exclude<JsonCarries<Reply<M>>, "JSON">}, in the reply of ${M["type"]}()`
   : never;
 
 /**
