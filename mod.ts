@@ -72,7 +72,15 @@ export {
 } from "./src/message_errors.ts";
 export type { DeadLetterReason, SystemEvent } from "./src/events.ts";
 export { HandlerTimeoutError } from "./src/handler_timeout_error.ts";
-export { ask, type ContextOf, MethodActor, type Methods } from "./src/methods.ts";
+export {
+  ask,
+  type ContextOf,
+  MethodActor,
+  type MethodMessage,
+  type MethodMessages,
+  type MethodReply,
+  type Methods,
+} from "./src/methods.ts";
 export { LateReply } from "./src/late_reply.ts";
 export type { MailboxOptions } from "./src/mailbox.ts";
 export { type AnyMessage, Message, type MessageOfType, type Reply } from "./src/message.ts";

@@ -8,7 +8,6 @@ import type { Context } from "./context.ts";
 import { brand } from "./internal/brand.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Reply } from "./message.ts";
-import type { Uncallable } from "./methods.ts";
 import type { Terminated } from "./watch.ts";
 
 /**
@@ -89,7 +88,7 @@ export type Handlers<M extends AnyMessage> = {
   [
     K in M as string extends K["type"] ? "a literal `type`, not `string`: in a class, `readonly type = ...`" : K["type"]
   ]: K["type"] extends ReservedType ? `'${K["type"]}' is reserved and cannot be the type of a message`
-    : [K] extends [Uncallable<infer Why>] ? Why
+    : [K] extends [{ "~uncallable": infer T }] ? T
     : Handler<K, M>;
 };
 

@@ -89,56 +89,53 @@ export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendRe
  * @typeParam M The messages.
  */
 export type Methods<M extends AnyMessage> = {
-  readonly [T in M as Exclude<T["type"], "then" | "toJSON">]: Record<never, never> extends ArgumentOf<T>
-    ? (fields?: ArgumentOf<T>, options?: SendOptions) => Promise<Reply<T>>
-    : (fields: ArgumentOf<T>, options?: SendOptions) => Promise<Reply<T>>;
+  readonly [T in M as Exclude<T["type"], "then" | "toJSON">]:
+    (T extends unknown ? { [P in keyof T as P extends "type" | "~reply" ? never : P]: T[P] } : never) extends infer F
+      ? Record<never, never> extends F ? (fields?: F, options?: SendOptions) => Promise<Reply<T>>
+      : (fields: F, options?: SendOptions) => Promise<Reply<T>>
+      : never;
 };
 
 /**
- * The fields of a message besides its `type`.
+ * One message for each public method of a class. Use {@linkcode MessagesOf} to name them.
  *
- * @internal
- */
-export type ArgumentOf<M> = M extends unknown ? { [P in keyof M as P extends "type" | "~reply" ? never : P]: M[P] }
-  : never;
-
-/**
- * One message for each public method of a class.
- *
- * @internal
+ * @typeParam A The class.
+ * @typeParam K The names of its members.
  */
 export type MethodMessages<A, K = Exclude<keyof A, ReservedType | `~${string}`>> = K extends keyof A & string
-  ? A[K] extends (...args: never) => unknown ? CallOf<A, K> : never
+  ? A[K] extends (...args: never) => unknown ? MethodMessage<A, K> : never
   : never;
-
-/** The message that calls a method. It has a name so that the compiler's errors are short. */
-type CallOf<A, K extends keyof A & string> = { readonly type: K } & ParameterOf<K, A[K]> & Returning<A[K]>;
 
 /**
- * The message of a method that cannot be called. The compiler shows `Why` where the actor is spawned or hosted.
+ * The message that calls a method. If none can, it has the reason, which the compiler shows at `spawn` or `host`.
  *
- * @internal
+ * @typeParam A The class.
+ * @typeParam K The name of the method.
  */
-export interface Uncallable<Why extends string> {
-  readonly "~uncallable": Why;
-}
+// `| object` makes its condition true without a look at the context, whose type is made from this one.
+export type MethodMessage<A, K extends keyof A & string> =
+  & { readonly type: K }
+  & (K extends "then" | "toJSON" ? { "~uncallable": `${K}() cannot be a message, because JavaScript itself calls it` }
+    : A[K] extends ((fields: infer F) => void) | object ? unknown extends F ? unknown
+      : [F] extends [undefined | void] ? unknown
+      : ([NonNullable<F>] extends [Iterable<unknown> | Date] ? false
+        : [NonNullable<F>] extends [object] ? true
+        : false) extends false ? { "~uncallable": `${K}() must take one object with named fields, such as { id }` }
+      : "type" extends keyof NonNullable<F> ? string extends keyof NonNullable<F> ? NonNullable<F>
+        : { "~uncallable": `${K}() cannot take a field 'type', which holds the name of the method` }
+      : NonNullable<F>
+    : never)
+  & MethodReply<A[K]>;
 
-// `| object` makes the condition true without a look at the context, whose type is made from this one.
-type ParameterOf<K extends string, F> = K extends "then" | "toJSON"
-  ? Uncallable<`${K}() cannot be a message, because JavaScript itself calls a method of this name`>
-  : F extends ((fields: infer A) => void) | object
-    ? unknown extends A ? unknown : [A] extends [undefined | void] ? unknown : NamedFields<K, NonNullable<A>>
-  : never;
-
-type NamedFields<K extends string, A> = [A] extends [object] ? [A] extends [Iterable<unknown> | Date] ? NoFields<K>
-  : "type" extends keyof A ? string extends keyof A ? A : TypeTaken<K>
-  : A
-  : NoFields<K>;
-
-type NoFields<K extends string> = Uncallable<`${K}() must take one object with named fields, such as { id }`>;
-type TypeTaken<K extends string> = Uncallable<`${K}() cannot take a field 'type', which holds the name of the method`>;
-
+/**
+ * The reply of a {@linkcode MethodMessage}.
+ *
+ * @typeParam F The type of the method.
+ */
 // An interface is resolved late, so that the inferred result of a method may depend on its context.
-interface Returning<F> extends Message<F extends (...args: never) => infer R ? Settled<Awaited<R>> : never> {}
-
-type Settled<R> = R extends LateReply<infer V> ? V : R;
+export interface MethodReply<F> extends
+  Message<
+    F extends (...args: never) => infer R ? Awaited<R> extends infer V ? V extends LateReply<infer L> ? L : V
+      : never
+      : never
+  > {}

@@ -103,7 +103,7 @@ export interface Order {
 /** Sends things to a customer, once for each key. What it rejects with a `Rejection` it has not done. */
 export type Ship = (order: Order, idempotencyKey: string) => Promise<void>;
 
-/** The parcel of each order. Its code needs a parcel service, so it is declared by its name, and `hostShop` has the code. */
+/** The parcel of each order. Its code needs a parcel service, so `hostShop` has it. */
 export const Parcels: Workflow<Order, void> = workflow<Order>("parcel");
 
 /** The orders; the result is what was paid. If the parcel is refused, that undoes the steps before it. */

@@ -5,7 +5,6 @@
 
 import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
-import type { Uncallable } from "../../methods.ts";
 import type { WholeValue } from "../../values/types.ts";
 import { type Entity, type JsonSafe, typeIn, type Workflow } from "../common/kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../common/limits.ts";
@@ -100,7 +99,7 @@ export interface DurableContext<in M extends AnyMessage> {
  * @typeParam M The messages.
  */
 export type DurableHandlers<M extends AnyMessage> = {
-  [K in M as K["type"]]: [K] extends [Uncallable<infer Why>] ? Why
+  [K in M as K["type"]]: [K] extends [{ "~uncallable": infer T }] ? T
     : (msg: K, ctx: DurableContext<M>) => Reply<K> | Promise<Reply<K>>;
 };
 

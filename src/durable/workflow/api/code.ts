@@ -281,8 +281,9 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
    * it has saved progress.
    *
-   * **It gets `undefined`**, which only a {@linkcode StrictContext} always says, after such a rejection, and if the step was failing when
-   * `race` or `map` gave up on it, when a strict workflow returned, or when its workflow or a `call` above timed out.
+   * **It gets `undefined`** after such a rejection, and if the step was failing when `race` or `map` gave up on it,
+   * when a strict workflow returned, or when its workflow or a `call` above timed out. Only in a
+   * {@linkcode StrictContext} does its type always say so.
    */
   readonly undo?: (
     result: [T, A] extends [never, false] ? R : R | undefined,
