@@ -86,8 +86,8 @@ export class Replay implements CommandSink {
   readonly notes: Notes = new Notes();
   readonly #options: ReplayOptions;
   readonly #activations: Activations;
-  /** The history that leads to the current state, including what is not stored yet. */
-  readonly #log: Entry[];
+  /** The history so far, including what is not stored yet. A new command stands for its entry, to save memory. */
+  readonly #log: (Entry | Command)[];
   readonly #matcher: Matcher;
   /** New commands, which are not stored yet. */
   #fresh: Entry[] = [];
@@ -358,10 +358,14 @@ export class Replay implements CommandSink {
     return true;
   }
 
+  get #entries(): Entry[] {
+    return this.#log.map((item) => "kind" in item ? { asked: item } : item);
+  }
+
   #append(entry: Entry): void {
     this.#fresh.push(entry);
     this.#freshLength += lengthOfEntry(entry);
-    this.#log.push(entry);
+    this.#log.push("asked" in entry ? entry.asked : entry);
     this.#unstoredEntries++;
   }
 
@@ -549,7 +553,7 @@ export class Replay implements CommandSink {
 
   /** See `GroupHost.mayWin`. */
   #mayWin(race: string, index: number): boolean {
-    const stored = (this.#winners ??= winnersIn(this.#log)).get(race);
+    const stored = (this.#winners ??= winnersIn(this.#entries)).get(race);
     if (stored === undefined) this.moments.noteWinner(race, index);
     else if (stored !== index) {
       this.#fail(
@@ -596,7 +600,7 @@ export class Replay implements CommandSink {
       },
       copy: async () => {
         const lookAhead = { ...options, wasStrict: undefined, original: this.moments, misplaced: () => {} };
-        const copy = await Replay.run(lookAhead, this.#log);
+        const copy = await Replay.run(lookAhead, this.#entries);
         return copy.#useEnding();
       },
     });

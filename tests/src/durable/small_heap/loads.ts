@@ -140,7 +140,8 @@ const failing = (backoff: () => number, errorOf: (i: number) => string): Load =>
 export const LOADS: Record<string, Load> = {
   "steps at once": fanOut(({ step }) => step("s", () => 1)),
   "steps in async functions": fanOut(async ({ step }) => await step("s", () => 1)),
-  "steps that fail": failing(() => 60_000, (i) => `The service cannot take item ${i}`),
+  "steps that fail": failing(() => 60_000, () => "The service is down"),
+  "steps that fail with different errors": failing(() => 60_000, (i) => `The service cannot take item ${i}`),
   "steps that fail, with a stored back-off": failing(() => 61_000, () => "The service is down"),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
   "steps that are retried by hand": fanOut(({ step }) => step("s", () => 1), (job) => job.retry()),

@@ -1,11 +1,12 @@
 // Runs one of the loads on SQLite, and prints what has come of it. Takes a folder, its name, its size and
 // optionally "strict".
 
+import process from "node:process";
 import { ActorSystem } from "../../../../mod.ts";
 import { Entities, SqliteStore } from "../../../../src/durable/mod.ts";
 import { LOADS } from "./loads.ts";
 
-const [folder, name = "", size, mode] = Deno.args;
+const [folder, name = "", size, mode] = process.argv.slice(2);
 const system = new ActorSystem({ askTimeout: 600_000, onUnobservedFailure: () => {} });
 const store = await SqliteStore.open(`${folder}/store.db`, { durability: "crash" });
 let entities = await Entities.open(system, { store });
@@ -15,4 +16,4 @@ async function reopen() {
 }
 const place = { system, entities, reopen, strict: mode === "strict" };
 console.log(await LOADS[name]!(place, Number(size)).catch((error) => `${error} ${error.cause ?? ""}`));
-Deno.exit();
+process.exit();
