@@ -46,5 +46,6 @@ export const systemRandom: Random = {
 
 /** A random UUID. */
 export function randomUuid(): string {
-  return unwrapped(crypto.randomUUID).call(crypto);
+  // It is in lower case already. But Node.js returns a sum of many texts, which takes 500 bytes until it is read.
+  return unwrapped(crypto.randomUUID).call(crypto).toLowerCase();
 }
