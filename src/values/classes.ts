@@ -23,10 +23,27 @@ const byName: Map<string, ValueType> = new Map(
     .map((type) => [type.name, type]),
 );
 
-const registered: Map<string, object> = new Map();
+/** The classes that the program has registered. */
+interface Registry {
+  /** The latest class of each name. */
+  readonly byName: Map<string, { readonly prototype: object; readonly type: ValueType }>;
+  /** Also the earlier ones, whose objects may outlive a hot reload. */
+  readonly byPrototype: WeakMap<object, ValueType>;
+}
+
+/** All copies of this library share it, because Next.js loads several, and they pass objects to each other. */
+const REGISTRY = Symbol.for("@cinema/cinema registered classes 1");
+
+const registry: Registry = (globalThis as { [REGISTRY]?: Registry })[REGISTRY] ??= {
+  byName: new Map(),
+  byPrototype: new WeakMap(),
+};
+
+/** For the registrations through this copy: the name of the class in the code. A minifier gives each copy its own. */
+const namesInCode: Map<string, unknown> = new Map();
 
 /** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */
-let untyped: WeakSet<object> = new WeakSet();
+const untyped: WeakSet<object> = new WeakSet();
 
 /**
  * The classes that the compiler accepts as values. Add each class with methods that you pass to
@@ -85,10 +102,9 @@ export function registerClass(name: string, type: { readonly prototype: object }
   const { prototype } = type;
   const tag = CLASS_PREFIX + name;
   const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, codec);
-  untyped = new WeakSet();
-  registered.set(name, prototype);
-  byName.set(tag, entry);
-  byPrototype.set(prototype, entry);
+  namesInCode.set(name, (type as { name?: unknown }).name);
+  registry.byName.set(tag, { prototype, type: entry });
+  registry.byPrototype.set(prototype, entry);
 }
 
 type Codec = Omit<ValueType, "name">;
@@ -99,7 +115,8 @@ function problemOf(name: unknown, type: unknown, codec: Codec | undefined): stri
   }
   if (typeof type !== "function" || typeof type.prototype !== "object") return "the second argument must be a class";
   const prototype: object = type.prototype;
-  if ((registered.get(name) ?? prototype) !== prototype) return "another class has this name";
+  // Hot reload registers a new class under the same two names.
+  if ((namesInCode.get(name) ?? type.name) !== type.name) return "another class has this name";
   const earlier = registeredName(prototype);
   if (earlier !== undefined && earlier !== name) return `it is already registered as "${earlier}"`;
   const isBuiltIn = isUsual(prototype) || (earlier === undefined && exactType(prototype) !== undefined);
@@ -124,18 +141,18 @@ function classType(name: string, codec: Codec): ValueType {
 
 /** The name under which the class with this prototype was registered. */
 export function registeredName(prototype: unknown): string | undefined {
-  const name = byPrototype.get(prototype)?.name;
-  return name?.startsWith(CLASS_PREFIX) ? name.slice(CLASS_PREFIX.length) : undefined;
+  const name = registry.byPrototype.get(prototype as object)?.name;
+  return name?.slice(CLASS_PREFIX.length);
 }
 
 /** The prototype of the class that was registered under this name. */
 export function registeredPrototype(name: string): object | undefined {
-  return registered.get(name);
+  return registry.byName.get(CLASS_PREFIX + name)?.prototype;
 }
 
 /** The type that a tag names, if this process knows it. */
 export function typeNamed(name: string): ValueType | undefined {
-  return byName.get(name);
+  return byName.get(name) ?? registry.byName.get(name)?.type;
 }
 
 /**
@@ -145,13 +162,13 @@ export function typeNamed(name: string): ValueType | undefined {
 export function typeOfValue(value: object): ValueType | undefined {
   let prototype: object | null = Object.getPrototypeOf(value);
   if (prototype === null || isUsual(prototype)) return undefined;
-  const known = byPrototype.get(prototype);
+  const known = knownType(prototype);
   if (known !== undefined || untyped.has(prototype)) return known;
   const type = exactType(prototype);
   if (type !== undefined) return type;
   if (!isError(value)) return void untyped.add(prototype);
   for (; prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
-    const inherited = byPrototype.get(prototype);
+    const inherited = knownType(prototype);
     // A rejection from another copy of the library has no prototype of this copy.
     if (inherited !== undefined && prototype !== Error.prototype) return inherited;
   }
@@ -163,12 +180,16 @@ export function hasOwnType(value: object): boolean {
   return exactType(Object.getPrototypeOf(value)) !== undefined;
 }
 
+function knownType(prototype: object): ValueType | undefined {
+  return byPrototype.get(prototype) ?? registry.byPrototype.get(prototype);
+}
+
 function isUsual(prototype: object): boolean {
   return prototype === Object.prototype || prototype === Array.prototype;
 }
 
 function exactType(prototype: object): ValueType | undefined {
-  const known = byPrototype.get(prototype);
+  const known = knownType(prototype);
   if (known !== undefined) return known;
   const tag: unknown = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value;
   if (typeof tag === "string" && tag.startsWith("Temporal.")) {

@@ -6,6 +6,7 @@
 import type { MessagesOf, ReservedType } from "../../actor.ts";
 import type { JsonCarries } from "../../values/types.ts";
 import type { AnyMessage, Reply } from "../../message.ts";
+import { declared } from "./declarations.ts";
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX } from "./limits.ts";
 
 /** A kind of durable actor or workflow. */
@@ -84,7 +85,7 @@ export function entity<A extends { readonly "~messages": unknown }>(
   name: string & MessagesCheck<MessagesOf<A>>,
 ): Entity<MessagesOf<A>>;
 export function entity(name: string): Kind {
-  return Object.freeze({ name: checkKindName(name) });
+  return declared({ name: checkKindName(name) });
 }
 
 /** Whether it is a kind of workflow, and not of actor. */

@@ -42,6 +42,8 @@ export class Generation {
   readonly core: Core;
   /** Set when it begins to close for a successor, to which its unfinished waits and subscriptions then move. */
   isReplaced = false;
+  /** For each kind that its owner has hosted: how many kinds had been declared by then. */
+  readonly hostedAfter: Map<string, number> = new Map();
   readonly #parts: AsyncDisposableStack;
   #calls = 0;
   #idle: PromiseWithResolvers<void> | undefined;

@@ -9,6 +9,7 @@ import { CinemaError } from "../../errors.ts";
 import { checkNumber } from "../../internal/check_number.ts";
 import { refuseUnknown } from "../../internal/check_options.ts";
 import type { ActorSystem } from "../../system.ts";
+import { declarationCount, isDeclaredAfter } from "../common/declarations.ts";
 import { checkKey, isWorkflow, type Kind } from "../common/kind.ts";
 import { OPTIONS } from "../common/known_options.ts";
 import { CLOSING_STEPS_MS } from "../common/limits.ts";
@@ -97,11 +98,11 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   }
 
   host(...args: Parameters<Entities["host"]>): void {
-    this.#install(`host "${args[0].name}"`, ({ core }) => core.entities.host(...args));
+    this.#host(args[0], (entities) => entities.host(...args));
   }
 
   hostInMemory(...args: Parameters<Entities["hostInMemory"]>): void {
-    this.#install(`host "${args[0].name}"`, ({ core }) => core.entities.hostInMemory(...args));
+    this.#host(args[0], (entities) => entities.hostInMemory(...args));
   }
 
   project(...[name, kind, state, into]: Parameters<Entities["project"]>): Projection {
@@ -114,6 +115,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
 
   at(kind: Kind, key: string, options?: AtOptions): unknown {
     const { idempotencyKey, [CONTENT]: content }: AtOptions & { [CONTENT]?: string } = options ?? {};
+    this.#warnOfOldCode(kind);
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     if (!isWorkflow(kind)) {
       return KeyedRef.of(this.#forwarder, streamOf(kind.name, checkKey(key)), idempotencyKey, content);
@@ -215,6 +217,24 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   /** Whether the latest generation is ready to say what is wrong with a call to this kind. */
   #mayCheck({ name }: Kind): boolean {
     return !this.#forwarder.isBetween && !this.#place.expects(name);
+  }
+
+  #host({ name }: Kind, host: (entities: Entities) => void): void {
+    this.#install(`host "${name}"`, ({ core, hostedAfter }) => {
+      host(core.entities);
+      hostedAfter.set(name, declarationCount());
+    });
+  }
+
+  /** Entities that a program keeps through a hot reload, as on `globalThis`, are called with kinds that are newer. */
+  #warnOfOldCode(kind: Kind): void {
+    if (this.#own.isReplaced || !isDeclaredAfter(kind, this.#own.hostedAfter.get(kind.name) ?? Infinity)) return;
+    this.#own.hostedAfter.delete(kind.name);
+    console.warn(
+      `The kind "${kind.name}" was declared again after it was hosted, and the earlier code still runs. For hot ` +
+        "reload, call Entities.open() and host() each time that their module runs, and do not keep the entities on " +
+        "globalThis. Otherwise import the declaration that was hosted",
+    );
   }
 
   /** Code is never passed on to a later generation, because it is older than that generation's own. */

@@ -229,3 +229,25 @@ Deno.test("a program on SQLite needs only its folder, and only a URL loads the P
     const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, cwd: folder }).output();
     assertEquals(new TextDecoder().decode(stdout), "It was loaded\n", new TextDecoder().decode(stderr));
   }));
+
+Deno.test("entities that are kept through a reload warn once that their code is old", async () => {
+  const [warnings, { warn }] = [[] as string[], console];
+  console.warn = (text) => warnings.push(text);
+  try {
+    class Counter extends DurableMethodActor<object> {
+      add(): string {
+        return "old";
+      }
+    }
+    const byName = entity<Add>("counter");
+    await using entities = await Entities.open();
+    entities.host(Counters, () => new Counter({}));
+    for (const kind of [Counters, byName]) await ask(entities.at(kind, "a")).add();
+    assertEquals(warnings, []);
+    const reloaded = entity<Add>("counter");
+    for (const key of "ab") await ask(entities.at(reloaded, key)).add();
+    assertEquals(warnings.map((text) => text.includes('"counter" was declared again')), [true]);
+  } finally {
+    console.warn = warn;
+  }
+});

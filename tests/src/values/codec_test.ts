@@ -4,6 +4,7 @@ import { deepStrictEqual } from "node:assert";
 import { Buffer } from "node:buffer";
 import { runInNewContext } from "node:vm";
 import { registerClass, Rejection } from "../../../mod.ts";
+import * as anotherCopy from "../../../src/values/classes.ts?copy";
 import { valueOfText } from "../../../src/values/decode.ts";
 import { type EncodeOptions, textOfValue, within } from "../../../src/values/encode.ts";
 import { asFields, asJson } from "../../../src/values/fallbacks.ts";
@@ -207,4 +208,20 @@ test("-0 is kept on request, and a text can be put into other JSON", () => {
   assertEquals(textOfValue([-0], { keepsNegativeZero: true }), "[-0]");
   assertEquals(textOfValue([-0]), "[0]");
   assertEquals(valueOfText(within(textOfValue(1n)!, (json) => `{"a":${json}}`)), { a: 1n });
+});
+
+test("a class that is registered again, as by hot reload or another copy, replaces the earlier one", () => {
+  const define = (register: typeof registerClass) => {
+    class Point {
+      x = 0;
+    }
+    register("codec.Point", Point, { encode: ({ x }) => x, decode: (x) => Object.assign(new Point(), { x }) });
+    return Point;
+  };
+  const first = Object.assign(new (define(registerClass))(), { x: 7 });
+  for (const register of [registerClass, anotherCopy.registerClass]) {
+    const Latest = define(register);
+    const copy = again(first);
+    assertEquals([copy instanceof Latest, copy.x], [true, 7]);
+  }
 });

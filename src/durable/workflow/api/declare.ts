@@ -4,6 +4,7 @@
  */
 
 import type { AnyMessage } from "../../../message.ts";
+import { declared } from "../../common/declarations.ts";
 import { checkKindName, type JsonSafe, type Kind, type MessagesCheck, type Workflow } from "../../common/kind.ts";
 import type { StrictContext } from "./code.ts";
 
@@ -69,7 +70,7 @@ export function workflow<I = void, R = void, M extends AnyMessage = never>(
 export function workflow(name: string, code?: unknown): Kind {
   const kind = { name: checkKindName(name), "~workflow": true };
   // A released program may pass more, as in `names.map(workflow)`.
-  return Object.freeze(typeof code === "function" ? { ...kind, code } : kind);
+  return declared(typeof code === "function" ? { ...kind, code } : kind);
 }
 
 /**

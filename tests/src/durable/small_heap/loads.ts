@@ -132,7 +132,7 @@ const failing = (backoff: () => number, errorOf: (i: number) => string): Load =>
     step("s", ({ attempt, signal }) => {
       signal.throwIfAborted();
       if (attempt === 1) failed++;
-      if (attempt === 1 || failed < size) throw new Error(errorOf(i));
+      if (attempt === 1 || failed < size) throw Object.assign(new TypeError(errorOf(i)), { status: 503 });
     }, { backoff });
   return fanOut(ask)(place, size);
 };
