@@ -18,21 +18,16 @@ const reals: WeakMap<object, unknown> = new WeakMap();
 /** How many exchanges are in force. */
 let entered = 0;
 
-/** What waits until none is. */
-const waiting: (() => void)[] = [];
-
 /** The state of one exchangeable global. */
 class Slot {
   readonly #global: Exchangeable;
-  readonly #isUnderneath: boolean;
   #real: unknown;
   #wrapper: object | undefined;
   /** The object that has the wrapper now. */
   #holder: Record<string, unknown> | undefined;
 
-  constructor(global: Exchangeable, isUnderneath: boolean) {
+  constructor(global: Exchangeable) {
     this.#global = global;
-    this.#isUnderneath = isUnderneath;
   }
 
   get name(): string {
@@ -50,7 +45,7 @@ class Slot {
     if (found !== this.#real) {
       this.#real = reals.get(found as object) ?? found;
       this.#wrapper = wrap(this.#real as never);
-      if (!this.#isUnderneath) reals.set(this.#wrapper, this.#real);
+      reals.set(this.#wrapper, this.#real);
     }
     if (!write(holder, name, this.#wrapper)) return false;
     this.#holder = holder;
@@ -79,22 +74,11 @@ function write(holder: Record<string, unknown>, name: string, value: unknown): b
 /** Globals that are exchanged together. */
 export class Exchange {
   readonly #slots: readonly Slot[];
-  readonly #isUnderneath: boolean;
   #isEntered = false;
   #readOnly: string | undefined;
 
-  /**
-   * Other exchanges take the wrappers of one that `isUnderneath` for the real globals, and put them back. Enter and
-   * leave such an exchange only {@linkcode whenNothingIsExchanged}.
-   */
-  constructor(globals: readonly Exchangeable[], { isUnderneath = false }: { readonly isUnderneath?: boolean } = {}) {
-    this.#slots = globals.map((global) => new Slot(global, isUnderneath));
-    this.#isUnderneath = isUnderneath;
-  }
-
-  /** Whether the wrappers are in place. */
-  get isEntered(): boolean {
-    return this.#isEntered;
+  constructor(globals: readonly Exchangeable[]) {
+    this.#slots = globals.map((global) => new Slot(global));
   }
 
   /** The name of the first global that the latest {@linkcode Exchange.enter} could not replace, if there was one. */
@@ -106,7 +90,7 @@ export class Exchange {
   enter(): void {
     if (this.#isEntered) return;
     this.#isEntered = true;
-    if (!this.#isUnderneath) entered++;
+    entered++;
     this.#readOnly = undefined;
     for (const slot of this.#slots) if (!slot.enter()) this.#readOnly ??= slot.name;
   }
@@ -115,16 +99,9 @@ export class Exchange {
   leave(): void {
     if (!this.#isEntered) return;
     this.#isEntered = false;
+    entered--;
     for (const slot of this.#slots) slot.leave();
-    if (this.#isUnderneath || --entered > 0) return;
-    while (waiting.length > 0) waiting.shift()!();
   }
-}
-
-/** Calls `act` once no exchange is in force, except those underneath. Returns a promise unless that is now. */
-export function whenNothingIsExchanged(act: () => void): Promise<void> | undefined {
-  if (entered === 0) return void act();
-  return new Promise((resolve) => waiting.push(() => resolve(act())));
 }
 
 /** What a wrapper stands for, and any other value as it is. The library itself must not use the wrappers. */

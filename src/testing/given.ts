@@ -30,6 +30,7 @@ import { declaredBy } from "../durable/collection/collection.ts";
 import { initialRowsOf } from "../durable/collection/initial_row.ts";
 import { RowCaches } from "../durable/collection/row_caches.ts";
 import { type RowCodec, RowRun } from "../durable/collection/row_run.ts";
+import { TurnScope } from "../durable/common/turn_scope.ts";
 import { keyOf, kindOf } from "../durable/store/turn.ts";
 import { copyForSender, decode, encode } from "../durable/value/storable.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
@@ -239,13 +240,15 @@ class GivenTurn {
   }
 
   async handleAsync(): Promise<Handled<object, unknown>> {
-    const { actor, rows } = this.#subject;
+    const { actor, initial, rows } = this.#subject;
     // All rows are in memory, so nothing is ever loaded.
     const reads = rows.awaited = new AwaitedReads(rows, () => Promise.resolve(undefined));
-    const call: AsyncCall = { context: this.#context, events: this.#events, reads, run: (handler) => handler() };
+    const scope = new TurnScope(actor, this.#message.type);
+    const call: AsyncCall = { context: this.#context, events: this.#events, reads, scope, run: (handler) => handler() };
     try {
       return this.#finish(await awaitMessage(actor, this.#copyMessage(), call));
     } catch (error) {
+      scope.discardedState = this.#before && initial.decode(this.#before);
       this.#rollBack();
       throw error;
     } finally {

@@ -5,14 +5,18 @@
 
 import { addNew } from "../../internal/add_new.ts";
 import type { Miss, RowRun } from "../collection/row_run.ts";
+import type { DurableEvent } from "../common/events.ts";
 import { LOADS_ADVISED, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 
+/** What a report is about. */
+export type SlowCause = Extract<DurableEvent, { kind: "slow" }>["cause"];
+
 /** Takes the reports about actors. */
 export interface Adviser {
-  /** An actor is slower than it need be, or one of its handlers does not behave the same when it runs again. */
-  slow(stream: string, cause: "large-state" | "many-loads" | "rerun", advice: string): void;
+  /** An actor is slower than it need be, or one of its handlers probably does not work as meant. */
+  slow(stream: string, cause: SlowCause, advice: string): void;
   /** A part of what is stored cannot be read. */
   unreadable(stream: string, what: string, error: unknown): void;
 }
@@ -49,6 +53,25 @@ export function adviseOfReruns(to: Adviser, kind: HostedKind, stream: string, ty
       "the handler async and await read(): it then runs once";
     to.slow(stream, "rerun", advice);
   }
+}
+
+/** Reports work of an async handler that uses the state after its turn. */
+export function adviseOfLateUse(to: Adviser, kind: HostedKind, stream: string, type: string): void {
+  if (!addNew(kind.reported, `unawaited ${type}`)) return;
+  const advice = `Work that the handler of "${type}" started has used the state after its turn had ended. What it ` +
+    "changes is discarded if the handler threw, and otherwise stored with a later turn. Await it in the handler, " +
+    "with Promise.allSettled() if a part may fail, or have it send the actor a message";
+  to.slow(stream, "unawaited", advice);
+}
+
+/** Reports a field that a handler has pointed at an object of the state, which a rejection has since replaced. */
+export function adviseOfStaleField(to: Adviser, kind: HostedKind, stream: string): void {
+  if (kind.keepsPartsInFields) return;
+  kind.keepsPartsInFields = true;
+  const advice = "A field of the actor refers to an object of its state from before an async handler threw a " +
+    "Rejection, so a turn may have read old values. From now on, such a Rejection resets the fields of this kind. " +
+    "Derive the field in started(), or keep a key in it instead of the object";
+  to.slow(stream, "stale-field", advice);
 }
 
 /** Reports rows under a name that the code does not declare, if a collection that it declares has none. */

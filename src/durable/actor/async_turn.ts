@@ -12,7 +12,6 @@ import type { AnyMessage } from "../../message.ts";
 import { MessageError } from "../../message_errors.ts";
 import { REAL_IO_MS } from "../common/limits.ts";
 import { answerAgain, NOTHING, type TurnResult } from "./answers.ts";
-import { Branches } from "./branches.ts";
 import type { Origin } from "./delivery.ts";
 import type { EntityHost } from "./entity_host.ts";
 import type { TurnContext } from "./turn_context.ts";
@@ -40,7 +39,6 @@ export class AsyncTurn {
   readonly #messageType: string;
   readonly #timeoutMs: number;
   readonly #imports: number;
-  #branches: Branches | undefined;
   /** Leaves the handler behind; set while that is waited for. */
   #interrupt: ((reason: unknown) => void) | undefined;
 
@@ -52,17 +50,11 @@ export class AsyncTurn {
     this.#imports = host.gate.imports;
   }
 
-  /** Whether something that the handler has begun with `Promise.all`, `race` or `any` may still be running. */
-  get hasLeftBranches(): boolean {
-    return this.#branches!.mayBeRunning;
-  }
-
   /** Begins the turn, which must then be ended. If it cannot begin yet, resolves when it should try again. */
   tryToBegin(): Promise<void> | undefined {
     const { asyncTurns, gate } = this.#host;
-    const wait = asyncTurns.hold(this.cell) ?? Branches.prepare();
+    const wait = asyncTurns.hold(this.cell);
     if (wait !== undefined) return wait;
-    this.#branches = new Branches(this.cell);
     this.voided = gate.closed;
     asyncTurns.add(this);
     return undefined;
@@ -97,7 +89,6 @@ export class AsyncTurn {
   /** Ends the turn. Unless it is voided, it must go to the gate at once. */
   end(): void {
     const { asyncTurns, gate, isClosing } = this.#host;
-    this.#branches!.end();
     asyncTurns.delete(this);
     if (gate.imports !== this.#imports) this.voided ??= { cause: importError() };
     // An actor that is stopped in an open shard may have a successor already, and only one of them may write.

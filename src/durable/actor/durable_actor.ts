@@ -8,6 +8,7 @@ import type { AnyMessage, Reply } from "../../message.ts";
 import type { WholeValue } from "../../values/types.ts";
 import { type Entity, type JsonSafe, typeIn, type Workflow } from "../common/kind.ts";
 import { EVENTS_PER_TURN_MAX } from "../common/limits.ts";
+import { TurnScope } from "../common/turn_scope.ts";
 import { checkLength, decode, encode } from "../value/storable.ts";
 import { copyInitial } from "./state_codec.ts";
 
@@ -112,6 +113,9 @@ export interface PersistedEvent {
 /** Sets the array that collects the events of a turn; `undefined` between turns. */
 export let beginTurn: (actor: AnyDurable, events: PersistedEvent[] | undefined) => void;
 
+/** Makes an actor check from now on whether the code that uses it belongs to a turn that has ended. */
+export let checkScopes: (actor: AnyDurable) => void;
+
 /** The state of an actor, bypassing its read-only type. */
 export let stateOf: (actor: AnyDurable) => object;
 
@@ -196,6 +200,9 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     beginTurn = (actor, events) => {
       actor.#events = events;
     };
+    checkScopes = (actor) => {
+      actor.#checksScopes = true;
+    };
     persistImmutable = (actor, type, fields) => actor.#record(type, fields, true);
     stateOf = (actor) => actor.#state;
     hasReadState = (actor) => actor.#hasReadState;
@@ -209,6 +216,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   declare readonly "~messages": "a durable actor is run by entities.host(), which keeps its state";
   #state: S;
   #hasReadState = false;
+  #checksScopes = false;
   #events: PersistedEvent[] | undefined;
 
   /**
@@ -224,7 +232,14 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   /** The stored state. If it has events, it is read-only and changes through `persist`. */
   protected get state(): [EventOf<S>] extends [never] ? S : Frozen<S> {
     this.#hasReadState = true;
-    return this.#state as [EventOf<S>] extends [never] ? S : Frozen<S>;
+    const state = this.#checksScopes ? this.#stateOfScope() : this.#state;
+    return state as [EventOf<S>] extends [never] ? S : Frozen<S>;
+  }
+
+  #stateOfScope(): S {
+    const ended = TurnScope.endedOf(this);
+    ended?.onLateUse?.();
+    return ended?.discardedState as S | undefined ?? this.#state;
   }
 
   /**
@@ -241,6 +256,8 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
   }
 
   #record(type: string, fields: object, isTrusted: boolean): void {
+    const ended = this.#checksScopes ? TurnScope.endedOf(this) : undefined;
+    if (ended !== undefined) throw ended.refusal(`persist "${type}"`);
     if (this.#events === undefined) {
       throw new TypeError(`Cannot persist "${type}" outside a handler: events are stored with a message`);
     }

@@ -17,7 +17,15 @@ import { HeldBy } from "../common/errors.ts";
 import { DEFERRED_MAX, LARGE_STATE_LENGTH, LOADS_ADVISED } from "../common/limits.ts";
 import { type AnsweredRow, AT_START, idOf, type TimerRow, Turn, UNKNOWN_VERSION } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
-import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
+import {
+  adviseOfLargeState,
+  adviseOfLateUse,
+  adviseOfLoads,
+  adviseOfReruns,
+  adviseOfStaleField,
+  reportRenamed,
+  reportUnmoved,
+} from "./advice.ts";
 import { AnsweredKeys } from "./answered_keys.ts";
 import { answerAgain, encodeAnswer, isTemporary, NOTHING, type TurnResult, wrapRead } from "./answers.ts";
 import { AsyncTurn, importError, repeatedAnswer } from "./async_turn.ts";
@@ -102,6 +110,14 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   /** Has supervision report the failure: with the next message, or as that of `stopped`. */
   hookFailed(hook: Hook, error: unknown): void {
     if (!this.#host.notify(this.#stream, new Reminder(hook, { error }))) this.#lastFailure = { error };
+  }
+
+  usedLate(messageType: string): void {
+    adviseOfLateUse(this.#host, this.#kind, this.#stream, messageType);
+  }
+
+  usedStaleField(): void {
+    adviseOfStaleField(this.#host, this.#kind, this.#stream);
   }
 
   /** Waits for pending late replies, which would fail if the actor stopped first. */

@@ -6,9 +6,12 @@
 import { callMethod, takesFields } from "../../internal/dispatch.ts";
 import type { AnyMessage } from "../../message.ts";
 import type { AwaitedReads } from "../collection/awaited_reads.ts";
+import { declaredBy } from "../collection/collection.ts";
+import type { TurnScope } from "../common/turn_scope.ts";
 import {
   type AnyDurable,
   beginTurn,
+  checkScopes,
   checkSynchronous,
   type DurableContext,
   type PersistedEvent,
@@ -110,6 +113,7 @@ export interface AsyncCall {
   readonly context: DurableContext<never>;
   readonly events: PersistedEvent[];
   readonly reads: AwaitedReads | undefined;
+  readonly scope: TurnScope;
   /** Calls the handler and waits for it. It may reject earlier. */
   readonly run: (handler: () => Promise<unknown>) => Promise<unknown>;
 }
@@ -121,13 +125,17 @@ export interface AsyncCall {
  */
 export async function awaitMessage(actor: AnyDurable, message: AnyMessage, call: AsyncCall): Promise<unknown> {
   const { type } = message;
-  const { context, events, reads, run } = call;
+  const { context, events, reads, scope, run } = call;
+  const declared = declaredBy(actor);
+  if (declared !== undefined) declared.asyncActor = actor;
+  checkScopes(actor);
   beginTurn(actor, events);
   try {
-    const reply = await run(() => callHandler(actor, message, context) as Promise<unknown>);
+    const reply = await run(() => scope.run(() => callHandler(actor, message, context) as Promise<unknown>));
     if (!reads?.isPending) return reply;
     throw new TypeError(`${type}() has returned before a read of a collection had finished: await every read`);
   } finally {
+    scope.isOver = true;
     beginTurn(actor, undefined);
     reads?.end();
   }

@@ -88,6 +88,8 @@ export class HostedKind {
   readonly reported: Set<string> = new Set();
   /** Whether one of its actors has persisted an event. */
   hasEvents = false;
+  /** Whether one of its handlers was found to keep an object of the state in a field. */
+  keepsPartsInFields = false;
   /** How many of its actors are in memory. */
   loaded = 0;
   /**

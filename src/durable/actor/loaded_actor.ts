@@ -4,16 +4,20 @@
  */
 
 import { isRejection } from "../../errors.ts";
+import { contextOwner } from "../../internal/async_context.ts";
+import type { Cell } from "../../internal/cell.ts";
 import { takeSendFlag } from "../../internal/send_flag.ts";
 import type { AnyMessage } from "../../message.ts";
 import { declaredBy } from "../collection/collection.ts";
 import type { RowRun } from "../collection/row_run.ts";
 import { AUDITED_ROWS_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
+import { TurnScope } from "../common/turn_scope.ts";
 import { detachRejection } from "../value/rejections.ts";
 import { copyForSender, copyOf } from "../value/storable.ts";
 import type { TurnResult } from "./answers.ts";
 import type { AsyncTurn } from "./async_turn.ts";
 import { checkUnshared, SeenParts } from "./audit.ts";
+import { watchDiscarded } from "./discarded_state.ts";
 import {
   type AnyDurable,
   hasFailedEvent,
@@ -48,6 +52,10 @@ export interface ActorOwner {
   readonly forgets: boolean;
   /** Reports the failure of a hook, which no sender waits for. */
   hookFailed(hook: Hook, error: unknown): void;
+  /** Reports that work of an async handler has used the state after its turn. */
+  usedLate(messageType: string): void;
+  /** Reports that a turn has used an object of a state that was replaced. */
+  usedStaleField(): void;
 }
 
 /** What an async handler runs with. */
@@ -70,6 +78,8 @@ export class LoadedActor {
   /** Undefined once the state was replaced, because its fields may depend on the earlier one. */
   #instance: AnyDurable | undefined;
   #isStarted = false;
+  /** Whether the fields of the instance may no longer fit the state, so that the next turn needs a new one. */
+  #hasStaleFields = false;
   #seenParts: SeenParts | undefined;
   /** The type of the last message that only read the initial state. Watching it again would triple its cost. */
   #readType: string | undefined;
@@ -103,8 +113,7 @@ export class LoadedActor {
    * stored. The actor must then be loaded again.
    */
   handle(message: AnyMessage, context: TurnContext, rows?: RowRun): TurnResult | undefined {
-    this.#writer.begin(this.#state, message.type);
-    if (!this.#isStarted) this.#start();
+    this.#begin(message);
     const events: PersistedEvent[] = [];
     const result = rows === undefined
       ? this.#callHandler(message, context, events)
@@ -118,8 +127,9 @@ export class LoadedActor {
 
   /** Like `handle`, for an async handler. */
   async handleAsync(message: AnyMessage, { turn, context, rows }: AsyncRun): Promise<TurnResult> {
-    this.#writer.begin(this.#state, message.type);
-    if (!this.#isStarted) this.#start();
+    this.#begin(message);
+    const scope = new TurnScope(this.#instance!, message.type);
+    scope.onLateUse = () => this.#usedLate(scope);
     const events: PersistedEvent[] = [];
     const declared = declaredBy(this.#instance!);
     if (declared !== undefined) declared.run = rows;
@@ -131,6 +141,7 @@ export class LoadedActor {
         context,
         events,
         reads: rows?.awaited,
+        scope,
         run,
       });
       result = this.#replyOf(message, reply);
@@ -142,11 +153,60 @@ export class LoadedActor {
     }
     if (rows?.held !== undefined) throw rows.held;
     if (rows !== undefined) this.#checkRows(rows);
-    if (result!.kind === "reply") this.#write(context, events, rows);
-    // What is still running keeps this instance and its state, where it can do no harm.
-    else if (turn.hasLeftBranches || rows?.awaited?.isPending) this.isSpoilt = true;
-    else this.#rollBack(events, rows);
+    if (result!.kind === "reply") {
+      this.#write(context, events, rows);
+      return result!;
+    }
+    // The listeners of its signal run outside its scope, so they must run before the rollback.
+    context.close();
+    if (rows?.awaited?.isPending || !TurnScope.isSupported) this.isSpoilt = true;
+    else {
+      this.#rollBack(events, rows);
+      this.#leaveState(scope, turn.cell);
+    }
     return result!;
+  }
+
+  #begin({ type }: AnyMessage): void {
+    if (this.#hasStaleFields) this.end();
+    this.#writer.begin(this.#state, type);
+    if (!this.#isStarted) this.#start();
+  }
+
+  /**
+   * Leaves an unchanged state to a rejected turn, whose work may go on and hold objects of it, and continues with a
+   * copy. A state with events needs none, because only `persist` changes it.
+   */
+  #leaveState(scope: TurnScope, cell: Cell): void {
+    const { whole } = this.#writer;
+    if (whole === undefined || this.isSpoilt || this.#instance !== scope.actor) return;
+    // The fields that were derived from the state must be derived again.
+    if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) return this.#replaceState(whole);
+    const discarded = scope.discardedState = this.#state;
+    restoreState(this.#instance, this.#state = this.#kind.initial.decode(whole));
+    watchDiscarded(discarded, (isChange) => {
+      if (this.#instance !== scope.actor || contextOwner() !== cell) return false;
+      const ended = TurnScope.endedOf(scope.actor);
+      this.#hasStaleFields = true;
+      if (ended !== undefined) this.#usedLate(ended);
+      else if (isChange) this.#refuseStaleChange();
+      else this.#owner.usedStaleField();
+      return true;
+    });
+  }
+
+  #usedLate({ actor, messageType, discardedState }: TurnScope): void {
+    // It may change fields along with a state that no longer counts.
+    if (discardedState !== undefined && actor === this.#instance) this.#hasStaleFields = true;
+    this.#owner.usedLate(messageType);
+  }
+
+  #refuseStaleChange(): never {
+    this.#owner.usedStaleField();
+    throw new TypeError(
+      "Cannot change this object: a field of the actor keeps it from the state before an async handler threw a " +
+        "Rejection. Derive the field in started(), or reach the object through this.state",
+    );
   }
 
   /** Takes back what a handler has changed that did not reply. */
@@ -190,7 +250,7 @@ export class LoadedActor {
   end(): void {
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
-    this.#isStarted = false;
+    this.#isStarted = this.#hasStaleFields = false;
     if (actor === undefined || !hasHook(actor, "stopped")) return;
     try {
       if (!this.#leavesState(() => callHook(actor, "stopped"))) throw changeError("stopped");

@@ -5,6 +5,7 @@
 
 import type { JsonSafe } from "../common/kind.ts";
 import { COLLECTION_NAME_LENGTH_MAX, ROWS_PER_READ_MAX } from "../common/limits.ts";
+import { TurnScope } from "../common/turn_scope.ts";
 import {
   type CollectionKey,
   decodeKey,
@@ -57,6 +58,8 @@ export interface Declared {
   initialRows?: Map<string, unknown>;
   /** Set while they can be used. */
   run: RowRun | undefined;
+  /** The instance, once it has run an async handler, whose code may outlive its turn. */
+  asyncActor?: object;
 }
 
 const declared: WeakMap<object, Declared> = new WeakMap();
@@ -252,7 +255,9 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   get #run(): RowRun {
-    const { run } = this.#declared;
+    const { run, asyncActor } = this.#declared;
+    const ended = asyncActor && TurnScope.endedOf(asyncActor);
+    if (ended !== undefined) throw ended.refusal(`use the collection "${this.#name}"`);
     if (run?.has(this.#name)) return run;
     throw new TypeError(
       `Cannot use the collection "${this.#name}" here: declare it as a field of every actor of its kind, and use it ` +

@@ -18,8 +18,10 @@
  *   compaction is left out, a field or collection that seems renamed keeps its old name, and a field of the state
  *   whose type has changed keeps its value; otherwise the actor is held until compatible code is deployed;
  * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
- *   synchronous handler that may run again sends messages, or reads other rows in each run. `advice` says what to do.
- *   It is emitted once for each kind or handler, and goes to `console.warn` if nobody reads the events;
+ *   synchronous handler that may run again sends messages, or reads other rows in each run. With `"unawaited"`, work
+ *   of an async handler has used the state after its turn. With `"stale-field"`, a field of the actor refers to a state
+ *   that was replaced. `advice` says what to do. It is emitted once for each kind or handler, and goes to
+ *   `console.warn` if nobody reads the events;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes,
  *   and for each node that keeps `caughtUp()` waiting because it has not started the projection;
@@ -83,7 +85,7 @@ export type DurableEvent =
     readonly kind: "slow";
     readonly entity: string;
     readonly key: string;
-    readonly cause: "large-state" | "many-loads" | "rerun";
+    readonly cause: "large-state" | "many-loads" | "rerun" | "unawaited" | "stale-field";
     readonly advice: string;
   }
   | { readonly kind: "projection-failed"; readonly name: string; readonly id: number; readonly error: unknown }

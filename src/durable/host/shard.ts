@@ -13,6 +13,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { SpawnOptions } from "../../options.ts";
 import { SupervisorStrategy } from "../../supervision.ts";
 import { runtimeOf } from "../../system.ts";
+import type { SlowCause } from "../actor/advice.ts";
 import { Delivery, isQuery, type TellOrigin } from "../actor/delivery.ts";
 import { runEntity } from "../actor/entity_actor.ts";
 import type { EntityHost, TellLookup } from "../actor/entity_host.ts";
@@ -325,7 +326,7 @@ export class Shard implements EntityHost {
   }
 
   /** See {@linkcode EntityHost.slow}. */
-  slow(stream: string, cause: "large-state" | "many-loads" | "rerun", advice: string): void {
+  slow(stream: string, cause: SlowCause, advice: string): void {
     this.#options.emit({ kind: "slow", entity: kindOf(stream), key: keyOf(stream), cause, advice });
   }
 

@@ -4,6 +4,7 @@
  */
 
 import { systemClock } from "../../clock.ts";
+import { type AsyncVariable, newAsyncVariable } from "../../internal/async_variable.ts";
 import { contextOwner } from "../../internal/async_context.ts";
 import { waitAtMost } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
@@ -16,7 +17,6 @@ import type { Entities, EntitiesOptions } from "../entities.ts";
 import type { Feeds } from "../feed/feeds.ts";
 import type { BuiltIns } from "../host/built_ins.ts";
 import type { EntitiesHome } from "../host/home.ts";
-import { type AsyncVariable, newAsyncVariable } from "../host/try_scope.ts";
 import type { EntitiesInternals } from "../internals.ts";
 import { type OpenOptions, openParts } from "./parts.ts";
 import type { Where } from "./where.ts";

@@ -13,7 +13,6 @@ import {
   entity,
   MemoryStore,
   NotStoredError,
-  workflow,
 } from "../../../src/durable/mod.ts";
 import { given, ManualClock } from "../../../src/testing/mod.ts";
 import { FaultyStore } from "./faulty_store.ts";
@@ -33,6 +32,7 @@ const runSync = (script: Script): Run => ({ ...run(script), type: "runSync" });
 class Box extends DurableActor<Run, { n: number; items: { isDone: boolean }[] }> {
   readonly rows = new Collection<string | number, { n: number; text?: string }>(this, "rows");
   field = 0;
+  first: { isDone: boolean } | undefined;
   constructor() {
     super({ n: 0, items: [{ isDone: false }, { isDone: false }] });
   }
@@ -184,28 +184,113 @@ Deno.test("what a rejected handler has left running changes no later turn", asyn
   }
 });
 
-Deno.test("the combinators of Promise are wrapped only while a handler runs, also between workflows", async () => {
+Deno.test("no global is replaced while a handler runs", async () => {
   const combinators = () => [Promise.all, Promise.race, Promise.any];
   const real = combinators();
   await using world = await open();
-  const Flows = workflow<number, number>("flow");
-  world.entities.host(Flows, async (n, ctx) => {
-    await Promise.all([ctx.sleep(1), ctx.sleep(2)]);
-    return n;
-  });
-  let starts = 0;
-  const lazy = { then: (resolve: (n: number) => void) => resolve(++starts) };
-  const refused = world.send(async (box) => {
-    box.field++;
-    const flow = world.entities.at(Flows, "f");
-    await flow.start(7);
-    assertEquals(await Promise.all([lazy, flow.result()]), [1, 7]);
-    await assertRejects(() => Promise.all(5 as never), TypeError);
-    await Promise.all([world.sleep(50), Promise.reject(new Rejection("No"))]);
-  });
-  await assertRejects(() => refused, Rejection);
-  assertEquals([await world.send(({ field }) => field), starts], [0, 1]);
-  assert(combinators().every((found, at) => found === real[at]));
+  assert(await world.send(() => combinators().every((found, at) => found === real[at])));
+});
+
+const causesIn = (events: DurableEvent[]) => events.map((event) => event.kind === "slow" ? event.cause : event.kind);
+const refuse = () => Promise.reject(new Rejection("No"));
+
+Deno.test("work of an ended turn cannot use the rows or the context of a later one, and is reported", async () => {
+  for (const end of [refuse, () => Promise.resolve()]) {
+    await using world = await open();
+    let left!: Promise<string[]>;
+    const sent = world.send((box, ctx) => {
+      const uses = [() => box.rows.set(1, { n: 1 }), () => box.rows.read(1), () => ctx.delete()];
+      left = world.sleep(50).then(() => (box.s, uses.map((use) => assertThrows(use, TypeError).message)));
+      return end();
+    });
+    await Promise.allSettled([sent]);
+    const [errors, count] = await world.send(async ({ rows }) => [await left, await rows.count()]) as [string[], 0];
+    assertStringIncludes(errors[0]!, 'the turn of "run", which started this code, has ended');
+    assertEquals([count, causesIn(world.events)], [0, ["unawaited"]]);
+  }
+});
+
+Deno.test("a later turn can await a promise of a rejected one; fields are reset once that uses the state", async () => {
+  await using world = await open();
+  let shared!: Promise<unknown>;
+  const share = (work: (box: Box) => unknown) =>
+    assertRejects(() => world.send((box) => (shared = world.sleep(50).then(() => work(box)), refuse())), Rejection);
+  await share((box) => box.field = 7);
+  assertEquals(await world.send(async (box) => (await shared, box.s.n = box.field)), 7);
+  assertEquals([await world.send(({ field }) => field), world.events], [7, []]);
+  await share((box) => box.field = ++box.s.n);
+  assertEquals(await world.send(async (box) => (await shared, box.s.n)), 7);
+  assertEquals([await world.send(({ field }) => field), causesIn(world.events)], [0, ["unawaited"]]);
+});
+
+Deno.test("a listener of the signal of a rejected handler changes nothing", async () => {
+  await using world = await open();
+  await assertRejects(() => world.send((box, { signal }) => (signal.onabort = () => box.s.n++, refuse())), Rejection);
+  assertEquals(await world.send(({ s }) => s.n), 0);
+});
+
+Deno.test("an index that started() derives refers to the state after a Rejection", async () => {
+  class Indexed extends Box {
+    started() {
+      this.first = this.s.items[0];
+    }
+  }
+  await using world = await open();
+  const Kind = entity<Run>("indexed");
+  world.entities.host(Kind, () => new Indexed());
+  const send = (script: Script) => world.until(world.entities.at(Kind, "a").send(run(script)));
+  await assertRejects(() => send(refuse), Rejection);
+  assertEquals([await send((box) => (box.first!.isDone = true, box.s.items[0])), world.events], [{ isDone: true }, []]);
+});
+
+Deno.test("a field that a handler has pointed into the state is never stale in silence", async () => {
+  const finish = (box: Box) => ((box.first ??= box.s.items[0]!).isDone = true, box.s.items[0]);
+  let items: unknown[] = [];
+  const uses: [Script, boolean][] = [[finish, true], [() => items.push(1), true], [(box) => box.first!.isDone, false]];
+  for (const [use, isChange] of uses) {
+    await using world = await open();
+    const keep: Script = (box) => (items = box.s.items, box.first = box.s.items[0], refuse());
+    await assertRejects(() => world.send(keep), Rejection);
+    const sent = world.until(world.box.send(runSync(use)));
+    if (isChange) assertStringIncludes((await causeOf(sent)).message, "Derive the field in started()");
+    else await sent;
+    await assertRejects(() => world.send(keep), Rejection);
+    assertEquals([await world.send(finish), causesIn(world.events)], [{ isDone: true }, ["stale-field"]]);
+  }
+});
+
+Deno.test("a state with events keeps its objects after a Rejection, and late work cannot persist", async () => {
+  class Tally {
+    counts = { n: 0 };
+    added(): void {
+      this.counts.n++;
+    }
+  }
+  type Msg = Message<unknown> & { type: "add" | "refuse" | "wait" };
+  await using world = await open();
+  let left!: Promise<void>;
+  class Counter extends DurableActor<Msg, Tally> {
+    readonly #counts = this.state.counts;
+    #refusals = 0;
+    add() {
+      this.persist({ type: "added" });
+    }
+    async refuse() {
+      this.#refusals++;
+      await Promise.all([left = world.sleep(50).then(() => this.add()), refuse()]);
+    }
+    async wait() {
+      await assertRejects(() => left, TypeError, 'Cannot persist "added": the turn of "refuse"');
+      this.add();
+      return [this.#counts.n, this.#refusals];
+    }
+  }
+  const Counters = entity<Msg>("counter");
+  world.entities.host(Counters, () => new Counter(new Tally()));
+  const send = (type: Msg["type"]) => world.until(world.entities.at(Counters, "a").send({ type }));
+  await send("add");
+  await assertRejects(() => send("refuse"), Rejection);
+  assertEquals(await send("wait"), [2, 1]);
 });
 
 Deno.test("reads settle in the order of their calls, and see the turn's own writes", async () => {

@@ -1,0 +1,21 @@
+/**
+ * A value that follows code across `await`, timers and callbacks.
+ * @module
+ */
+
+/** As much of `AsyncLocalStorage` as is used here. */
+export interface AsyncVariable<T> {
+  run<R>(value: T, act: () => R): R;
+  getStore(): T | undefined;
+  /** Marks the stand-in for runtimes that have none. */
+  readonly isMissing?: true;
+}
+
+/** The web has no async context yet, so there it is a stand-in that never has a value. */
+export function newAsyncVariable<T>(): AsyncVariable<T> {
+  type Hooks = { readonly AsyncLocalStorage: new () => AsyncVariable<T> };
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  const hooks = process?.getBuiltinModule?.("node:async_hooks") as Hooks | undefined;
+  if (hooks !== undefined) return new hooks.AsyncLocalStorage();
+  return { run: (_, act) => act(), getStore: () => undefined, isMissing: true };
+}
