@@ -7,7 +7,7 @@
 import { hash } from "../../internal/rendezvous.ts";
 import { AUDITED_LENGTH_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import { differences, type Path, pathText } from "../value/paths.ts";
-import { copyOf, decode, isFields, partsOf, textIfStorable, uncheckedText } from "../value/storable.ts";
+import { copyOf, decode, type Fields, isFields, partsOf, textIfStorable, uncheckedText } from "../value/storable.ts";
 import { applyEvent, type PersistedEvent } from "./durable_actor.ts";
 import type { InitialState } from "./initial_state.ts";
 import { type EncodedState, textOfState } from "./state_codec.ts";
@@ -113,8 +113,10 @@ const parts: WeakMap<object, { state: object | undefined; readonly hash: number 
  * @throws {TypeError} If such an object has changed since, so that one actor would get the data of another.
  */
 export function unshareParts(state: object, parent: object = state, path: Path = []): void {
-  for (const name of Object.keys(parent)) {
-    const part: unknown = Reflect.get(parent, name);
+  // This runs in every turn, and in a for-in loop V8 reads fields by index.
+  for (const name in parent) {
+    if (!Object.prototype.hasOwnProperty.call(parent, name)) continue;
+    const part = (parent as Fields)[name];
     if (typeof part !== "object" || part === null) continue;
     const known = parts.get(part);
     if (known?.state === state || Object.getOwnPropertyDescriptor(parent, name)?.value !== part) continue;

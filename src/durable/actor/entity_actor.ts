@@ -134,12 +134,12 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   /** Handles every message, in order of arrival. */
   [ANY_MESSAGE](received: AnyMessage | Delivery): unknown {
     this.#cell ??= runningCell()!;
-    if (this.#backlog?.isDue) return this.#backlog.redo().then(() => this[ANY_MESSAGE](received));
+    if (this.#backlog?.isDue) return this.#takeAfter(this.#backlog.redo(), received);
     if (received instanceof Reminder) return received.failure && Promise.reject(received.failure.error);
     const { room, closed } = this.#host.gate;
     if (closed?.cause instanceof ShardLostError) return this.#forward(this.#replyTo(received), received);
     // The store is behind: no more messages are taken, so that the mailbox fills and senders wait.
-    if (room !== undefined) return room.then(() => this[ANY_MESSAGE](received));
+    if (room !== undefined) return this.#takeAfter(room, received);
     if (this.#isOutdated) return this.#recoverFor(received);
     if (this.#rows?.isFull) return this.#dropRowsFor(received, this.#rows);
     const row = received instanceof Delivery && received.origin.kind !== "key" ? received.origin : undefined;
@@ -150,6 +150,11 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (this.#timers === undefined) return this.#take(received);
     const sentAt = row?.kind === "timer" ? row.timer.dueAt - 1 : row?.at;
     return this.#takeAfterTimers(received, row, this.#timers, { mark: this.#timers.mark, sentAt });
+  }
+
+  /** A method of its own, because the variables of a closure are allocated by every call of the method around it. */
+  #takeAfter(wait: Promise<unknown>, received: AnyMessage | Delivery): Promise<unknown> {
+    return wait.then(() => this[ANY_MESSAGE](received));
   }
 
   /** Whether the actor must be loaded before it handles a message. */
@@ -425,6 +430,16 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     if (mode === undefined) return this.#answerError(unhandledError(this.#stream, message), received);
     const ran = mode === "sync" ? this.#run(message, origin) : undefined;
     if (ran !== undefined && !("rows" in ran)) return this.#answer(ran, origin, received);
+    return this.#handleLater(message, origin, received, ran);
+  }
+
+  /** Calls an async handler, or runs a synchronous one again that was stopped. */
+  #handleLater(
+    message: AnyMessage,
+    origin: Origin | undefined,
+    received: AnyMessage | Delivery,
+    ran?: Stopped,
+  ): unknown {
     const finish = (ran: Ran): unknown => this.#answer(ran, origin, received);
     return ran === undefined ? this.#runAsync(message, origin, received, finish) : this.#rerun(ran, received, finish);
   }
@@ -437,8 +452,7 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
     this.#rows?.settle();
     if (answer.failure instanceof HeldBy) return this.#notRead(answer.failure, received);
     const failed = this.#fail(answer.failure, received);
-    if (origin?.kind !== "key") return failed;
-    return failed.catch((failure) => this.#failUnlessAnswered(failure, origin, received));
+    return origin?.kind === "key" ? this.#failUnlessAnswered(failed, origin, received) : failed;
   }
 
   /**
@@ -583,10 +597,13 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
   #replyWhenStored(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
     const { gate } = this.#host;
     const isFree = turn === undefined && this.#ahead === 0 && gate.closed === undefined && !gate.confirmsReads;
-    if (isFree && answer.kind === "reply") {
-      this.#rows?.settle();
-      return answer.value;
-    }
+    if (!isFree || answer.kind !== "reply") return this.#replyAtGate(turn, answer, received);
+    this.#rows?.settle();
+    return answer.value;
+  }
+
+  #replyAtGate(turn: Turn | undefined, answer: TurnResult, received: AnyMessage | Delivery | undefined): unknown {
+    const { gate } = this.#host;
     const late = this.#replyTo(received);
     this.#ahead++;
     const handling = turn?.handled && idOf(turn.handled);
@@ -632,10 +649,16 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   /** A failed turn is not committed, so the store cannot reject it as a duplicate. Its key is looked up instead. */
   async #failUnlessAnswered(
-    failure: unknown,
+    failed: Promise<unknown>,
     origin: Extract<Origin, { kind: "key" }>,
     received: AnyMessage | Delivery,
   ): Promise<unknown> {
+    let failure: unknown;
+    try {
+      return await failed;
+    } catch (error) {
+      failure = error;
+    }
     let known: AnsweredRow | undefined;
     try {
       known = await this.#host.store.answered(this.#stream, origin.id);

@@ -335,9 +335,9 @@ export class Gate {
   /** Reports success in chunks. Senders continue at once, and a thousand together would block the event loop. */
   async #pass(waiting: readonly Waiting[], positions: readonly number[]): Promise<void> {
     this.#leave(waiting);
-    for (const [at, { onOutcome }] of waiting.entries()) {
+    for (let at = 0; at < waiting.length; at++) {
       if (at > 0 && at % ROWS_PER_MACROTASK === 0) await this.#clock.yield();
-      onOutcome({ kind: "stored", position: positions[at]! });
+      waiting[at]!.onOutcome({ kind: "stored", position: positions[at]! });
     }
   }
 

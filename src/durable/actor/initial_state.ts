@@ -180,8 +180,10 @@ export class InitialState {
 
 /** A quick test that `state` lacks no field of `sample`. */
 export function hasFieldsOf(sample: Fields, state: Fields): boolean {
-  for (const name of Object.keys(sample)) {
-    const [initial, value] = [sample[name], state[name]];
+  for (const name in sample) {
+    if (!Object.prototype.hasOwnProperty.call(sample, name)) continue;
+    const initial = sample[name];
+    const value = state[name];
     if (value === undefined || typeof value === "function") return false;
     if (isFields(initial) && isFields(value) && !hasFieldsOf(initial, value)) return false;
   }

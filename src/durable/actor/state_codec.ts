@@ -94,7 +94,9 @@ export function encodeChange(state: object, before: EncodedState): EncodedState 
     checkLength(text, "the state");
     return isSameText && linksText(before) === "" ? undefined : { text, links: undefined };
   }
-  return changeOf(new Scan("the state", "freeze").encode(state, text), before);
+  const after = new Scan("the state", "freeze").encode(state, text);
+  // Comparing two texts of the same length is not free, and has been done.
+  return !isSameText && after.text === text ? after : changeOf(after, before);
 }
 
 function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
@@ -357,7 +359,7 @@ class Scan {
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
         setField(parent, name, parent[name]);
       }
-      const value = parent[name];
+      const value: unknown = field.get === undefined ? field.value : parent[name];
       if (value === undefined) Reflect.deleteProperty(parent, name);
       else this.#value(parent, name, value);
     }

@@ -147,9 +147,12 @@ export function flatCopyOf<T extends object>(value: T): T | undefined {
   }
   const copy = { ...value };
   let length = 0;
-  for (const name of Object.keys(copy) as (keyof T & string)[]) {
-    if (!isKept(copy[name])) return undefined;
-    length += name.length + (typeof copy[name] === "string" ? copy[name].length : 0);
+  // In a for-in loop V8 reads fields by index.
+  for (const name in copy) {
+    if (!Object.prototype.hasOwnProperty.call(copy, name)) continue;
+    const field = copy[name];
+    if (!isKept(field)) return undefined;
+    length += name.length + (typeof field === "string" ? field.length : 0);
   }
   return length < FLAT_LENGTH_MAX ? copy : undefined;
 }
