@@ -1,0 +1,222 @@
+/**
+ * What is in memory of one durable actor: how it is loaded, and how a run of a handler becomes a turn for the store.
+ * @module
+ */
+
+import type { AnyMessage } from "../../message.ts";
+import { ActorRows } from "../collection/actor_rows.ts";
+import type { RowRun } from "../collection/row_run.ts";
+import { HeldBy } from "../common/errors.ts";
+import { LARGE_STATE_LENGTH, LOADS_ADVISED } from "../common/limits.ts";
+import { AT_START, idOf, type TellId, type TimerRow, Turn } from "../store/turn.ts";
+import { adviseOfLargeState, adviseOfLoads, adviseOfReruns, reportRenamed, reportUnmoved } from "./advice.ts";
+import { AnsweredKeys } from "./answered_keys.ts";
+import { encodeAnswer, isTemporary, type TurnResult, wrapRead } from "./answers.ts";
+import { isQuery, type Origin } from "./delivery.ts";
+import type { EntityHost } from "./entity_host.ts";
+import type { HostedKind } from "./hosted_kind.ts";
+import { type ActorOwner, LoadedActor } from "./loaded_actor.ts";
+import { recover, type Recovered } from "./recovery.ts";
+import { Timers } from "./timers.ts";
+import { TurnContext } from "./turn_context.ts";
+import { queryError } from "./turn_errors.ts";
+
+/** A run of a handler that has come to its end. */
+export interface Ran {
+  readonly turn: Turn | undefined;
+  readonly answer: TurnResult | { readonly failure: unknown };
+  /** See {@linkcode TurnContext.leaveTimer}. */
+  readonly isTimerLeft?: boolean;
+}
+
+/** A run that was discarded, because it needs rows from the store. */
+export interface Stopped {
+  readonly message: AnyMessage;
+  readonly origin: Origin | undefined;
+  readonly now: number;
+  readonly rows: RowRun;
+}
+
+/** The state, rows, timers and answered keys of an actor, as they are after its last turn. */
+export class ActorMemory {
+  /** Whether the actor must be loaded: it is new, or has changes in memory that were not stored. */
+  isStale = true;
+  /** Made when the store is read. */
+  actor!: LoadedActor;
+  // Most actors have none of these.
+  rows: ActorRows | undefined;
+  timers: Timers | undefined;
+  answered: AnsweredKeys | undefined;
+  readonly #host: EntityHost;
+  readonly #kind: HostedKind;
+  readonly #stream: string;
+  readonly #owner: ActorOwner;
+  /** The import count when the actor was loaded. Another import forces a reload. */
+  #imports = 0;
+  /**
+   * The id of the last tell that it took from each shard, or from the only one of a store that is not shared; unless a
+   * turn has failed to be stored since.
+   */
+  #lastTells: Map<string | undefined, string> | string | undefined;
+
+  constructor(host: EntityHost, kind: HostedKind, stream: string, owner: ActorOwner) {
+    this.#host = host;
+    this.#kind = kind;
+    this.#stream = stream;
+    this.#owner = owner;
+  }
+
+  /** Whether the actor must be loaded before it handles a message. */
+  get isOutdated(): boolean {
+    return this.isStale || this.#imports !== this.#host.gate.imports;
+  }
+
+  /** Reads the actor from the store. Returns the turn that stores its migrated timers, if there are any. */
+  async recover(): Promise<Turn | undefined> {
+    const { store, gate } = this.#host;
+    if (gate.closed !== undefined) throw gate.closed.cause;
+    this.isStale = true;
+    this.#imports = gate.imports;
+    const [loaded, collections] = this.#kind.collections.length === 0
+      ? [await store.load(this.#stream)]
+      : await Promise.all([store.load(this.#stream), store.collections(this.#stream)]);
+    this.#replaceActor(await recover(this.#kind, this.#stream, loaded, this.#host));
+    if (collections !== undefined) {
+      this.rows?.drop();
+      this.rows = new ActorRows(this.#host, this.#kind, this.#stream, collections);
+      reportRenamed(this.#host, this.#kind, this.#stream, collections);
+    }
+    const migrated = this.#migrateTimers(loaded.timers);
+    if (loaded.timers.length === 0) this.timers = undefined;
+    else (this.timers ??= new Timers()).reset(loaded.timers);
+    this.answered?.forgetPending();
+    this.isStale = false;
+    if (migrated !== undefined) this.timers!.apply(migrated);
+    return migrated;
+  }
+
+  #replaceActor(recovered: Recovered): void {
+    if (recovered.stored !== undefined) reportUnmoved(this.#host, this.#kind, this.#stream, recovered.stored.state);
+    this.actor?.end();
+    this.actor = new LoadedActor(this.#kind, recovered, this.#owner);
+  }
+
+  /** The turn that stores the timers which a migration changes, if there are any. */
+  #migrateTimers(stored: readonly TimerRow[]): Turn | undefined {
+    try {
+      const timers = this.#kind.messages.readTimers(stored);
+      return timers && Object.assign(new Turn(this.#stream), { timers });
+    } catch (cause) {
+      throw new HeldBy("its timers", cause);
+    }
+  }
+
+  /** Loads the rows that a run has missed; and the state too, if the run has applied events to it. */
+  async loadFor({ message, rows: { miss } }: Stopped, rows: ActorRows): Promise<void> {
+    const { store, gate } = this.#host;
+    if (gate.closed !== undefined) throw gate.closed.cause;
+    if (rows.loading.loads === LOADS_ADVISED) adviseOfLoads(this.#host, this.#kind, this.#stream, message.type, miss!);
+    await rows.load(miss!);
+    if (!this.actor.isSpoilt) return;
+    if (gate.hasTurnsOf(this.#stream)) await gate.idle();
+    this.#replaceActor(await recover(this.#kind, this.#stream, await store.load(this.#stream), this.#host));
+  }
+
+  /** Notes the tell that the next one from its shard must follow. */
+  tookTell(tell: TellId): void {
+    const id = idOf(tell);
+    if (tell.shard === undefined) this.#lastTells = id;
+    else if (this.#lastTells instanceof Map) this.#lastTells.set(tell.shard, id);
+    else this.#lastTells = new Map([[tell.shard, id]]);
+  }
+
+  /** Makes the next tell come again, so that it is not taken in the place of one that was not stored. */
+  forgetTells(): void {
+    this.#lastTells = undefined;
+  }
+
+  /** The id of the last tell that it took from a shard. */
+  lastTellFrom(shard: string | undefined): string | undefined {
+    return this.#lastTells instanceof Map ? this.#lastTells.get(shard) : this.#lastTells;
+  }
+
+  /**
+   * Calls the handler, and collects the turn's writes. If the handler throws, its changes are rolled back. `now` is the
+   * time of an earlier run of this turn.
+   */
+  run(message: AnyMessage, origin: Origin | undefined, now?: number): Ran | Stopped {
+    const context = this.newContext(origin, now);
+    const rows = this.rows?.newRun();
+    let result: TurnResult | undefined;
+    try {
+      result = this.actor.handle(message, context, rows);
+      if (rows !== undefined) adviseOfReruns(this.#host, this.#kind, this.#stream, message.type, rows);
+      if (result?.kind === "reply") this.checkTurn(message, context);
+    } catch (failure) {
+      context.close();
+      return this.failed(failure);
+    }
+    if (result !== undefined) return this.complete(message, origin, context, result, now);
+    context.close();
+    return { message, origin, now: context.now, rows: rows! };
+  }
+
+  /** Throws if the turn of a handler that has replied must not be stored. */
+  checkTurn(message: AnyMessage, { turn }: TurnContext): void {
+    if (!this.actor.hasOnlyRead && isQuery(message)) throw queryError(this.#stream, message);
+    if (turn?.timers) (this.timers ??= new Timers()).check(turn);
+  }
+
+  /** Completes the turn of a handler that has replied or rejected. */
+  complete(
+    message: AnyMessage,
+    origin: Origin | undefined,
+    context: TurnContext,
+    result: TurnResult,
+    now?: number,
+  ): Ran {
+    if (result.kind !== "reply") context.close();
+    this.isStale ||= this.actor.isSpoilt;
+    const { stateLength } = this.actor;
+    if (stateLength > LARGE_STATE_LENGTH) adviseOfLargeState(this.#host, this.#kind, this.#stream, stateLength);
+    if (result.kind === "rejection") this.actor.writeRevealed(context = this.newContext(origin, now));
+    const isRead = origin?.kind === "key" && origin.marksReads === true && this.actor.hasOnlyRead;
+    if (origin?.kind === "key" && !isTemporary(result)) {
+      this.#keepAnswer(context, origin, encodeAnswer(result, message, isRead));
+    }
+    const turn = this.finishedTurn(context);
+    context.close();
+    return { turn, answer: isRead ? wrapRead(result) : result, isTimerLeft: context.isTimerLeft };
+  }
+
+  /** The run of a handler that has failed. */
+  failed(failure: unknown): Ran {
+    // Any field of the actor may be inconsistent now, so the next message reloads it.
+    this.isStale = true;
+    return { turn: undefined, answer: { failure } };
+  }
+
+  /** Creates the context. The turn that handles a timer or a tell also deletes its row. */
+  newContext(origin: Origin | undefined, now?: number): TurnContext {
+    const context = new TurnContext(this.#stream, this.#host);
+    if (now !== undefined) context.now = now;
+    if (origin?.kind === "timer" && origin.timer.dueAt !== AT_START) context.cancelLater(origin.timer.name);
+    if (origin?.kind === "tell") context.open("handle a message").handled = origin.id;
+    return context;
+  }
+
+  /** Adds the answer to a message with an idempotency key to its turn. */
+  #keepAnswer(context: TurnContext, { id, content, keptMs }: Extract<Origin, { kind: "key" }>, answer: string): void {
+    const at = Math.floor(context.now);
+    const row = { id, content, answer, at, until: at + keptMs };
+    context.open("answer").answered = row;
+    (this.answered ??= new AnsweredKeys()).add(row);
+  }
+
+  /** The turn of a handler that has returned. Updates the cached timers. */
+  finishedTurn({ turn }: TurnContext): Turn | undefined {
+    if (turn !== undefined) this.timers?.apply(turn);
+    if (this.timers?.size === 0) this.timers = undefined;
+    return turn;
+  }
+}
