@@ -420,6 +420,9 @@ export const AWAKE_RETRIES_MAX = 1_000;
 /** Recent errors and stacks of steps that are remembered, so that equal ones share their memory. */
 export const SHARED_TEXTS_MAX = 256;
 
+/** Pending commands from which equal failures share one record. A smaller history would note that in its snapshots. */
+export const SHARED_FAILURES_MIN = 5_000;
+
 /**
  * Ms without a heartbeat after which a node's shards can be taken over. It exceeds the pauses of a busy process, which
  * would otherwise lose its actors.

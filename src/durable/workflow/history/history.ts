@@ -5,7 +5,7 @@
 
 import type { AnyMessage } from "../../../message.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
-import { INDEXED_COMMANDS_MIN } from "../../common/limits.ts";
+import { INDEXED_COMMANDS_MIN, SHARED_FAILURES_MIN } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import { type Backoffs, setBackoff } from "./backoffs.ts";
 import {
@@ -24,11 +24,14 @@ import type { Tags } from "./labels.ts";
 import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import { attachSeen, type SeenByReaction } from "./seen.ts";
-import { shared } from "./shared_texts.ts";
+import { recordSharer, shared } from "./shared_texts.ts";
 import { type TaskLog, withFailure } from "./task_log.ts";
 import { failureOf, firstFailure, type StepFailure, taskKey, type Tries } from "./tries.ts";
 import type { Version } from "./versions.ts";
 import { type Address, type Watcher, watcherId } from "./watcher.ts";
+
+const sharedTries = recordSharer<Tries>();
+const sharedLog = recordSharer<TaskLog>();
 
 /** Why a workflow is held, and the step at fault, if it is one. */
 export interface Hold {
@@ -305,9 +308,10 @@ export class History {
     const key = taskKey(name, isUndo);
     const { stack, ...kept } = tries;
     if (kept.error !== undefined) kept.error = shared(kept.error, this.tries?.[key]?.error);
-    (this.tries ??= {})[key] = kept;
+    const isWide = this.open.length >= SHARED_FAILURES_MIN;
+    (this.tries ??= {})[key] = isWide ? sharedTries(kept) : kept;
     const log = withFailure(this.log?.[key], { ...kept, stack }, now);
-    if (log !== undefined) (this.log ??= {})[key] = log;
+    if (log !== undefined) (this.log ??= {})[key] = isWide ? sharedLog(log) : log;
     this.failure = failureOf(name, tries) ?? this.failure;
     const retryAt = isUndo ? undefined : tries.retryAt;
     if ((retryAt ?? this.backoffs) !== undefined) setBackoff(this.backoffs ??= {}, taskKey(name, false), retryAt);

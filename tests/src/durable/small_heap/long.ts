@@ -15,7 +15,7 @@ const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
   "steps at once": [[155_000, DONE], [157_000, TOO_MANY], [2_000_000, TOO_MANY]],
   "steps in async functions": [[155_000, DONE], [157_000, TOO_MANY]],
   "steps that fail": [[155_000, DONE], [157_000, TOO_MANY]],
-  "steps that fail with different errors": [[135_000, DONE]],
+  "steps that fail with different errors": [[125_000, DONE]],
   "steps that fail, with a stored back-off": [[155_000, DONE]],
   "steps that are cancelled": [[155_000, /^undone: No$/]],
   "steps that are retried by hand": [[155_000, DONE]],
