@@ -101,7 +101,7 @@ export function registerClass(name: string, type: { readonly prototype: object }
   if (problem !== undefined) throw new TypeError(`Cannot register the class "${String(name)}": ${problem}`);
   const { prototype } = type;
   const tag = CLASS_PREFIX + name;
-  const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, codec);
+  const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, type, codec);
   namesInCode.set(name, (type as { name?: unknown }).name);
   registry.byName.set(tag, { prototype, type: entry });
   registry.byPrototype.set(prototype, entry);
@@ -126,11 +126,19 @@ function problemOf(name: unknown, type: unknown, codec: Codec | undefined): stri
   return "pass { encode, decode } as the third argument";
 }
 
-function classType(name: string, codec: Codec): ValueType {
+function classType(name: string, type: object, codec: Codec): ValueType {
   return {
     name,
     hasCodec: true,
-    encode: (value) => codec.encode(value),
+    encode: (value: object) => {
+      // The clones of decimal.js and big.js share a prototype, and each has its own precision.
+      if (Object.hasOwn(value, "constructor") && value.constructor !== type) {
+        throw new TypeError(
+          "Its constructor is not the registered class, but a clone of it: register that clone instead",
+        );
+      }
+      return codec.encode(value as never);
+    },
     decode: (data) => {
       const value = codec.decode(data);
       if (typeof value === "object" && value !== null && !(value instanceof Promise)) return value;

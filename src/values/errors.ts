@@ -40,7 +40,12 @@ export function errorType(name: string, prototype: object): ValueType {
   return {
     name,
     encode: (error: Error): Fields => {
-      const fields: Fields = { name: undefined, message: undefined, ...Object.fromEntries(Object.entries(error)) };
+      const fields: Fields = {
+        name: undefined,
+        message: undefined,
+        ...gettersOf(error, prototype),
+        ...Object.fromEntries(Object.entries(error)),
+      };
       for (const field of hidden) fields[field] = Reflect.get(error, field);
       return Object.assign(fields, { name: `${error.name}`, message: `${error.message}`, stack: undefined });
     },
@@ -59,6 +64,33 @@ export function errorType(name: string, prototype: object): ValueType {
       return error;
     },
   };
+}
+
+/**
+ * The texts, numbers and booleans that an error has from getters of classes below `prototype`. It arrives without those
+ * classes, so they become fields. A `Rejection` gets its class back by name.
+ */
+function gettersOf(error: Error, prototype: object): Fields | undefined {
+  if (error instanceof Rejection || !(error instanceof Error)) return undefined;
+  let fields: Fields | undefined;
+  for (let at = Object.getPrototypeOf(error); at !== null && at !== prototype; at = Object.getPrototypeOf(at)) {
+    for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+      const value = get && readOrNothing(error, name);
+      if (typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) {
+        (fields ??= {})[name] = value;
+      }
+    }
+  }
+  return fields;
+}
+
+function readOrNothing(error: Error, name: string): unknown {
+  try {
+    return Reflect.get(error, name);
+  } catch {
+    // It would throw for the receiver too.
+    return undefined;
+  }
 }
 
 /** Whether a value is an error of this realm or another. Under Jest, those of Node.js itself are of another. */

@@ -136,7 +136,8 @@ export class Releases {
   retypedIn(state: object, row: StateRow, { release }: Notes): Iterable<RetypedField> {
     if (release === this.id) return [];
     const writer = this.#find(release);
-    return retypedFields(state, this.#running, [...writer ? [writer] : [], ...this.#after(writer, row.version)]);
+    const earlier = [...writer ? [writer] : [], ...this.#after(writer, row.version)];
+    return retypedFields(state, this.#running, earlier, row.version < this.#running.version);
   }
 
   async #record(store: ReleaseStore): Promise<void> {

@@ -26,6 +26,7 @@ import {
   membersOf,
   storeError,
 } from "../value/storable.ts";
+import { fitsOutline, type Outline, outlineOf } from "./outline.ts";
 
 /** How the objects of a state are linked, beyond what its JSON shows. */
 export interface Links {
@@ -51,8 +52,10 @@ export interface Notes extends Links {
 export interface EncodedState {
   readonly text: string;
   readonly links: Links | undefined;
-  /** Remembers the answer of {@linkcode hidesValues}. */
-  hidesValues?: boolean;
+  /** How many turns in a row have left this large state as it was. */
+  reads?: number;
+  /** Made at the second of them. It is weak, so that it takes no memory from an idle actor. */
+  outline?: WeakRef<Outline> | undefined;
 }
 
 /** Items up to which all keys of an array are listed. */
@@ -85,11 +88,22 @@ export function encodeSnapshot(state: object): EncodedState | undefined {
 /** Like {@linkcode encodeState}, but undefined if the state is the same as `before`. */
 export function encodeChange(state: object, before: EncodedState): EncodedState | undefined {
   if (hasTags(before.text)) return changeOf(encodeTagged(state, before.text.length), before);
+  if (before.text.length <= SMALL_STATE_LENGTH) return changeOfPlain(state, before);
+  // A large state is only read most of the time.
+  const outline = before.outline?.deref();
+  if (outline !== undefined && fitsOutline(state, outline)) return undefined;
+  const change = changeOfPlain(state, before);
+  if (change !== undefined) return change;
+  // One that has not fitted, as with a getter that makes a new object, is not made again at once.
+  before.reads = outline === undefined ? (before.reads ?? 0) + 1 : 0;
+  before.outline = before.reads > 1 ? new WeakRef(outlineOf(state)) : undefined;
+  return undefined;
+}
+
+function changeOfPlain(state: object, before: EncodedState): EncodedState | undefined {
   const text = jsonOfState(state);
   if (text === undefined) return changeOf(encodeState(state, "the state"), before);
   const isSameText = text === before.text;
-  // A large state is only read most of the time.
-  if (isSameText && text.length > SMALL_STATE_LENGTH && !hidesValues(before)) return undefined;
   if ((isSameText || text.length > SCANNED_LENGTH_MAX) && isOrdinary(state as Fields, undefined, 0)) {
     checkLength(text, "the state");
     return isSameText && linksText(before) === "" ? undefined : { text, links: undefined };
@@ -101,11 +115,6 @@ export function encodeChange(state: object, before: EncodedState): EncodedState 
 
 function changeOf(after: EncodedState, before: EncodedState): EncodedState | undefined {
   return after.text === before.text && linksText(after) === linksText(before) ? undefined : after;
-}
-
-/** Whether a JSON text has the marks that `JSON.stringify` leaves for a `Map`, a `Set`, `Infinity` or `undefined`. */
-function hidesValues(encoded: EncodedState): boolean {
-  return encoded.hidesValues ??= encoded.text.includes("null") || encoded.text.includes("{}");
 }
 
 /** Encodes a state that had tags and `length` characters before. A large one is only scanned if that is needed. */

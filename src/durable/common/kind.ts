@@ -81,9 +81,10 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
  * Declares a kind whose messages are those of a class, as in `entity<Counter>("counter")`. A caller that must not load
  * the class can use `import type`.
  */
-export function entity<A extends { readonly "~messages": unknown }>(
-  name: string & MessagesCheck<MessagesOf<A>>,
-): Entity<MessagesOf<A>>;
+// It takes messages too, so that `typeof entity<Add>` fits both signatures.
+export function entity<A extends { readonly "~messages": unknown } | AnyMessage>(
+  name: string & MessagesCheck<[A] extends [AnyMessage] ? A : MessagesOf<A>>,
+): Entity<[A] extends [AnyMessage] ? A : MessagesOf<A>>;
 export function entity(name: string): Kind {
   return declared({ name: checkKindName(name) });
 }

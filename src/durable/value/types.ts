@@ -21,6 +21,11 @@ export function areOtherTypes(a: string, b: string): boolean {
   return a !== b && !fitsAll(a) && !fitsAll(b);
 }
 
+/** Whether it is the type of a built-in or a registered class, such as `"Map"`. */
+export function isClassType(type: string): boolean {
+  return type.startsWith(CLASS_PREFIX) || /^[A-Z]/.test(type);
+}
+
 function fitsAll(type: string): boolean {
   return type === "null" || type === "undefined";
 }

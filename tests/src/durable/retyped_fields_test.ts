@@ -128,3 +128,11 @@ test("A release that was recorded without types in its id is kept, while the typ
   assertEquals((await world.deploy({ x: 0 }, { a: put() })).reports.length, 1);
   assertEquals((await engine.releases("thing")).length, 2);
 });
+
+test("A migration that makes a plain object of a Map is found and reported", async (world) => {
+  await world.deploy({ stock: new Map() }, { a: put({ stock: new Map([["tea", 1]]) }) });
+  world.migrations = [{ state: (state: any) => ({ stock: { ...state.stock, cup: 0 } }) }];
+  assertEquals(await world.misfits({ stock: new Map() }), ["a"]);
+  const { reports } = await world.deploy({ stock: new Map() }, { a: put() });
+  assertStringIncludes(reports.join(), "stock is an object, but the initial state now has a Map there");
+});

@@ -225,3 +225,28 @@ test("a class that is registered again, as by hot reload or another copy, replac
     assertEquals([copy instanceof Latest, copy.x], [true, 7]);
   }
 });
+
+test("an object of a clone of a registered class is refused, since it would lose the clone's settings", () => {
+  const prototype = {};
+  const clone = (): any =>
+    Object.assign(function Big(this: any) {
+      this.constructor = Big;
+    }, { prototype });
+  const [Big, Rounding] = [clone(), clone()];
+  registerClass("codec.Big", Big, { encode: () => 0, decode: () => new Big() });
+  assertStrictEquals(again(new Big()).constructor, Big);
+  assertThrows(() => again({ price: new Rounding() }), Error, "price");
+});
+
+test("an error that loses its class keeps what its getters gave", () => {
+  class ApiError extends Error {
+    #status = 429;
+    get status() {
+      return this.#status;
+    }
+    get broken(): never {
+      throw new Error("No");
+    }
+  }
+  assertEquals({ ...again(new ApiError("Slow down")) }, { status: 429 });
+});

@@ -22,29 +22,13 @@ export interface WorkflowWithCode<in out I, in out R = void, in out M extends An
 }
 
 /**
- * Declares a kind of workflow by its name alone: for a caller that must not load the code, or to pass the code to
- * `host`. The compiler checks that its input, result and messages can be stored.
- *
- * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
- *
- * @example
- * ```ts
- * import { workflow } from "@cinema/cinema/durable";
- * import { assertEquals } from "@std/assert";
- *
- * const Orders = workflow<{ cents: number }, string>("order"); // takes an order, gives a text
- * assertEquals(Orders.name, "order");
- * ```
- */
-export function workflow<I, R = void, M extends AnyMessage = never>(
-  name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
-): Workflow<I, R, M>;
-/**
  * Declares a kind of workflow with its code, from which its types are inferred. Such a kind is always strict, so its
  * clean-up belongs in `shield`.
  *
  * To take messages, annotate the context as `StrictContext<Input, Messages>`. Code that names its own kind, as in
  * `call(Orders, …)`, needs a return type.
+ *
+ * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
  *
  * @example
  * ```ts
@@ -67,6 +51,24 @@ export function workflow<I = void, R = void, M extends AnyMessage = never>(
   name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
   code: (input: I, ctx: StrictContext<I, M>) => Promise<R>,
 ): WorkflowWithCode<I, R, M>;
+/**
+ * Declares a kind of workflow by its name alone: for a caller that must not load the code, or to pass the code to
+ * `host`. The compiler checks that its input, result and messages can be stored.
+ *
+ * @throws {TypeError} If the name is invalid; see {@linkcode entity}.
+ *
+ * @example
+ * ```ts
+ * import { workflow } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * const Orders = workflow<{ cents: number }, string>("order"); // takes an order, gives a text
+ * assertEquals(Orders.name, "order");
+ * ```
+ */
+export function workflow<I, R = void, M extends AnyMessage = never>(
+  name: string & JsonSafe<I> & JsonSafe<R> & ([M] extends [never] ? unknown : MessagesCheck<M>),
+): Workflow<I, R, M>;
 export function workflow(name: string, code?: unknown): Kind {
   const kind = { name: checkKindName(name), "~workflow": true };
   // A released program may pass more, as in `names.map(workflow)`.

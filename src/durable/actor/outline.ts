@@ -1,0 +1,57 @@
+/**
+ * Tells that a large state of plain data is untouched, in less time than it takes to write its JSON. The JSON could not
+ * tell that either: it is the same for `null` and `Infinity`, and for a text and the equal `Date`.
+ * @module
+ */
+
+/** Every name and value of a state, in order. Objects are listed too, so one that is replaced by its equal shows. */
+export type Outline = readonly unknown[];
+
+/** Ends the parts of an object, so that a part cannot move to the next one unnoticed. */
+const END = Symbol("end");
+
+/** The outline of a state that has no circle, and no objects but plain ones and arrays. */
+export function outlineOf(state: object): Outline {
+  const outline: unknown[] = [];
+  add(state, outline);
+  return outline;
+}
+
+/** Whether a state has the very parts that it had when its outline was made. */
+export function fitsOutline(state: object, outline: Outline): boolean {
+  return skip(state, outline, 0) === outline.length;
+}
+
+function add(parent: object, outline: unknown[]): void {
+  if (Array.isArray(parent)) { for (const item of parent) addPart(item, outline); }
+  else {
+    // deno-lint-ignore guard-for-in -- An inherited field is the same each time.
+    for (const name in parent) {
+      outline.push(name);
+      addPart(parent[name as keyof object], outline);
+    }
+  }
+  outline.push(END);
+}
+
+function addPart(part: unknown, outline: unknown[]): void {
+  outline.push(part);
+  if (typeof part === "object" && part !== null) add(part, outline);
+}
+
+/** The position after the parts of `parent`, which begin at `at`; -1 if they differ. */
+function skip(parent: object, outline: Outline, at: number): number {
+  if (Array.isArray(parent)) {
+    for (const item of parent) if ((at = skipPart(item, outline, at)) < 0) return -1;
+  } else {
+    for (const name in parent) {
+      if (outline[at] !== name || (at = skipPart(parent[name as keyof object], outline, at + 1)) < 0) return -1;
+    }
+  }
+  return outline[at] === END ? at + 1 : -1;
+}
+
+function skipPart(part: unknown, outline: Outline, at: number): number {
+  if (outline[at] !== part) return -1;
+  return typeof part === "object" && part !== null ? skip(part, outline, at + 1) : at + 1;
+}
