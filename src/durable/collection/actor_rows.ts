@@ -76,7 +76,7 @@ export class ActorRows implements Droppable {
     this.#host.rowBudget.keep(this);
     const run = new RowRun(this.#cache, this.#kind);
     run.missedBefore = this.#missed;
-    run.onRenamed = this.#reportRenamed;
+    run.onRenamed = (name, key, warning) => this.#reportRenamed(name, key, warning);
     return run;
   }
 
@@ -134,10 +134,10 @@ export class ActorRows implements Droppable {
     this.#count();
   }
 
-  readonly #reportRenamed = (name: string, key: string, warning: string): void => {
+  #reportRenamed(name: string, key: string, warning: string): void {
     if (!addNew(this.#kind.reported, `rows ${name}`)) return;
     this.#host.unreadable(this.#stream, rowName(name, key), new Error(warning));
-  };
+  }
 
   #count(): void {
     const before = this.#length;
