@@ -77,6 +77,9 @@ export interface ContextOf<A> extends Context<MethodMessages<A>> {}
  */
 export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
   if (typeof addr?.doSend === "function") return stubOf(addr) as Methods<M>;
+  if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
+    throw new TypeError("Cannot ask a workflow by methods: call ask(message) or send(message) of its address");
+  }
   const given = typeof addr === "object" && addr !== null ? "this object" : String(addr);
   throw new TypeError(
     `Cannot ask ${given}: pass the address of an actor, as spawn() or entities.at() returns it`,
@@ -118,12 +121,17 @@ export type MethodMessage<A, K extends keyof A & string> =
   & (K extends "then" | "toJSON" ? { "~uncallable": `${K}() cannot be a message, because JavaScript itself calls it` }
     : A[K] extends ((fields: infer F) => void) | object ? unknown extends F ? unknown
       : [F] extends [undefined | void] ? unknown
-      : ([NonNullable<F>] extends [Iterable<unknown> | Date] ? false
-        : [NonNullable<F>] extends [object] ? true
-        : false) extends false ? { "~uncallable": `${K}() must take one object with named fields, such as { id }` }
-      : "type" extends keyof NonNullable<F> ? string extends keyof NonNullable<F> ? NonNullable<F>
-        : { "~uncallable": `${K}() cannot take a field 'type', which holds the name of the method` }
-      : NonNullable<F>
+        // Without `strictNullChecks`, every type takes `undefined`.
+      : (undefined extends string ? false : undefined extends F ? true : false) extends true ? {
+          "~uncallable": `${K}() always gets an object, so its parameter cannot be optional: make its fields optional`;
+        }
+      : ([F] extends [Iterable<unknown> | Date] ? false : [F] extends [object] ? true : false) extends false
+        ? { "~uncallable": `${K}() must take one object with named fields, such as { id }` }
+      : string extends keyof F ? F
+      : "runLater" extends keyof F ? { "~uncallable": `${K}() gets its context second: write ${K}(_: object, ctx)` }
+      : "type" extends keyof F
+        ? { "~uncallable": `${K}() cannot take a field 'type', which holds the name of the method` }
+      : F
     : never)
   & MethodReply<A[K]>;
 
@@ -135,7 +143,13 @@ export type MethodMessage<A, K extends keyof A & string> =
 // An interface is resolved late, so that the inferred result of a method may depend on its context.
 export interface MethodReply<F> extends
   Message<
-    F extends (...args: never) => infer R ? Awaited<R> extends infer V ? V extends LateReply<infer L> ? L : V
-      : never
+    // A context would fit options whose fields are all optional.
+    (F extends ((fields: never, ctx: infer C) => void) | object ? [keyof NonNullable<C>] extends [never] ? false
+      : unknown extends C ? false
+      : Record<never, never> extends NonNullable<C> ? true
+      : false
+      : false) extends true ? "its second parameter is the context: put options into the first"
+      : F extends (...args: never) => infer R
+        ? Awaited<R> extends infer V ? V extends LateReply<infer L> ? L : V : never
       : never
   > {}

@@ -56,7 +56,10 @@ export function takesFields(actor: object): boolean {
   return (actor as { [TAKES_FIELDS]?: true })[TAKES_FIELDS] === true;
 }
 
-/** The handler of every message of such an actor. A message without fields leaves a default parameter in force. */
+/**
+ * The handler of every message of such an actor. The compiler refuses a default for the fields as a whole; in unchecked
+ * code, it applies if there are none.
+ */
 export function callMethod(this: object, message: AnyMessage, context: unknown): unknown {
   const { type, ...fields } = message;
   const method = (this as Record<string, (fields: object | undefined, context: unknown) => unknown>)[type]!;

@@ -17,7 +17,7 @@ const METHODS: ProxyHandler<{ readonly to: Sender }> = {
     return (given?: object, options?: unknown) => {
       const fields = given === undefined ? {} : given;
       if (isPlain(fields) && !("type" in fields)) return to.send({ type, ...fields }, options);
-      return Promise.reject(new TypeError(`Cannot call ${type}(): pass a plain object without a field "type"`));
+      return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object, without "type"`));
     };
   },
 };

@@ -18,8 +18,8 @@ class Pet extends MethodActor {
   update(patch: { name: string }) {
     return Object.assign(this.#fields, patch);
   }
-  page(options: { limit?: number } = { limit: 10 }) {
-    return options.limit;
+  page({ limit = 10 }: { limit?: number }) {
+    return limit;
   }
   tick(_: object, ctx: ContextOf<Pet>) {
     return `${ctx.id} ${++this.#ticks}`;
@@ -40,10 +40,14 @@ Deno.test("a method gets the fields of its message without the type, however tha
   assertEquals(await addr.send({ type: "update" } as never), { type: "dog", name: "Max" } as never);
 });
 
-Deno.test("a call without fields leaves a default parameter in force", async () => {
+Deno.test("a call without fields gets the defaults of the fields, or in unchecked code that of the parameter", async () => {
+  class Unchecked extends MethodActor {
+    page = ((options: { limit: number } = { limit: 5 }) => options.limit) as unknown as (_: object) => number;
+  }
   await using system = new ActorSystem();
   const pet = ask(system.spawn(() => new Pet()));
-  assertEquals([await pet.page(), await pet.page({ limit: 3 })], [10, 3]);
+  assertEquals([await pet.page(), await pet.page({}), await pet.page({ limit: 3 })], [10, 10, 3]);
+  assertEquals(await ask(system.spawn(() => new Unchecked())).page(), 5);
 });
 
 Deno.test("a method sees the defaults on the prototype of a message, as protobufjs has them", async () => {
@@ -69,6 +73,7 @@ Deno.test("a call refuses an argument that a message cannot carry, and names the
   ) {
     await assertRejects(() => pet.update(wrong as never), TypeError, "Cannot call update()");
   }
+  assertThrows(() => ask({ start() {} } as never), TypeError, "call ask(message)");
   assertThrows(() => ask(undefined as never), TypeError, "Cannot ask undefined");
 });
 

@@ -27,7 +27,7 @@ class Counter extends MethodActor {
   async read() {
     return await Promise.resolve(`${this.total}`);
   }
-  list({ limit = 10 }: { limit?: number } = {}) {
+  list({ limit = 10 }: { limit?: number }) {
     return [limit];
   }
   later(): LateReply<boolean> {
@@ -81,6 +81,25 @@ types("a method that cannot be called is refused where its actor is spawned", (s
   class Listed extends MethodActor {
     add(_: string[]) {}
   }
+  class Optional extends MethodActor {
+    count(_filter?: { status?: string }) {}
+  }
+  class WithOptions extends MethodActor {
+    lease(_: { id: string }, _options: { timeout?: number; signal?: AbortSignal } = {}) {}
+  }
+  class OnlyContext extends MethodActor {
+    tick(_ctx: ContextOf<Counter>) {}
+  }
+  class Narrow extends MethodActor {
+    tick(_: object, _ctx: { signal: AbortSignal }) {}
+  }
+  system.spawn(() => new Narrow());
+  // @ts-expect-error: A message cannot tell a missing argument from an empty one.
+  system.spawn(() => new Optional());
+  // @ts-expect-error: It would take its context for options.
+  system.spawn(() => new WithOptions());
+  // @ts-expect-error: The context comes second.
+  system.spawn(() => new OnlyContext());
   // @ts-expect-error: add() must take one object.
   system.spawn(() => new Positional());
   // @ts-expect-error: The second parameter is the context.
@@ -114,6 +133,11 @@ types("a durable actor is called by its methods", async (entities: Entities) => 
   }
   // @ts-expect-error: add() must take one object.
   entities.host(entity<Positional>("positional"), () => new Positional({}));
+  class WithOptions extends DurableMethodActor<object> {
+    lease(_: { id: string }, _options: { timeout?: number; key?: string } = {}) {}
+  }
+  // @ts-expect-error: It would take its context for options.
+  entities.host(entity<WithOptions>("options"), () => new WithOptions({}));
   class Calling extends DurableMethodActor<object> {
     add(_: { done: () => void }) {}
   }

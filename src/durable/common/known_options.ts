@@ -7,7 +7,19 @@ import type { KnownOptions } from "../../internal/check_options.ts";
 
 type Call =
   | ("open" | "actor" | "workflow" | "step" | "receive" | "map" | "call" | "start" | "startByRef" | "tell")
-  | ("skip" | "history" | "fork" | "output" | "follow" | "query" | "queue" | "schedules" | "schedule" | "trigger")
+  | (
+    | "skip"
+    | "history"
+    | "fork"
+    | "output"
+    | "follow"
+    | "send"
+    | "query"
+    | "queue"
+    | "schedules"
+    | "schedule"
+    | "trigger"
+  )
   | ("state" | "events" | "rows" | "pending");
 
 const SEND = ["timeout", "signal"];
@@ -67,6 +79,11 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
   fork: { call: "fork()", names: ["from"], instead: each(["step", "at", "startStep"], () => "from") },
   output: { call: "output()", names: ["after", "signal"] },
   follow: { call: "follow()", names: ["after", "last", "signal"] },
+  send: {
+    call: "A call of a durable actor",
+    names: SEND,
+    instead: { idempotencyKey: "entities.at(kind, key, { idempotencyKey })" },
+  },
   query: { call: "query()", names: SEND },
   queue: { call: "queue()", names: SEND },
   schedules: { call: "schedules()", names: ["prefix", "after", "limit"] },

@@ -158,6 +158,9 @@ export const IDLE_TIMEOUT_MS = 120_000;
  */
 export const CROWD = 50_000;
 
+/** The same, while more than half of the heap is in use. */
+export const CROWD_IN_FULL_HEAP = 10_000;
+
 /** See {@linkcode CROWD}. */
 export const CROWDED_IDLE_MS = 1_000;
 

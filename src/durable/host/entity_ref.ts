@@ -6,11 +6,13 @@
 import type { ActorRef, SendOptions, SendResult, TrySendResult } from "../../addr.ts";
 import { noteSend } from "../../internal/send_flag.ts";
 import { showAs } from "../../internal/shown.ts";
+import { warnOfUnknown } from "../../internal/check_options.ts";
 import type { AnyMessage } from "../../message.ts";
 import { MessageRefusedError } from "../../message_errors.ts";
 import { textHash } from "../actor/answers.ts";
 import { Delivery, type Origin } from "../actor/delivery.ts";
 import { typeIn } from "../common/kind.ts";
+import { OPTIONS } from "../common/known_options.ts";
 import { ANSWER_KEPT_MS, STEP_ANSWER_KEPT_MS } from "../common/limits.ts";
 import { keyOf } from "../store/turn.ts";
 import { decode, encode, flatCopyOf } from "../value/storable.ts";
@@ -52,6 +54,11 @@ export const CONTENT: unique symbol = Symbol("content");
 /** Returns the idempotency key for the next message of a type that a workflow step sends. */
 export type KeyOf = (type: string) => string;
 
+/** Other libraries take the key with each call. Ignored in silence, it would let a repeated call take effect twice. */
+function warnOfKey(options: SendOptions & AtOptions): void {
+  if (options?.idempotencyKey !== undefined) warnOfUnknown(OPTIONS.send, { idempotencyKey: true });
+}
+
 /** Implements {@linkcode EntityRef}: copies each message, attaches its idempotency key, and routes it. */
 export class KeyedRef {
   readonly id: string;
@@ -92,6 +99,7 @@ export class KeyedRef {
   }
 
   async send(msg: AnyMessage, options?: SendOptions): Promise<unknown> {
+    if (options !== undefined) warnOfKey(options);
     try {
       return await this.#routes.to(this.#stream).send(this.#stream, this.#copy(msg), options);
     } catch (error) {
@@ -100,6 +108,7 @@ export class KeyedRef {
   }
 
   async doSend(msg: AnyMessage, options?: SendOptions): Promise<SendResult> {
+    if (options !== undefined) warnOfKey(options);
     try {
       return await this.#routes.to(this.#stream).doSend(this.#stream, this.#copy(msg), options);
     } catch (error) {

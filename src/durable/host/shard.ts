@@ -21,7 +21,6 @@ import { Gate, ShardMovedError, type Writer } from "../actor/gate.ts";
 import type { HostedKind } from "../actor/hosted_kind.ts";
 import type { RowBudget } from "../collection/row_budget.ts";
 import {
-  CROWD,
   CROWDED_IDLE_MS,
   DELIVERY_TIMEOUT_MS,
   HANDOVER_MS,
@@ -34,6 +33,7 @@ import { historyReadingTags, readingTags } from "../store/tagged_rows.ts";
 import { AT_START, keyOf, kindOf, placeTell, type TellRow, type Turn } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
 import { AsyncTurns } from "./async_turns.ts";
+import { isCrowded } from "./crowding.ts";
 import type { BuiltIns } from "./built_ins.ts";
 import { DueTimers } from "./due_timers.ts";
 import { EarlierTells } from "./earlier_tells.ts";
@@ -410,10 +410,10 @@ export class Shard implements EntityHost {
     const { system } = this.#options;
     const kind = this.kinds.get(kindOf(stream));
     if (kind === undefined) throw closedError(stream, `"${kindOf(stream)}" is not hosted here`);
-    const isCrowded = this.actors.size >= CROWD && kind.idleTimeout !== Infinity;
+    const leavesSoon = kind.idleTimeout !== Infinity && isCrowded(this.actors.size);
     const options: SpawnOptions<AnyMessage> & Described = {
       strategy: SupervisorStrategy.resume,
-      idleTimeout: isCrowded ? Math.min(kind.idleTimeout, CROWDED_IDLE_MS) : kind.idleTimeout,
+      idleTimeout: leavesSoon ? Math.min(kind.idleTimeout, CROWDED_IDLE_MS) : kind.idleTimeout,
       ...this.#options.shared && { stopTimeout: HANDOVER_MS },
       [LABEL]: stream,
       [CLASS_NAME]: kind.className,

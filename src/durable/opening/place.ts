@@ -94,7 +94,7 @@ export class SharedPlace implements Place {
       this.#isOpen = true;
       // The new code may no longer have a kind. Its calls then fail as those to any kind that is not hosted.
       if (this.#expected.size > 0) {
-        this.#expectation = systemClock.schedule(RELOAD_HOSTING_MS, () => this.#expectNone());
+        this.#expectation = systemClock.schedule(RELOAD_HOSTING_MS, () => this.#giveUpExpecting());
       }
       return this.latest;
     } finally {
@@ -122,6 +122,17 @@ export class SharedPlace implements Place {
     this.#isOpen = false;
     this.#expectNone();
     if (this.#openings === 0) this.#forget();
+  }
+
+  #giveUpExpecting(): void {
+    console.warn(
+      `Entities.open() has replaced the earlier entities of the same store, and no longer hosts their kinds ` +
+        `${
+          [...this.#expected].map((kind) => `"${kind}"`).join(", ")
+        }. If they are still needed, open the store in one ` +
+        "module, and host every kind there",
+    );
+    this.#expectNone();
   }
 
   #expectNone(): void {

@@ -43,6 +43,17 @@ export function whereOf(given: unknown): Where {
   }
   const scheme = /^[\s"']*((?!file:)[a-z][a-z\d+.-]+:)\/\//i.exec(text)?.[1];
   if (scheme !== undefined) throw new TypeError(`Cannot open a ${scheme} URL: ${EXPECTED}`);
+  if (/^postgres(ql)?:|^[^/\\]+:[^/\\]*@/i.test(text)) {
+    throw new TypeError(
+      "Cannot open what looks like a part of a URL: write it as postgres://user:password@host/database",
+    );
+  }
+  if (/^(\$\w+|%\w+%|undefined|null)([/\\]|$)/.test(text)) {
+    throw new TypeError(
+      `Cannot open "${text}": it begins with a variable that is not expanded or not set. ` +
+        'If the name is meant so, write "./" before it',
+    );
+  }
   if (text === ":memory:") {
     throw new TypeError('Cannot open ":memory:": for a store in memory, call Entities.open() without an argument');
   }

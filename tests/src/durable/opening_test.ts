@@ -53,6 +53,9 @@ Deno.test("what is no path and no PostgreSQL URL is refused, and never becomes a
   const cases: [unknown, string][] = [
     ...[undefined, null, "", "undefined"].map((unset): [unknown, string] => [unset, "not set"]),
     [":memory:", "without an argument"],
+    ...["$DATABASE_URL", "undefined/app.db"].map((path): [unknown, string] => [path, "begins with a variable"]),
+    ["postgres:/u:secret@127.0.0.1/db", "a part of a URL"],
+    ["u:secret@127.0.0.1:1/db", "a part of a URL"],
     [5432, "type number"],
     ["mysql://u:secret@127.0.0.1/db", "mysql: URL"],
     ["prisma+postgres://127.0.0.1/?api_key=secret", "prisma+postgres: URL"],
@@ -247,6 +250,25 @@ Deno.test("entities that are kept through a reload warn once that their code is 
     const reloaded = entity<Add>("counter");
     for (const key of "ab") await ask(entities.at(reloaded, key)).add();
     assertEquals(warnings.map((text) => text.includes('"counter" was declared again')), [true]);
+  } finally {
+    console.warn = warn;
+  }
+});
+
+Deno.test("an idempotency key among the options of a call is reported, since it belongs in at()", async () => {
+  const [warnings, { warn }] = [[] as string[], console];
+  console.warn = (text) => warnings.push(text);
+  try {
+    class Counter extends MethodActor {
+      add(): string {
+        return "added";
+      }
+    }
+    await using entities = await Entities.open();
+    entities.hostInMemory(Counters, () => new Counter());
+    const options = { timeout: 1_000, idempotencyKey: "click" };
+    await ask(entities.at(Counters, "a")).add({}, options);
+    assertEquals(warnings.map((text) => text.includes("use entities.at(kind, key, { idempotencyKey })")), [true]);
   } finally {
     console.warn = warn;
   }

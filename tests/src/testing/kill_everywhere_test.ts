@@ -67,9 +67,9 @@ test("killEverywhere says what a story waits for that does not end", async () =>
     'The story does not end without a kill; payment "a" is running at "pay": 503',
   );
   await assertRejects(
-    () => killEverywhere(story(() => new Map())),
+    () => killEverywhere(story(() => new WeakMap())),
     Error,
-    'payment "a" is held at "pay": Cannot store the result of "pay": it is an object of the class Map',
+    'payment "a" is held at "pay": Cannot store the result of "pay": it is an object of the class WeakMap',
   );
   await assertRejects(
     () => killEverywhere({ run: () => Promise.reject(new Error("A mistake")), after: () => {} }),

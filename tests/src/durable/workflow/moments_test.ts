@@ -4,7 +4,10 @@ import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert"
 import { Actor, ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
 import { Entities, MemoryStore, SqliteStore, workflow } from "../../../../src/durable/mod.ts";
 import { checkHistories, killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
+import { needs } from "../../../support/permissions.ts";
 import { at, type Code, Jobs, live, newWorld, outcomeOf, test } from "./jobs.ts";
+
+needs("read", "write");
 
 const START = Date.parse("2027-03-10T10:17:23Z");
 const DAY = 86_400_000;
