@@ -232,7 +232,8 @@ export class Entities implements AsyncDisposable {
    * created if necessary. Processes that are given the same `postgres://` URL form a cluster.
    *
    * Opening the same place again in one process, as hot reload does, replaces the earlier entities. Calls through those
-   * and their addresses then go to the new ones, so host every kind in the module that calls this.
+   * and their addresses then go to the new ones, so host every kind in the module that calls this. In the production
+   * server of Next.js, whose code cannot change, the earlier entities keep running and are shared.
    *
    * @throws {TypeError} If `where` is neither a path nor such a URL, for example because a variable is not set.
    * @throws {StoreError} When the store cannot be used.
@@ -676,6 +677,7 @@ export class Entities implements AsyncDisposable {
       builtIns: this.#builtIns,
       internals: internalsOf(this)!,
       hosted: this.#hosted,
+      projections: this.#projections,
       drainSteps: (timeoutMs) => this.#drainSteps(timeoutMs),
     };
   }

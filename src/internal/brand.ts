@@ -17,6 +17,8 @@ const namedOnly: WeakSet<object> = new WeakSet();
 /** Minifiers give such short names to different classes in different builds, so they identify none. */
 const MINIFIED_LENGTH_MAX = 2;
 
+let hasWarnedOfMinified = false;
+
 /**
  * Lets `value instanceof type` be true for the instances of the class with this name in any copy of the library.
  * `onTest` gets each value that `instanceof` tests against the class itself.
@@ -40,7 +42,7 @@ export function brand(type: { readonly prototype: object }, name: string, onTest
  * class if that is known, and otherwise one of its own.
  */
 export function standInFor(value: object, classes: readonly string[], prototype?: object): void {
-  if (classes.length === 0) return;
+  if (classes.length === 0 || namedOnly.has(value)) return;
   const constructor = Object.defineProperty(function () {}, "name", { value: classes[0] });
   const members = { constructor: { value: constructor } };
   Object.setPrototypeOf(value, prototype ?? Object.create(Object.getPrototypeOf(value), members));
@@ -55,7 +57,20 @@ export function classesStoodInFor(value: object): readonly string[] | undefined 
 
 /** A stand-in gets the methods of a class when `instanceof` finds that it is one, which is when code may call them. */
 function adopt(type: { readonly name: string; readonly prototype: object }, value: unknown): boolean {
-  if (typeof value !== "object" || value === null || type.name.length <= MINIFIED_LENGTH_MAX) return false;
-  return namedOnly.has(value) && classesStoodInFor(value)!.includes(type.name) &&
-    Reflect.setPrototypeOf(value, type.prototype);
+  if (typeof value !== "object" || value === null || !namedOnly.has(value)) return false;
+  const classes = classesStoodInFor(value)!;
+  if (!isMinified(type.name)) return classes.includes(type.name) && Reflect.setPrototypeOf(value, type.prototype);
+  if (!hasWarnedOfMinified && classes.some(isMinified)) {
+    hasWarnedOfMinified = true;
+    console.warn(
+      `instanceof cannot recognize the class of the rejection ${JSON.stringify(Reflect.get(value, "message"))}, ` +
+        "because it comes from another process or another load of its module, and the name of the class is minified. " +
+        "Call registerClass() for each subclass of Rejection",
+    );
+  }
+  return false;
+}
+
+function isMinified(name: string): boolean {
+  return name.length <= MINIFIED_LENGTH_MAX;
 }

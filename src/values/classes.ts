@@ -23,10 +23,15 @@ const byName: Map<string, ValueType> = new Map(
     .map((type) => [type.name, type]),
 );
 
+interface Registration {
+  readonly class: { readonly prototype: object };
+  readonly type: ValueType;
+}
+
 /** The classes that the program has registered. */
 interface Registry {
   /** The latest class of each name. */
-  readonly byName: Map<string, { readonly prototype: object; readonly type: ValueType }>;
+  readonly byName: Map<string, Registration>;
   /** Also the earlier ones, whose objects may outlive a hot reload. */
   readonly byPrototype: WeakMap<object, ValueType>;
 }
@@ -39,8 +44,8 @@ const registry: Registry = (globalThis as { [REGISTRY]?: Registry })[REGISTRY] ?
   byPrototype: new WeakMap(),
 };
 
-/** For the registrations through this copy: the name of the class in the code. A minifier gives each copy its own. */
-const namesInCode: Map<string, unknown> = new Map();
+/** The latest registrations through this copy. They come first, so that its callers get objects of their own classes. */
+const ownByName: Map<string, Registration> = new Map();
 
 /** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */
 const untyped: WeakSet<object> = new WeakSet();
@@ -102,9 +107,29 @@ export function registerClass(name: string, type: { readonly prototype: object }
   const { prototype } = type;
   const tag = CLASS_PREFIX + name;
   const entry = codec === undefined ? errorType(tag, prototype) : classType(tag, type, codec);
-  namesInCode.set(name, (type as { name?: unknown }).name);
-  registry.byName.set(tag, { prototype, type: entry });
+  const earlier = registry.byName.get(tag)?.class ?? type;
+  if (earlier !== type) { for (const each of [earlier, type]) recognizeNamesakes(each, name); }
+  for (const names of [registry.byName, ownByName]) names.set(tag, { class: type, type: entry });
   registry.byPrototype.set(prototype, entry);
+}
+
+/** Lets `instanceof` of a class accept the objects of every class that is registered under its name. */
+function recognizeNamesakes(type: object, name: string): void {
+  if (Object.hasOwn(type, Symbol.hasInstance)) return;
+  const ordinary = (type as () => void)[Symbol.hasInstance];
+  function isInstance(this: unknown, value: unknown): boolean {
+    if (ordinary.call(this, value)) return true;
+    // Subclasses inherit this method, but need the ordinary check.
+    if (this !== type || typeof value !== "object" || value === null) return false;
+    for (let at = Object.getPrototypeOf(value); at !== null; at = Object.getPrototypeOf(at)) {
+      if (registeredName(at) === name) return true;
+    }
+    return false;
+  }
+  if (Reflect.defineProperty(type, Symbol.hasInstance, { value: isInstance, configurable: true })) return;
+  console.warn(
+    `The class "${name}" was registered again, and instanceof may miss its objects: do not freeze the class`,
+  );
 }
 
 type Codec = Omit<ValueType, "name">;
@@ -115,8 +140,9 @@ function problemOf(name: unknown, type: unknown, codec: Codec | undefined): stri
   }
   if (typeof type !== "function" || typeof type.prototype !== "object") return "the second argument must be a class";
   const prototype: object = type.prototype;
-  // Hot reload registers a new class under the same two names.
-  if ((namesInCode.get(name) ?? type.name) !== type.name) return "another class has this name";
+  // Hot reload registers a new class under the same two names. A minifier gives the class of each copy another name.
+  const taken = ownByName.get(CLASS_PREFIX + name)?.class ?? type;
+  if (Reflect.get(taken, "name") !== type.name) return "another class has this name";
   const earlier = registeredName(prototype);
   if (earlier !== undefined && earlier !== name) return `it is already registered as "${earlier}"`;
   const isBuiltIn = isUsual(prototype) || (earlier === undefined && exactType(prototype) !== undefined);
@@ -155,12 +181,21 @@ export function registeredName(prototype: unknown): string | undefined {
 
 /** The prototype of the class that was registered under this name. */
 export function registeredPrototype(name: string): object | undefined {
-  return registry.byName.get(CLASS_PREFIX + name)?.prototype;
+  return registrationOf(CLASS_PREFIX + name)?.class.prototype;
+}
+
+/** Whether any class has been registered through this copy of the library. */
+export function hasOwnClasses(): boolean {
+  return ownByName.size > 0;
+}
+
+function registrationOf(tag: string): Registration | undefined {
+  return ownByName.get(tag) ?? registry.byName.get(tag);
 }
 
 /** The type that a tag names, if this process knows it. */
 export function typeNamed(name: string): ValueType | undefined {
-  return byName.get(name) ?? registry.byName.get(name)?.type;
+  return byName.get(name) ?? registrationOf(name)?.type;
 }
 
 /**

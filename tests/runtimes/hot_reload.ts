@@ -12,8 +12,20 @@ const LIMIT_MS = 120_000;
 /** The file that is edited. It is not the one that opens the store. */
 function counter(version: string): Record<string, string> {
   return {
-    "counter.js": `import { DurableMethodActor, workflow } from "@cinema/cinema/durable";
+    "counter.js": `import { registerClass, Rejection } from "@cinema/cinema";
+      import { DurableMethodActor, workflow } from "@cinema/cinema/durable";
+      export class Money {
+        #cents;
+        constructor(cents) { this.#cents = cents; }
+        static centsOf(money) { return money.#cents; }
+      }
+      registerClass("Money", Money, { encode: Money.centsOf, decode: (cents) => new Money(cents) });
+      export class TooPoor extends Rejection {}
+      registerClass("TooPoor", TooPoor);
+      export const Slows = workflow("slow", (_, { step }) =>
+        step("slow", () => new Promise((resolve) => (globalThis.slowSteps ??= []).push(resolve))));
       export class Counter extends DurableMethodActor {
+        pay({ price }) { if (price instanceof Money) throw new TooPoor("Too poor", price); }
         next() { return "${version} " + ++this.state.total; }
       }
       export const Waits = workflow("wait", async (_, { receive }) => (await receive("go"), "${version}"));`,
@@ -23,14 +35,21 @@ function counter(version: string): Record<string, string> {
 const FILES = {
   "cinema.js": `import { ask } from "@cinema/cinema";
     import { Entities, entity } from "@cinema/cinema/durable";
-    import { Counter, Waits } from "./counter.js";
+    import { Counter, Money, Slows, TooPoor, Waits } from "./counter.js";
     const Counters = entity("counter");
     const entities = await Entities.open(process.env.WHERE);
     entities.host(Counters, () => new Counter({ total: 0 }));
     entities.host(Waits);
-    export const next = (key) => ask(entities.at(Counters, key, { idempotencyKey: crypto.randomUUID() })).next();
+    entities.host(Slows);
+    export async function next(key) {
+      const error = await ask(entities.at(Counters, key)).pay({ price: new Money(1) }).catch((error) => error);
+      if (!(error instanceof TooPoor && error.detail instanceof Money)) throw new Error("Wrong class: " + error);
+      if (process.env.NEXT_RUNTIME) Money.centsOf(error.detail);
+      return await ask(entities.at(Counters, key, { idempotencyKey: crypto.randomUUID() })).next();
+    }
     export async function answer(url) {
       const [action, waiting] = [new URL(url, "http://127.0.0.1").searchParams.get("do"), entities.at(Waits, "a")];
+      if (action === "slow") return String(await entities.at(Slows, "a").start());
       if (action === "start") return String(await waiting.start());
       if (action === "go") await waiting.send({ type: "go" });
       return action === null ? await next("a") : await waiting.result();
@@ -55,6 +74,9 @@ const FILES = {
   "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",
   "app/api/route.js": `import { answer } from "../../cinema.js";
     export const GET = async ({ url }) => new Response(await answer(url));`,
+  // It does not load the entities.
+  "app/steps/route.js": `export const dynamic = "force-dynamic";
+    export const GET = () => new Response(String(globalThis.slowSteps?.length ?? 0));`,
   "app/page/page.js": page('export const dynamic = "force-dynamic";', "a"),
   "offline.cjs": `const online = fetch;
     globalThis.fetch = (to, options) =>
@@ -71,6 +93,7 @@ class Site implements AsyncDisposable {
   readonly #url: string;
   readonly #server: ReturnType<Project["serve"]>;
   readonly #totals: number[] = [];
+  #stopping: PromiseLike<void> | undefined;
 
   constructor(project: Project, command: string) {
     const port = project.env["PORT"] = `${freePort()}`;
@@ -111,7 +134,7 @@ class Site implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): PromiseLike<void> {
-    return this.#server[Symbol.asyncDispose]();
+    return this.#stopping ??= this.#server[Symbol.asyncDispose]();
   }
 }
 
@@ -128,7 +151,13 @@ async function testEdits(project: Project, command: string, { paths = ["/api"], 
   site.assertCounts(restarts);
 }
 
+/** As the manual has it. */
+const INSTRUMENTATION = `export async function register() {
+  if (process.env.NEXT_RUNTIME === "nodejs") await import("./cinema.js");
+}`;
+
 async function testProduction(project: Project): Promise<void> {
+  await project.write({ "instrumentation.js": INSTRUMENTATION });
   // A build that makes no call needs no store.
   await project.sh("WHERE= npx next build");
   const prerendered = ["x", "y", "z"].map((name) => [`app/${name}/page.js`, page("", "built")]);
@@ -139,6 +168,7 @@ async function testProduction(project: Project): Promise<void> {
   await using site = new Site(project, "npx next start --hostname 127.0.0.1");
   await site.reach("one", { mayBeDown: true });
   await site.get("/api?do=start");
+  await site.get("/api?do=slow");
   const result = site.get("/api?do=result");
   // The first request for the page loads the module again, in the midst of these calls.
   let isLoaded = false;
@@ -151,6 +181,12 @@ async function testProduction(project: Project): Promise<void> {
   site.assertCounts();
   const built = await Promise.all(["/x", "/y", "/z"].map((path) => site.get(path)));
   assertEquals(built.sort(), ["one 1", "one 2", "one 3"]);
+  assertEquals(await site.get("/steps"), "1", "A later load has interrupted the step");
+  await site[Symbol.asyncDispose]();
+
+  // The step resumes, although no request loads the entities.
+  await using restarted = new Site(project, "npx next start --hostname 127.0.0.1");
+  await restarted.reach("1", { path: "/steps", mayBeDown: true });
 }
 
 /** Today's form with a store of its own cannot be reloaded, and says what can. */

@@ -75,7 +75,10 @@ export class ForwardedFeeds implements FeedReaders {
   }
 
   query(kind: Kind, key: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    return this.#forwarder.call(kind.name, options, ({ core }) => core.feeds.query(kind, key, message, options));
+    const forwarder = this.#forwarder;
+    return forwarder.call(kind.name, options, (on) => {
+      return forwarder.replyFrom(on, on.core.feeds.query(kind, key, forwarder.messageFor(on, message), options));
+    });
   }
 }
 

@@ -13,6 +13,7 @@ import { Delivery } from "../actor/delivery.ts";
 import type { Mailboxes, Operation, OperationRoutes } from "../host/routes.ts";
 import { kindOf } from "../store/turn.ts";
 import type { WorkflowOperation } from "../workflow/run/operations.ts";
+import { throwWithOwnClass, withOwnClasses } from "./crossing.ts";
 import type { Generation } from "./generation.ts";
 import type { Place } from "./place.ts";
 
@@ -55,6 +56,17 @@ export class Forwarder implements OperationRoutes, Mailboxes {
     return this.#whenServed(kind, options, (generation) => generation.track(call));
   }
 
+  /** The reply of a generation, with the classes of the code that has opened these entities. */
+  replyFrom(on: Generation, reply: Promise<unknown>): Promise<unknown> {
+    return this.#hasOtherClasses(on) ? reply.then(withOwnClasses, throwWithOwnClass) : reply;
+  }
+
+  /** A message as a generation expects it, with the classes of its copy of the library and of its code. */
+  messageFor(on: Generation, message: AnyMessage): AnyMessage {
+    if (message instanceof Delivery) return on.adopt(this.messageFor(on, message.message), message.origin);
+    return this.#hasOtherClasses(on) ? on.withOwnClasses(message) : message;
+  }
+
   /** Iterates across generations. `open` resumes after the last item, when `count` items have been read. */
   async *iterate<T>(
     kind: string,
@@ -77,20 +89,23 @@ export class Forwarder implements OperationRoutes, Mailboxes {
   }
 
   send(stream: string, message: AnyMessage, options?: SendOptions): Promise<unknown> {
-    return this.call(kindOf(stream), options, (on) => mailboxes(on, stream).send(stream, adopt(on, message), options));
+    return this.call(kindOf(stream), options, (on) => {
+      return this.replyFrom(on, mailboxes(on, stream).send(stream, this.messageFor(on, message), options));
+    });
   }
 
   doSend(stream: string, message: AnyMessage, options?: SendOptions): Promise<SendResult> {
     return this.call(
       kindOf(stream),
       options,
-      (on) => mailboxes(on, stream).doSend(stream, adopt(on, message), options),
+      (on) => mailboxes(on, stream).doSend(stream, this.messageFor(on, message), options),
     );
   }
 
   trySend(stream: string, message: AnyMessage): TrySendResult {
     const delay = this.delayOf(kindOf(stream))?.catch(ignore("A call that can wait gets the error"));
-    return delay === undefined ? mailboxes(this.current, stream).trySend(stream, adopt(this.current, message)) : "full";
+    if (delay !== undefined) return "full";
+    return mailboxes(this.current, stream).trySend(stream, this.messageFor(this.current, message));
   }
 
   async operate<O extends Operation>(stream: string, operation: O, options?: SendOptions): Promise<unknown> {
@@ -102,6 +117,11 @@ export class Forwarder implements OperationRoutes, Mailboxes {
         return this.#whenServed(kindOf(stream), options, (next) => next === on ? Promise.reject(error) : wait(next));
       });
     return await this.#whenServed(kindOf(stream), options, wait);
+  }
+
+  /** Whether a generation runs another load of the program's modules. */
+  #hasOtherClasses(on: Generation): boolean {
+    return on !== this.#own && (this.#own.isReplaced || this.#place.isGuest === true);
   }
 
   /** A call that runs out of time or is aborted goes to the current generation, which has the right error for it. */
@@ -132,8 +152,4 @@ function mailboxes({ core: { home, builtIns } }: Generation, stream: string): Ma
   // The address of a schedule may be older than the generation, which hosts built-in kinds only on demand.
   if (stream.startsWith("cinema.")) builtIns.found(kindOf(stream));
   return home.to(stream);
-}
-
-function adopt(generation: Generation, message: AnyMessage): AnyMessage {
-  return message instanceof Delivery ? generation.adopt(message.message, message.origin) : message;
 }

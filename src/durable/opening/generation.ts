@@ -17,7 +17,10 @@ import type { Entities, EntitiesOptions } from "../entities.ts";
 import type { Feeds } from "../feed/feeds.ts";
 import type { BuiltIns } from "../host/built_ins.ts";
 import type { EntitiesHome } from "../host/home.ts";
+import type { Projection } from "../host/projection.ts";
 import type { EntitiesInternals } from "../internals.ts";
+import { forgetSubclasses } from "../value/rejections.ts";
+import { withOwnClasses } from "./crossing.ts";
 import { type OpenOptions, openParts } from "./parts.ts";
 import type { Where } from "./where.ts";
 
@@ -30,6 +33,7 @@ export interface Core {
   readonly internals: EntitiesInternals;
   /** By the name of the kind. */
   readonly hosted: ReadonlyMap<string, unknown>;
+  readonly projections: ReadonlyMap<string, Projection>;
   /** Waits for the running steps of workflows, and starts no others. */
   drainSteps(timeoutMs: number): Promise<void>;
 }
@@ -40,6 +44,7 @@ export type OpenCore = (system: ActorSystem, options: EntitiesOptions) => Promis
 /** Entities with the system, the store and the node that they own. Other copies of this library call it too. */
 export class Generation {
   readonly core: Core;
+  readonly options: OpenOptions;
   /** Set when it begins to close for a successor, to which its unfinished waits and subscriptions then move. */
   isReplaced = false;
   /** For each kind that its owner has hosted: how many kinds had been declared by then. */
@@ -55,8 +60,9 @@ export class Generation {
   #inProjection: AsyncVariable<true> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(core: Core, parts: AsyncDisposableStack) {
+  private constructor(core: Core, options: OpenOptions, parts: AsyncDisposableStack) {
     this.core = core;
+    this.options = options;
     this.#parts = parts;
   }
 
@@ -79,7 +85,12 @@ export class Generation {
       await parts.disposeAsync().catch(ignore("It would only hide why opening failed"));
       throw error;
     }
-    return new Generation(core, parts);
+    return new Generation(core, options, parts);
+  }
+
+  /** Once it has begun to close: the end of that. */
+  get closing(): Promise<void> | undefined {
+    return this.#closing;
   }
 
   /** Whether the running code is one of its actors or projections. Closing waits for those, so they must not wait. */
@@ -95,6 +106,11 @@ export class Generation {
   /** The message as this generation's copy of the library expects it. Only a delivery has a class. */
   adopt(message: AnyMessage, origin: Delivery["origin"]): AnyMessage {
     return new Delivery(message, origin);
+  }
+
+  /** A message from another load of the program, with objects of the classes that this generation's code has. */
+  withOwnClasses(message: AnyMessage): AnyMessage {
+    return withOwnClasses(message);
   }
 
   /** Makes a call, which {@linkcode Generation.idle} waits for. */
@@ -116,7 +132,7 @@ export class Generation {
     this.isReplaced = true;
     holdCalls();
     await waitAtMost(systemClock, RELOAD_CALLS_MS, this.idle());
-    await this.close(0);
+    await this.close(0).finally(forgetSubclasses);
   }
 
   /** Waits for running steps, and then closes the entities and their parts. */

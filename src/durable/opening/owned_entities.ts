@@ -32,6 +32,7 @@ import { OUTPUTS } from "../workflow/output/actor.ts";
 import { ForwardedFeeds } from "./forwarded_feeds.ts";
 import { Forwarder } from "./forwarder.ts";
 import { Generation, type OpenCore } from "./generation.ts";
+import { GuestPlace } from "./guest_place.ts";
 import { BuildPlace } from "./next_build.ts";
 import type { OpenOptions } from "./parts.ts";
 import { type Place, placeAt } from "./place.ts";
@@ -51,7 +52,16 @@ export async function openOwned(given: readonly [unknown?, OpenOptions?], openCo
   }
   const where = given.length === 0 ? MEMORY : whereOf(first);
   const place = placeAt(placeNameOf(where));
-  return new OwnedEntities(place, await place.open(() => Generation.open(where, options, openCore)));
+  const own = await place.open(() => Generation.open(where, options, openCore), platform().isNextProduction());
+  if (own !== undefined) return new OwnedEntities(place, own);
+  const { listen } = place.latest.options;
+  if (where.is === "postgres" && options.listen !== listen) {
+    throw new TypeError(
+      `Cannot open the store with listen: ${options.listen}, because this server has it open with listen: ${listen}. ` +
+        "Call Entities.open() in only one module",
+    );
+  }
+  return new OwnedEntities(new GuestPlace(place), await Generation.open(MEMORY, options, openCore));
 }
 
 /** Has every member of {@linkcode Entities}, where they are documented. */
@@ -74,7 +84,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
       if (hosted.has(kind)) builtIns.found(OUTPUTS.name);
     };
     const outputs = { feeds, clock: systemClock, home: () => forwarder, needOutputs };
-    this.#workflows = new WorkflowClient(outputs, own.core.entities.node !== undefined, emit);
+    this.#workflows = new WorkflowClient(outputs, place.latest.core.entities.node !== undefined, emit);
     setFeeds(this, feeds);
     setInternals(this, {
       clock: systemClock,
@@ -106,11 +116,12 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   }
 
   project(...[name, kind, state, into]: Parameters<Entities["project"]>): Projection {
-    return this.#install(`start the projection "${name}"`, (generation) => {
+    const projection = this.#install(`start the projection "${name}"`, (generation) => {
       return generation.core.entities.project(name, kind, state, (events, context) => {
         return generation.inProjection(() => into(events, context));
       });
     }) ?? stoppedProjection(name);
+    return this.#place.projectionFor?.(projection) ?? projection;
   }
 
   at(kind: Kind, key: string, options?: AtOptions): unknown {
@@ -202,7 +213,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
 
   /** These entities until they are replaced. During a build, the latest ones come and go. */
   get #living(): Entities {
-    return this.#own.isReplaced ? this.#latest : this.#own.core.entities;
+    return this.#own.isReplaced || this.#place.isGuest ? this.#latest : this.#own.core.entities;
   }
 
   get #isClosed(): boolean {

@@ -7,6 +7,7 @@ import { type ClockTimer, systemClock } from "../../clock.ts";
 import { Delay } from "../../internal/delay.ts";
 import { ignore } from "../../internal/ignore.ts";
 import { RELOAD_HOSTING_MS } from "../common/limits.ts";
+import type { Projection } from "../host/projection.ts";
 import type { Generation } from "./generation.ts";
 
 /** Where the calls of entities go. */
@@ -14,12 +15,16 @@ export interface Place {
   readonly latest: Generation;
   /** Whether `latest` has closed or is closing, and a successor will serve the calls. */
   readonly isBetween: boolean;
+  /** Whether the entities only call a generation that other entities have opened. */
+  readonly isGuest?: true;
   /** Nothing if a call to this kind can go to `latest` now; or else a promise after which to ask again. */
   delayOf(kind: string): Promise<void> | undefined;
   /** Whether an earlier generation hosted this kind, and the latest has not come to that yet. */
   expects(kind: string): boolean;
   /** Hosts a kind or starts a projection, in the generation of the entities that were asked to. */
   install<R>(generation: Generation, install: (into: Generation) => R): R;
+  /** The projection that does the work, if that is not the one that was installed. */
+  projectionFor?(installed: Projection): Projection;
   /** Closes a generation that its owner no longer needs. */
   close(generation: Generation, timeoutMs: number): Promise<void>;
 }
@@ -54,10 +59,22 @@ export class SharedPlace implements Place {
     this.#forget = forget;
   }
 
-  /** Closes the latest generation, if there is one, and opens the next. */
-  open(open: () => Promise<Generation>): Promise<Generation> {
+  /** Resolves when something has been hosted, opened or closed. */
+  get changed(): Promise<void> {
+    return this.#changed.promise;
+  }
+
+  /**
+   * Closes the latest generation, if there is one, and opens the next. With `keepsRunning`, a generation that still
+   * serves is left alone, and the result is undefined.
+   */
+  open(open: () => Promise<Generation>, keepsRunning: boolean): Promise<Generation | undefined> {
     this.#openings++;
-    const opened = this.#turn.then(() => this.#replace(open));
+    const opened = this.#turn.then(() => {
+      if (!keepsRunning || !this.#isOpen || this.latest.core.internals.isClosed()) return this.#replace(open);
+      this.#openings--;
+      return undefined;
+    });
     this.#turn = opened.catch(ignore("The caller gets the error"));
     return opened;
   }

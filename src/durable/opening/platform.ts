@@ -16,6 +16,8 @@ export interface Platform {
   absolutePath(path: string): string;
   /** Whether this process runs the program's modules only for `next build`. */
   isNextBuild(): boolean;
+  /** Whether this process is the production server of Next.js, whose code cannot change. */
+  isNextProduction(): boolean;
 }
 
 let plugged: Platform | undefined;

@@ -18,9 +18,19 @@ setPlatform({
   absolutePath: (path) => process.getBuiltinModule("node:path").resolve(path),
   isNextBuild() {
     const variable = "NEXT_PHASE";
-    // A program on SQLite must not be asked for this permission.
-    const mayRead = typeof Deno === "undefined" ||
-      Deno.permissions.querySync({ name: "env", variable }).state === "granted";
-    return mayRead && globalThis.process?.env[variable] === "phase-production-build";
+    return mayRead(variable) && globalThis.process?.env[variable] === "phase-production-build";
+  },
+  isNextProduction() {
+    // Next.js defines this global. Its variables alone would not do, because child processes inherit them.
+    if (!("AsyncLocalStorage" in globalThis) || globalThis.process === undefined) return false;
+    if (!["NEXT_RUNTIME", "NODE_ENV", "__NEXT_DEV_SERVER"].every(mayRead)) return false;
+    // Its bundler replaces these very expressions, which also covers a standalone or a custom server.
+    return process.env["NEXT_RUNTIME"] === "nodejs" && process.env["NODE_ENV"] === "production" &&
+      !process.env["__NEXT_DEV_SERVER"];
   },
 });
+
+/** A program on SQLite must not be asked for this permission. */
+function mayRead(variable: string): boolean {
+  return typeof Deno === "undefined" || Deno.permissions.querySync({ name: "env", variable }).state === "granted";
+}

@@ -49,6 +49,17 @@ export function restoreRejection(message: string, detail: unknown, of?: ClassOfR
   return error;
 }
 
+/** Lets a rejection from another load of the program's modules match the classes of this load by their names. */
+export function matchByName(error: Rejection<unknown>): void {
+  const classes = classesStoodInFor(error) ?? subclassesOf(error).map(({ constructor }) => constructor.name);
+  if (Object.isExtensible(error)) standInFor(error, classes);
+}
+
+/** Forgets the subclasses that have been seen, because a reload brings new classes of the same names. */
+export function forgetSubclasses(): void {
+  prototypes.clear();
+}
+
 /** Whether {@linkcode restoreRejection} has the class itself, and not only its name. */
 export function isKnownClass(of: ClassOfRejection): boolean {
   return of.classes.length === 0 || prototypeOf(of) !== undefined;

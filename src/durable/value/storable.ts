@@ -114,8 +114,9 @@ export function isEqual(a: unknown, b: unknown): boolean {
   const [type, otherType] = [typeOfValue(a), typeOfValue(b)];
   // Earlier releases have stored errors without their class.
   if (isError(a) && isError(b) && !type?.hasCodec) return isEqual(fieldsOfError(a), fieldsOfError(b));
-  if (type !== otherType) return false;
-  if (type !== undefined) return isEqual(type.encode(a as never), type.encode(b as never));
+  // A class that was registered again has two types of one name.
+  if (type?.name !== otherType?.name) return false;
+  if (type !== undefined) return isEqual(type.encode(a as never), otherType!.encode(b as never));
   if (Array.isArray(a) || Array.isArray(b)) {
     return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, at) => isEqual(item, b[at]));
   }

@@ -1,0 +1,106 @@
+/**
+ * The production server of Next.js loads a module several times, although its code cannot have changed. So there the
+ * entities of the first load keep running, and later loads are their guests.
+ * @module
+ */
+
+import { systemClock } from "../../clock.ts";
+import { CinemaError } from "../../errors.ts";
+import { Delay } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import { RELOAD_HOSTING_MS } from "../common/limits.ts";
+import type { Projection } from "../host/projection.ts";
+import type { Generation } from "./generation.ts";
+import type { Place, SharedPlace } from "./place.ts";
+
+/** Leads calls to the running entities. A guest's own generation is in memory, and only checks what it hosts. */
+export class GuestPlace implements Place {
+  readonly isGuest = true;
+  readonly #shared: SharedPlace;
+  /** For each kind that the guest has hosted: the wait for the first load, which may not have come to that yet. */
+  readonly #kinds: Map<string, Promise<void>> = new Map();
+  readonly #limits: Set<Delay> = new Set();
+  #isClosed = false;
+
+  constructor(shared: SharedPlace) {
+    this.#shared = shared;
+  }
+
+  get latest(): Generation {
+    return this.#shared.latest;
+  }
+
+  get isBetween(): boolean {
+    return this.#shared.isBetween;
+  }
+
+  delayOf(kind: string): Promise<void> | undefined {
+    return this.#shared.delayOf(kind) ?? (this.#lacks(kind) ? this.#waitFor(kind) : undefined);
+  }
+
+  expects(kind: string): boolean {
+    return this.#lacks(kind) || this.#shared.expects(kind);
+  }
+
+  install<R>(standIn: Generation, install: (into: Generation) => R): R {
+    const result = install(standIn);
+    for (const kind of standIn.hostedAfter.keys()) {
+      if (!this.#kinds.has(kind)) this.#kinds.set(kind, this.#until(() => this.latest.core.hosted.has(kind), kind));
+    }
+    return result;
+  }
+
+  projectionFor(standIn: Projection): Projection {
+    const { name } = standIn;
+    const running = (): Projection | undefined => this.latest.core.projections.get(name);
+    const started = this.#until(() => running() !== undefined, name);
+    return {
+      name,
+      get status() {
+        return (running() ?? standIn).status;
+      },
+      caughtUp: () => started.then(() => running()?.caughtUp() ?? Promise.reject(notRunning(name))),
+      skip: (id) => running()?.skip(id) ?? false,
+      async [Symbol.asyncDispose]() {
+        await Promise.all([standIn[Symbol.asyncDispose](), running()?.[Symbol.asyncDispose]()]);
+      },
+    };
+  }
+
+  /** Leaves the running entities open. If they are closing too, as on a signal, this waits for that. */
+  async close(standIn: Generation): Promise<void> {
+    this.#isClosed = true;
+    for (const limit of this.#limits) limit.end();
+    await standIn.close(0);
+    await this.latest.closing;
+  }
+
+  #lacks(kind: string): boolean {
+    return this.#kinds.has(kind) && !this.latest.core.hosted.has(kind);
+  }
+
+  #waitFor(kind: string): Promise<void> {
+    const hosted = this.#kinds.get(kind)!.then(() => this.#lacks(kind) ? Promise.reject(notRunning(kind)) : undefined);
+    hosted.catch(ignore("A call that waits gets the error"));
+    return hosted;
+  }
+
+  /** Waits until the first load has started a kind or a projection too, and warns if it does not. */
+  async #until(isRunning: () => boolean, name: string): Promise<void> {
+    if (isRunning()) return;
+    const limit = new Delay(systemClock, RELOAD_HOSTING_MS);
+    this.#limits.add(limit);
+    const isOver = limit.over.then(() => true);
+    while (!isRunning() && !await Promise.race([this.#shared.changed, isOver]));
+    limit.end();
+    this.#limits.delete(limit);
+    if (!isRunning() && !this.#isClosed) console.warn(notRunning(name).message);
+  }
+}
+
+function notRunning(name: string): CinemaError {
+  return new CinemaError(
+    `Cannot run "${name}": in the production server of Next.js, only the first Entities.open() of a store runs code, ` +
+      "and its module does not run this. Call every host() and project() in the module that calls Entities.open()",
+  );
+}
