@@ -44,7 +44,7 @@ const registry: Registry = (globalThis as { [REGISTRY]?: Registry })[REGISTRY] ?
   byPrototype: new WeakMap(),
 };
 
-/** The latest registrations through this copy. They come first, so that its callers get objects of their own classes. */
+/** The latest registrations through this copy. They come first, so that its callers get their own classes. */
 const ownByName: Map<string, Registration> = new Map();
 
 /** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */

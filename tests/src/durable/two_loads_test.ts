@@ -107,6 +107,17 @@ Deno.test("classes that are registered under one name recognize each other's obj
   }
 });
 
+// It comes first, while the library has seen only one class named Plain.
+test("a workflow that replays after a reload recognizes a rejection of the earlier class", false, async (path) => {
+  const one = await load(first, path);
+  const pay = one.entities.at(one.Pays, "a");
+  await pay.start("Plain");
+  while (!JSON.stringify(await pay.status()).includes("go")) await new Promise((resolve) => setTimeout(resolve, 2));
+  await using _ = (await load(first, path)).entities;
+  await pay.send({ type: "go" });
+  assertEquals(await pay.result(), [false, true]);
+});
+
 for (const isProduction of [false, true]) {
   const where = isProduction ? "in production" : "after a reload";
   test(
@@ -134,16 +145,6 @@ for (const isProduction of [false, true]) {
     },
   );
 }
-
-test("a workflow that replays after a reload recognizes a rejection of the earlier class", false, async (path) => {
-  const one = await load(first, path);
-  const pay = one.entities.at(one.Pays, "a");
-  await pay.start("Plain");
-  while (!JSON.stringify(await pay.status()).includes("go")) await new Promise((resolve) => setTimeout(resolve, 2));
-  await using _ = (await load(first, path)).entities;
-  await pay.send({ type: "go" });
-  assertEquals(await pay.result(), [false, true]);
-});
 
 test("in production a later load shares the running entities, and interrupts nothing", true, async (path, warnings) => {
   const one = await load(first, path);
