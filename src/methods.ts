@@ -77,8 +77,13 @@ export interface ContextOf<A> extends Context<MethodMessages<A>> {}
  */
 export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
   if (typeof addr?.doSend === "function") return stubOf(addr) as Methods<M>;
+  // The address that a page has of an actor can start too, but has no id.
   if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
-    throw new TypeError("Cannot ask a workflow by methods: call ask(message) or send(message) of its address");
+    throw new TypeError(
+      "id" in addr
+        ? "Cannot ask a workflow by methods: call ask(message) or send(message) of its address"
+        : 'Cannot ask through a gateway with this function: import ask from "@cinema/cinema/client"',
+    );
   }
   const given = typeof addr === "object" && addr !== null ? "this object" : String(addr);
   throw new TypeError(

@@ -11,6 +11,7 @@ import { BIGINT, DATE, MAP, NUMBER, SET, UNDEFINED, type ValueType } from "./bui
 import { typeOfValue } from "./classes.ts";
 import type { Fallback } from "./fallbacks.ts";
 import { classOf, isForeign, isMessageOfFields, jsonLoss, LEVELS_MAX, TOO_DEEP } from "./json_loss.ts";
+import { warnOfMatch } from "./matches.ts";
 import { TAGGED } from "./tags.ts";
 import { stepOf, stepOfEntry, ValueError, ValueTooLongError } from "./value_error.ts";
 
@@ -180,11 +181,16 @@ export class Writer {
   }
 
   #items(items: readonly unknown[], level: number): readonly unknown[] {
+    warnOfMatch(items);
     let copy: unknown[] | undefined;
     let at = 0;
     try {
       for (; at < items.length; at++) {
         const item = items[at];
+        // It would arrive as `undefined`, which `reduce` and `forEach` do not skip.
+        if (item === undefined && !(at in items) && this.#options.fallback === undefined) {
+          throw new ValueError("is a hole in its array: fill it, as with fill(null)");
+        }
         const tree = this.#part(item, level + 1);
         if (tree !== item) (copy ??= items.slice())[at] = tree ?? null;
       }

@@ -3,6 +3,8 @@
  * @module
  */
 
+import { warnOfMatch } from "./matches.ts";
+
 /** The maximum nesting depth. No message needs more, and the limit also catches cycles. */
 export const LEVELS_MAX = 1_000;
 
@@ -61,6 +63,7 @@ function lossOf(value: unknown, look: JsonLook, isRevived: boolean, level: numbe
 }
 
 function itemLoss(items: readonly unknown[], look: JsonLook, isRevived: boolean, level: number): string | undefined {
+  warnOfMatch(items);
   for (let at = 0; at < items.length; at++) {
     const loss = lossOf(items[at], look, isRevived, level + 1);
     if (loss !== undefined) return within(`[${at}]`, loss, level);

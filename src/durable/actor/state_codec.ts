@@ -11,6 +11,7 @@ import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts"
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
+import { warnOfMatch } from "../../values/matches.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
@@ -328,6 +329,7 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
 
 /** A key of an array that is not an index. In a long array only -1, the result of a failed search, is cheap to find. */
 function strayKeyOf(array: readonly unknown[]): string | undefined {
+  warnOfMatch(array);
   if (array.length > LISTED_ITEMS_MAX) return (-1) in array ? "-1" : undefined;
   const key = Object.keys(array)[array.length];
   // The result of a regular expression has such fields, and means its items.

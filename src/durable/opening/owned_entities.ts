@@ -71,6 +71,8 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   readonly #forwarder: Forwarder;
   readonly #feeds: ForwardedFeeds;
   readonly #workflows: WorkflowClient;
+  /** The code of the workflows that were declared with it and hosted through these entities, by name. */
+  readonly #codes: Map<string, unknown> = new Map();
   #closing: Promise<void> | undefined;
 
   constructor(place: Place, own: Generation) {
@@ -127,6 +129,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   at(kind: Kind, key: string, options?: AtOptions): unknown {
     const { idempotencyKey, [CONTENT]: content }: AtOptions & { [CONTENT]?: string } = options ?? {};
     this.#warnOfOldCode(kind);
+    this.#warnOfOtherCode(kind);
     if (idempotencyKey !== undefined) checkKey(idempotencyKey);
     if (!isWorkflow(kind)) {
       return KeyedRef.of(this.#forwarder, streamOf(kind.name, checkKey(key)), idempotencyKey, content);
@@ -230,7 +233,8 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
     return !this.#forwarder.isBetween && !this.#place.expects(name);
   }
 
-  #host({ name }: Kind, host: (entities: Entities) => void): void {
+  #host({ name, code }: Kind & { code?: unknown }, host: (entities: Entities) => void): void {
+    if (code !== undefined) this.#codes.set(name, code);
     this.#install(`host "${name}"`, ({ core, hostedAfter }) => {
       host(core.entities);
       hostedAfter.set(name, declarationCount());
@@ -241,10 +245,21 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
   #warnOfOldCode(kind: Kind): void {
     if (this.#own.isReplaced || !isDeclaredAfter(kind, this.#own.hostedAfter.get(kind.name) ?? Infinity)) return;
     this.#own.hostedAfter.delete(kind.name);
+    this.#codes.delete(kind.name);
     console.warn(
       `The kind "${kind.name}" was declared again after it was hosted, and the earlier code still runs. For hot ` +
         "reload, call Entities.open() and host() each time that their module runs, and do not keep the entities on " +
         "globalThis. Otherwise import the declaration that was hosted",
+    );
+  }
+
+  /** A copied declaration may have kept the name of the original. */
+  #warnOfOtherCode({ name, code }: Kind & { code?: unknown }): void {
+    if (code === undefined || this.#own.isReplaced || code === (this.#codes.get(name) ?? code)) return;
+    this.#codes.delete(name);
+    console.warn(
+      `Two workflows with different code have the name "${name}", and the one that is hosted runs for both. ` +
+        "Give each a name of its own",
     );
   }
 

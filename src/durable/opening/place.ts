@@ -51,6 +51,8 @@ export class SharedPlace implements Place {
   #openings = 0;
   #turn: Promise<unknown> = Promise.resolve();
   #isOpen = false;
+  /** How many of its generations their owners have not closed. */
+  #owners = 0;
   readonly #expected: Set<string> = new Set();
   #expectation: ClockTimer | undefined;
   #changed: PromiseWithResolvers<void> = Promise.withResolvers();
@@ -97,6 +99,12 @@ export class SharedPlace implements Place {
   }
 
   async close(generation: Generation, timeoutMs: number): Promise<void> {
+    if (--this.#owners > 0 && generation === this.latest && this.#isOpen) {
+      console.warn(
+        "Closing these entities also ends those that an earlier Entities.open() of the same store has returned. " +
+          "If they are still needed, open the store once, and pass the entities on",
+      );
+    }
     try {
       await generation.close(timeoutMs);
     } finally {
@@ -109,6 +117,7 @@ export class SharedPlace implements Place {
       if (this.#isOpen) await this.#closeLatest();
       this.latest = await open();
       this.#isOpen = true;
+      this.#owners++;
       // The new code may no longer have a kind. Its calls then fail as those to any kind that is not hosted.
       if (this.#expected.size > 0) {
         this.#expectation = systemClock.schedule(RELOAD_HOSTING_MS, () => this.#giveUpExpecting());

@@ -233,43 +233,58 @@ Deno.test("a program on SQLite needs only its folder, and only a URL loads the P
     assertEquals(new TextDecoder().decode(stdout), "It was loaded\n", new TextDecoder().decode(stderr));
   }));
 
-Deno.test("entities that are kept through a reload warn once that their code is old", async () => {
+/** What is written to the console as warnings meanwhile. */
+async function warningsOf(run: () => Promise<unknown>): Promise<string[]> {
   const [warnings, { warn }] = [[] as string[], console];
   console.warn = (text) => warnings.push(text);
   try {
-    class Counter extends DurableMethodActor<object> {
-      add(): string {
-        return "old";
-      }
-    }
-    const byName = entity<Add>("counter");
-    await using entities = await Entities.open();
-    entities.host(Counters, () => new Counter({}));
-    for (const kind of [Counters, byName]) await ask(entities.at(kind, "a")).add();
-    assertEquals(warnings, []);
-    const reloaded = entity<Add>("counter");
-    for (const key of "ab") await ask(entities.at(reloaded, key)).add();
-    assertEquals(warnings.map((text) => text.includes('"counter" was declared again')), [true]);
+    await run();
+    return warnings;
   } finally {
     console.warn = warn;
   }
+}
+
+async function assertWarnsOnce(text: string, run: () => Promise<unknown>): Promise<void> {
+  assertEquals((await warningsOf(run)).map((warning) => warning.includes(text) || warning), [true]);
+}
+
+class Adding extends MethodActor {
+  add(): string {
+    return "added";
+  }
+}
+
+Deno.test("entities that are kept through a reload warn once that their code is old", async () => {
+  const byName = entity<Add>("counter");
+  await using entities = await Entities.open();
+  entities.hostInMemory(Counters, () => new Adding());
+  const addTwice = async (kind: typeof Counters) => [await ask(entities.at(kind, "a")).add(), entities.at(kind, "b")];
+  assertEquals(await warningsOf(() => Promise.all([addTwice(Counters), addTwice(byName)])), []);
+  await assertWarnsOnce('"counter" was declared again', () => addTwice(entity<Add>("counter")));
 });
 
+Deno.test("a workflow that has the name of the hosted one, but other code, is reported", async () => {
+  const Charges = workflow("charge", (_, { step }) => step("charge", () => {}));
+  const Refunds = workflow("charge", (_, { step }) => step("refund", () => {}));
+  await using entities = await Entities.open();
+  entities.host(Charges);
+  assertEquals(await warningsOf(() => entities.at(Charges, "1").start()), []);
+  await assertWarnsOnce("different code", () => entities.at(Refunds, "2").start());
+});
+
+Deno.test("closing a second opening says that it ends the first one too", () =>
+  inFolder(async (folder) => {
+    await using _first = await Entities.open(`${folder}/app.db`);
+    await assertWarnsOnce(
+      "earlier Entities.open()",
+      async () => await (await Entities.open(`${folder}/app.db`)).close(),
+    );
+  }));
+
 Deno.test("an idempotency key among the options of a call is reported, since it belongs in at()", async () => {
-  const [warnings, { warn }] = [[] as string[], console];
-  console.warn = (text) => warnings.push(text);
-  try {
-    class Counter extends MethodActor {
-      add(): string {
-        return "added";
-      }
-    }
-    await using entities = await Entities.open();
-    entities.hostInMemory(Counters, () => new Counter());
-    const options = { timeout: 1_000, idempotencyKey: "click" };
-    await ask(entities.at(Counters, "a")).add({}, options);
-    assertEquals(warnings.map((text) => text.includes("use entities.at(kind, key, { idempotencyKey })")), [true]);
-  } finally {
-    console.warn = warn;
-  }
+  await using entities = await Entities.open();
+  entities.hostInMemory(Counters, () => new Adding());
+  const options = { timeout: 1_000, idempotencyKey: "click" };
+  await assertWarnsOnce("use entities.at(", () => ask(entities.at(Counters, "a")).add({}, options));
 });

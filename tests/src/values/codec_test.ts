@@ -250,3 +250,15 @@ test("an error that loses its class keeps what its getters gave", () => {
   }
   assertEquals({ ...again(new ApiError("Slow down")) }, { status: 429 });
 });
+
+test("a hole in an array is refused, and the result of a regular expression is warned of once", () => {
+  assertThrows(() => again({ slots: Object.assign([], { 2: 1 }) }), Error, "slots[0] is a hole");
+  const [warnings, { warn }] = [[] as string[], console];
+  console.warn = (text) => warnings.push(text);
+  try {
+    for (const text of ["a1", "a2"]) assertEquals(again({ found: /a(?<n>\d)/.exec(text) }).found, [text, text[1]]);
+  } finally {
+    console.warn = warn;
+  }
+  assertEquals(warnings.map((text) => text.includes("without its groups")), [true]);
+});

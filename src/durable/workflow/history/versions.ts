@@ -48,7 +48,12 @@ export class Versions {
     }
     const current = checkKey(version ?? `${list!.length}`);
     for (const [name, one] of [...Object.entries(list ?? older).filter(([, one]) => one), [current, code] as const]) {
-      if (typeof one !== "function") throw new TypeError(`Cannot host "${kind}": version "${name}" is not a function`);
+      if (typeof one !== "function") {
+        const remedy = typeof Object(one).code === "function"
+          ? ": pass the code of that workflow, as in Earlier.code"
+          : "";
+        throw new TypeError(`Cannot host "${kind}": version "${name}" is not a function${remedy}`);
+      }
       if (this.#codes.has(name)) throw new TypeError(`Cannot host "${kind}": version "${name}" is also in older`);
       this.#codes.set(name, one);
     }

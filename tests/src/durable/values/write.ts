@@ -6,6 +6,8 @@ import { ManualClock } from "../../../../src/testing/mod.ts";
 import { inFolder } from "../engines.ts";
 import { write } from "./program.ts";
 
+// Stacks are stored, and would name local paths.
+(Error as { stackTraceLimit?: number }).stackTraceLimit = 0;
 await inFolder(async (folder) => {
   const clock = new ManualClock();
   await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
