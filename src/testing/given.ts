@@ -246,7 +246,9 @@ class GivenTurn {
     const scope = new TurnScope(actor, this.#message.type);
     const call: AsyncCall = { context: this.#context, events: this.#events, reads, scope, run: (handler) => handler() };
     try {
-      return this.#finish(await awaitMessage(actor, this.#copyMessage(), call));
+      const handled = this.#finish(await awaitMessage(actor, this.#copyMessage(), call));
+      scope.hasSucceeded = true;
+      return handled;
     } catch (error) {
       scope.discardedState = this.#before && initial.decode(this.#before);
       this.#rollBack();

@@ -7,6 +7,7 @@ import { addNew } from "../../internal/add_new.ts";
 import type { Miss, RowRun } from "../collection/row_run.ts";
 import type { DurableEvent } from "../common/events.ts";
 import { LOADS_ADVISED, VALUE_LENGTH_MAX } from "../common/limits.ts";
+import { LATE_USE_CAUSES } from "../common/turn_scope.ts";
 import type { StoredCollection } from "../store/rows.ts";
 import type { HostedKind } from "./hosted_kind.ts";
 
@@ -55,12 +56,19 @@ export function adviseOfReruns(to: Adviser, kind: HostedKind, stream: string, ty
   }
 }
 
-/** Reports work of an async handler that uses the state after its turn. */
+/** Reports work of an async handler that uses the actor after its turn. */
 export function adviseOfLateUse(to: Adviser, kind: HostedKind, stream: string, type: string): void {
   if (!addNew(kind.reported, `unawaited ${type}`)) return;
-  const advice = `Work that the handler of "${type}" started has used the state after its turn had ended. What it ` +
-    "changes is discarded if the handler threw, and otherwise stored with a later turn. Await it in the handler, " +
-    "with Promise.allSettled() if a part may fail, or have it send the actor a message";
+  const advice = `Code that the handler of "${type}" started has used the state or a collection after its turn had ` +
+    `ended. What it changes is discarded if the handler threw, and otherwise part of a later turn. ${LATE_USE_CAUSES}`;
+  to.slow(stream, "unawaited", advice);
+}
+
+/** Reports a row that was changed after the async handler that read it had returned. */
+export function adviseOfLateRow(to: Adviser, kind: HostedKind, stream: string, type: string, row: string): void {
+  if (!addNew(kind.reported, `late row ${type}`)) return;
+  const advice = `After the handler of "${type}" had returned, ${row} was changed, and that change is not stored. ` +
+    "Await all work in the handler: for example, use for...of or Promise.all() instead of forEach(async ...)";
   to.slow(stream, "unawaited", advice);
 }
 

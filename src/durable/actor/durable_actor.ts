@@ -257,7 +257,7 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
 
   #record(type: string, fields: object, isTrusted: boolean): void {
     const ended = this.#checksScopes ? TurnScope.endedOf(this) : undefined;
-    if (ended !== undefined) throw ended.refusal(`persist "${type}"`);
+    ended?.admit(`persist "${type}"`, this.#events !== undefined);
     if (this.#events === undefined) {
       throw new TypeError(`Cannot persist "${type}" outside a handler: events are stored with a message`);
     }

@@ -13,7 +13,7 @@ import type { ActorRows } from "../collection/actor_rows.ts";
 import { HeldBy } from "../common/errors.ts";
 import { type TimerRow, UNKNOWN_VERSION } from "../store/turn.ts";
 import { decode } from "../value/storable.ts";
-import { adviseOfLateUse, adviseOfStaleField } from "./advice.ts";
+import { adviseOfLateRow, adviseOfLateUse, adviseOfStaleField } from "./advice.ts";
 import { ActorMemory, type Ran, type Stopped } from "./actor_memory.ts";
 import { answerAgain, NOTHING, type TurnResult } from "./answers.ts";
 import { AsyncTurn, repeatedAnswer } from "./async_turn.ts";
@@ -67,6 +67,10 @@ class EntityActor extends Actor<AnyMessage> implements ActorOwner {
 
   usedLate(messageType: string): void {
     adviseOfLateUse(this.#host, this.#kind, this.#stream, messageType);
+  }
+
+  changedRowLate(messageType: string, row: string): void {
+    adviseOfLateRow(this.#host, this.#kind, this.#stream, messageType, row);
   }
 
   usedStaleField(): void {

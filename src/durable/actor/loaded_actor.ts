@@ -9,7 +9,7 @@ import type { Cell } from "../../internal/cell.ts";
 import { takeSendFlag } from "../../internal/send_flag.ts";
 import type { AnyMessage } from "../../message.ts";
 import { declaredBy } from "../collection/collection.ts";
-import type { RowRun } from "../collection/row_run.ts";
+import { isChanged, type ReadRow, rowName, type RowRun } from "../collection/row_run.ts";
 import { AUDITED_ROWS_MAX, SMALL_STATE_LENGTH } from "../common/limits.ts";
 import { TurnScope } from "../common/turn_scope.ts";
 import { detachRejection } from "../value/rejections.ts";
@@ -52,8 +52,10 @@ export interface ActorOwner {
   readonly forgets: boolean;
   /** Reports the failure of a hook, which no sender waits for. */
   hookFailed(hook: Hook, error: unknown): void;
-  /** Reports that work of an async handler has used the state after its turn. */
+  /** Reports that work of an async handler has used the actor after its turn. */
   usedLate(messageType: string): void;
+  /** Reports that a row which an async handler has read was changed after its turn. */
+  changedRowLate(messageType: string, row: string): void;
   /** Reports that a turn has used an object of a state that was replaced. */
   usedStaleField(): void;
 }
@@ -85,6 +87,8 @@ export class LoadedActor {
   #readType: string | undefined;
   /** Counts down from the last watched turn to the one that speeds the state up again. */
   #slowTurns = 0;
+  /** Rows that the last turn has read, if that was async. */
+  #lastRead: { readonly type: string; readonly rows: readonly ReadRow[] } | undefined;
 
   constructor(kind: HostedKind, recovered: Recovered, owner: ActorOwner) {
     const { forgets } = owner;
@@ -155,6 +159,9 @@ export class LoadedActor {
     if (rows !== undefined) this.#checkRows(rows);
     if (result!.kind === "reply") {
       this.#write(context, events, rows);
+      // If the turn is voided or refused after all, the instance is dropped, so its code finds no later turn.
+      scope.hasSucceeded = true;
+      if (rows?.readRows !== undefined) this.#lastRead = { type: message.type, rows: rows.readRows };
       return result!;
     }
     // The listeners of its signal run outside its scope, so they must run before the rollback.
@@ -168,9 +175,19 @@ export class LoadedActor {
   }
 
   #begin({ type }: AnyMessage): void {
+    this.#checkLastRead();
     if (this.#hasStaleFields) this.end();
     this.#writer.begin(this.#state, type);
     if (!this.#isStarted) this.#start();
+  }
+
+  /** No handler has run since those rows were stored, so a change in one of them comes from work that ran on. */
+  #checkLastRead(): void {
+    if (this.#lastRead === undefined) return;
+    const { type, rows } = this.#lastRead;
+    this.#lastRead = undefined;
+    const changed = rows.find(isChanged);
+    if (changed !== undefined) this.#owner.changedRowLate(type, rowName(changed.name, changed.key));
   }
 
   /**
@@ -248,6 +265,7 @@ export class LoadedActor {
 
   /** Drops the instance, after its `stopped()`. */
   end(): void {
+    this.#checkLastRead();
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
     this.#isStarted = this.#hasStaleFields = false;

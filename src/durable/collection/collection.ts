@@ -257,7 +257,7 @@ export class Collection<K extends CollectionKey, V> {
   get #run(): RowRun {
     const { run, asyncActor } = this.#declared;
     const ended = asyncActor && TurnScope.endedOf(asyncActor);
-    if (ended !== undefined) throw ended.refusal(`use the collection "${this.#name}"`);
+    ended?.admit(`use the collection "${this.#name}"`, run !== undefined && !run.isBetweenTurns);
     if (run?.has(this.#name)) return run;
     throw new TypeError(
       `Cannot use the collection "${this.#name}" here: declare it as a field of every actor of its kind, and use it ` +

@@ -6,7 +6,13 @@
 import { ignore } from "../../internal/ignore.ts";
 import { interceptRejections } from "../../internal/rejections.ts";
 import { HeldBy } from "../common/errors.ts";
-import { ROW_LENGTH_MAX, ROWS_LENGTH_MAX, ROWS_PER_TURN_MAX, STOPS_MAX } from "../common/limits.ts";
+import {
+  RECHECKED_ROWS_LENGTH_MAX,
+  ROW_LENGTH_MAX,
+  ROWS_LENGTH_MAX,
+  ROWS_PER_TURN_MAX,
+  STOPS_MAX,
+} from "../common/limits.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import { type CollectionRow, ROW_OVERHEAD, type RowWrites, type Span } from "../store/rows.ts";
 import { decode, encode } from "../value/storable.ts";
@@ -40,6 +46,24 @@ export interface RowCodec {
   migrateRow(name: string, row: CollectionRow): string;
   /** The initial rows of the collections that have one. */
   readonly initialRows: ReadonlyMap<string, InitialRow>;
+}
+
+/** An object that a handler has read as a row, and its text when that handler returned. */
+export interface ReadRow {
+  readonly name: string;
+  readonly key: string;
+  readonly value: object;
+  readonly text: string;
+}
+
+/** Whether a row was changed after its handler had returned. */
+export function isChanged({ value, text }: ReadRow): boolean {
+  try {
+    return encode(value, "a row") !== text;
+  } catch {
+    // It could be stored before.
+    return true;
+  }
 }
 
 /** What stops a run. It is made once, because a stack trace would cost more than the read. */
@@ -109,6 +133,8 @@ export class RowRun {
   isBetweenTurns = false;
   /** Whether it has written a key of which nothing was known. */
   hasWrittenUnseen = false;
+  /** The objects that an async handler has read, as far as they fit a limit; known after `finish`. */
+  readRows: ReadRow[] | undefined;
   readonly #cache: RowCaches;
   readonly #codec: RowCodec;
   readonly #drafts: Map<string, Draft> = new Map();
@@ -231,10 +257,15 @@ export class RowRun {
   finish(): Map<string, RowWrites> | undefined {
     const writes = new Writes(this.#codec.version);
     const migrated: [name: string, key: string, text: string][] = [];
+    let room = this.awaited === undefined ? 0 : RECHECKED_ROWS_LENGTH_MAX;
     for (const [name, { isCleared, used }] of this.#drafts) {
       if (isCleared) writes.clear(name);
       for (const [key, { value, read, before }] of used) {
         const text = read !== undefined && typeof value !== "object" ? read : textOf(name, key, value);
+        if (read && text && typeof value === "object" && value !== null && ROW_OVERHEAD + text.length <= room) {
+          room -= ROW_OVERHEAD + text.length;
+          (this.readRows ??= []).push({ name, key, value, text });
+        }
         const isSame = text === undefined ? before === null : text === (read ?? this.#currentText(before));
         if (!isSame) {
           const refusal = text && this.#codec.initialRows.get(name)?.refusal(value);

@@ -19,8 +19,8 @@
  *   whose type has changed keeps its value; otherwise the actor is held until compatible code is deployed;
  * - `"slow"`: an actor has a large state, or a handler that loads row after row. With the cause `"rerun"`, a
  *   synchronous handler that may run again sends messages, or reads other rows in each run. With `"unawaited"`, work
- *   of an async handler has used the state after its turn. With `"stale-field"`, a field of the actor refers to a state
- *   that was replaced. `advice` says what to do. It is emitted once for each kind or handler, and goes to
+ *   of an async handler has used the state or a row after its turn. With `"stale-field"`, a field of the actor refers
+ *   to a state that was replaced. `advice` says what to do. It is emitted once for each kind or handler, and goes to
  *   `console.warn` if nobody reads the events;
  * - `"projection-failed"`: the projection `name` failed with `error` on the event `id`, which will be retried. If
  *   the store failed instead, `id` is the last processed event. Also emitted once for a batch that takes five minutes,

@@ -596,3 +596,9 @@ export const BUILD_OPEN_MS = 500;
 
 /** Ms that a process of `next build` waits for its turn at the store. Next.js gives up on a page after a minute. */
 export const BUILD_LOCK_MS = 30_000;
+
+/**
+ * The characters of the rows that are kept after an async turn, to notice a late change. They are outside the budget
+ * of the row caches, and are encoded once more.
+ */
+export const RECHECKED_ROWS_LENGTH_MAX = 4_096;

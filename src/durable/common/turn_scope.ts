@@ -1,10 +1,16 @@
 /**
  * Tells which async turn of a durable actor the running code belongs to, also after an `await` and when the turn is
- * over. Nothing shows whether a handler has left work running, so that work is kept out of later turns instead.
+ * over. Code in the context of a failed turn is kept out of later turns. Code in that of a successful turn counts for
+ * the turn that is running, because a client or a queue may call back in the context of the turn that first used it.
  * @module
  */
 
 import { type AsyncVariable, newAsyncVariable } from "../../internal/async_variable.ts";
+
+/** Why code runs in the context of a turn that is over, and what to do about it. */
+export const LATE_USE_CAUSES: string = "Either the handler did not await this work: await it, or have it send the " +
+  "actor a message. Or this is a callback of a client, queue or socket that was created or first used in that turn: " +
+  "create it in started() or at module level, or wrap the callback in AsyncResource.bind()";
 
 /** Made by the first async handler. */
 let running: AsyncVariable<TurnScope> | undefined;
@@ -15,9 +21,10 @@ export class TurnScope {
   readonly actor: object;
   readonly messageType: string;
   isOver = false;
+  hasSucceeded = false;
   /** The state that its code keeps if the turn has thrown and the actor has gone on with a copy. */
   discardedState: object | undefined;
-  /** Called when its code uses the state after the turn. */
+  /** Called when its code uses the state, or the rows of a later turn, after its own turn. */
   onLateUse: (() => void) | undefined;
 
   constructor(actor: object, messageType: string) {
@@ -41,11 +48,16 @@ export class TurnScope {
     return (running ??= newAsyncVariable()).run(this, handler);
   }
 
-  /** The error for what its code tries to do after the turn. */
-  refusal(action: string): TypeError {
-    return new TypeError(
-      `Cannot ${action}: the turn of "${this.messageType}", which started this code, has ended. Await all work in ` +
-        "the handler, or have it send the actor a message",
+  /**
+   * Lets its code act after the turn, as a part of the turn that is running now.
+   *
+   * @throws {TypeError} If this turn has failed, or no turn is running.
+   */
+  admit(action: string, isTurnRunning: boolean): void {
+    if (this.hasSucceeded && isTurnRunning) return this.onLateUse?.();
+    throw new TypeError(
+      `Cannot ${action}: the turn of "${this.messageType}", which started this code, has ` +
+        `${this.hasSucceeded ? "ended" : "failed"}. ${LATE_USE_CAUSES}`,
     );
   }
 }

@@ -1,6 +1,14 @@
 // Async handlers of durable actors, in one process. In virtual time.
 
-import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertInstanceOf,
+  assertMatch,
+  assertRejects,
+  assertStringIncludes,
+  assertThrows,
+} from "@std/assert";
 import { ActorFailedError, ActorSystem, HandlerTimeoutError, type Message, Rejection } from "../../../mod.ts";
 import { systemClock } from "../../../src/clock.ts";
 import { HELD_ROWS_LENGTH_MAX } from "../../../src/durable/common/limits.ts";
@@ -194,8 +202,8 @@ Deno.test("no global is replaced while a handler runs", async () => {
 const causesIn = (events: DurableEvent[]) => events.map((event) => event.kind === "slow" ? event.cause : event.kind);
 const refuse = () => Promise.reject(new Rejection("No"));
 
-Deno.test("work of an ended turn cannot use the rows or the context of a later one, and is reported", async () => {
-  for (const end of [refuse, () => Promise.resolve()]) {
+Deno.test("work of a failed turn cannot use the rows or the context of a later one, and is reported", async () => {
+  for (const end of [refuse, () => Promise.reject(new Error("A bug"))]) {
     await using world = await open();
     let left!: Promise<string[]>;
     const sent = world.send((box, ctx) => {
@@ -205,8 +213,73 @@ Deno.test("work of an ended turn cannot use the rows or the context of a later o
     });
     await Promise.allSettled([sent]);
     const [errors, count] = await world.send(async ({ rows }) => [await left, await rows.count()]) as [string[], 0];
-    assertStringIncludes(errors[0]!, 'the turn of "run", which started this code, has ended');
+    assertStringIncludes(errors[0]!, 'the turn of "run", which started this code, has failed');
+    assertMatch(errors[0]!, /did not await.*client, queue or socket.*started\(\)/);
     assertEquals([count, causesIn(world.events)], [0, ["unawaited"]]);
+  }
+});
+
+/** A client that calls back in the async context of its first use. */
+function lazyClient() {
+  let connection: ((job: () => void) => void) | undefined;
+  const serve = async () => {
+    while (true) (await new Promise<() => void>((resolve) => connection = resolve))();
+  };
+  return (callback: () => unknown) =>
+    new Promise((resolve) => {
+      if (connection === undefined) serve();
+      connection!(() => resolve(Promise.try(callback)));
+    });
+}
+
+Deno.test("a callback in the context of a successful turn counts for the running one, if there is one", async () => {
+  await using world = await open();
+  const query = lazyClient();
+  let box!: Box;
+  const add = (n: number): Script => (own) => query(() => ((box = own).rows.set(n, { n }), box.rows.count()));
+  assertEquals([await world.send(add(1)), await world.send(add(2)), await world.send(add(3))], [1, 2, 3]);
+  await assertRejects(() => world.send(async (...args) => (await add(4)(...args), refuse())), Rejection);
+  await assertRejects(() => query(() => box.rows.delete(1)), TypeError, "which started this code, has ended");
+  assertEquals([await world.send(({ rows }) => rows.count()), causesIn(world.events)], [3, ["unawaited"]]);
+});
+
+Deno.test("a callback in the context of a successful turn can persist for the running one", async () => {
+  class Tally {
+    n = 0;
+    added(): void {
+      this.n++;
+    }
+  }
+  type Add = Message<unknown> & { type: "add" };
+  const query = lazyClient();
+  class Counter extends DurableActor<Add, Tally> {
+    async add() {
+      return await query(() => (this.persist({ type: "added" }), this.state.n));
+    }
+  }
+  await using world = await open();
+  const Counters = entity<Add>("counter");
+  world.entities.host(Counters, () => new Counter(new Tally()));
+  for (const n of [1, 2]) assertEquals(await world.until(world.entities.at(Counters, "a").send({ type: "add" })), n);
+});
+
+Deno.test("a row that is changed after its handler has returned is reported once", async () => {
+  for (const [forgets, n] of [[false, 300], [true, NaN]] as const) {
+    await using world = await open(new FaultyStore(new MemoryStore({ forgets })));
+    await world.send(({ rows }) => rows.set(1, { n: 1 }));
+    // Neither a change in time nor one of the reply is late.
+    const reply = await world.send(({ rows }) => rows.read(1).then((row) => (row!.n++, row))) as { n: number };
+    reply.n++;
+    for (const reports of [[], ["unawaited"], ["unawaited"]]) {
+      const read = await world.send(async ({ rows }) => {
+        const row = (await rows.read(1))!;
+        world.sleep(50).then(() => row.n = n);
+        return row.n;
+      });
+      assertEquals([read, causesIn(world.events)], [2, reports]);
+      await world.clock.advance(100);
+    }
+    assertStringIncludes(JSON.stringify(world.events), "the row 1 of");
   }
 });
 
