@@ -14,14 +14,7 @@ import { copyOf, decode } from "../value/storable.ts";
 import { type AnyDurable, applyEvent, DurableActor, stateOf } from "./durable_actor.ts";
 import { checkHooks } from "./handlers.ts";
 import { InitialState } from "./initial_state.ts";
-import {
-  checkCollections,
-  checkVersion,
-  type MigratedEvent,
-  migrateEvent,
-  migrateRow,
-  type Migration,
-} from "./migration.ts";
+import { checkCollections, checkVersion, type MigratedEvent, migrateEvent, type Migration } from "./migration.ts";
 import { Releases } from "./releases.ts";
 import { StoredMessages } from "./stored_messages.ts";
 
@@ -127,11 +120,15 @@ export class HostedKind {
     }
     checkHooks(name, made);
     this.collections = [...declaredBy(made)?.names ?? []];
-    this.initialRows = initialRowsOf(declaredBy(made)?.initialRows);
+    const initialRows = declaredBy(made)?.initialRows;
+    this.initialRows = initialRowsOf(
+      initialRows,
+      (name, row) => this.releases.rows.addDefaults(name, row, this.version),
+    );
     checkCollections(name, migrations, this.collections);
     this.className = classNameOf(made.constructor);
     this.initial = new InitialState(stateOf(made), others.map(stateOf));
-    this.releases = new Releases(name, this.initial, this.#migrations);
+    this.releases = new Releases(name, this.initial, this.#migrations, initialRows);
     this.messages = new StoredMessages(this.#migrations);
   }
 
@@ -166,12 +163,8 @@ export class HostedKind {
   }
 
   /** The text of a row after the migrations that it needs. Throws if this code cannot read it. */
-  migrateRow(name: string, { key, text, version }: CollectionRow): string {
-    checkVersion(version, this.#migrations);
-    for (let index = version; index < this.version; index++) {
-      text = migrateRow(this.#migrations[index]!, name, { key, text }, index);
-    }
-    return text;
+  migrateRow(name: string, row: CollectionRow, warn: (warning: string) => void): string {
+    return row.version === this.version ? row.text : this.releases.rows.migrate(name, row, warn);
   }
 
   /** Applies a stored event to a state. */

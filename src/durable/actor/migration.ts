@@ -7,7 +7,7 @@ import { ignore } from "../../internal/ignore.ts";
 import type { AnyMessage } from "../../message.ts";
 import { decodeKey } from "../store/row_keys.ts";
 import type { CollectionRow } from "../store/rows.ts";
-import { differences } from "../value/paths.ts";
+import { differences, type Path, pathText, valueAt } from "../value/paths.ts";
 import { copyOf, decode, encode, type Fields, isFields, uncheckedText } from "../value/storable.ts";
 import { decodeFields, encodeState } from "./state_codec.ts";
 
@@ -71,10 +71,32 @@ export function checkVersion(version: number, migrations: readonly Migration[]):
   throw new Error(`It was written by newer code, which has ${version} migrations; this code has ${migrations.length}`);
 }
 
+/** Sees the result of a migration while it still has its `undefined` fields. `what` names that result. */
+type Inspector = (result: Fields, what: string) => void;
+
+/**
+ * The `expected` fields that a migration has introduced with the value `undefined`, which their defaults would hide.
+ * One that was there `before` is reset on purpose.
+ */
+export function undefinedFields(before: unknown, result: Fields, expected: readonly { readonly path: Path }[]): Path[] {
+  return expected.map(({ path }) => path).filter((path) => {
+    const parent = valueAt(result, path.slice(0, -1));
+    return isFields(parent) && Object.hasOwn(parent, path.at(-1)!) && valueAt(result, path) === undefined &&
+      valueAt(before, path) === undefined;
+  });
+}
+
+/** The report of one of the {@linkcode undefinedFields}. */
+export function undefinedWarning(what: string, path: Path): string {
+  return `The new field ${pathText(path)} is undefined in ${what}, so it gets its initial value. Correct the ` +
+    "migration, or leave the field out of its result if that is intended";
+}
+
 /** Applies the migration with this index to a state, and checks the result. */
-export function migrateState({ state }: Migration, fields: Fields, index: number): Fields {
+export function migrateState({ state }: Migration, fields: Fields, index: number, inspect?: Inspector): Fields {
   const what = `the result of migrations[${index}].state`;
   const migrated = checkResult(state!(fields), what);
+  inspect?.(migrated, what);
   const { text, links } = encodeState(migrated, what);
   // A copy, because the result may contain a constant that all actors would share. An undefined field is absent.
   return decodeFields(text, links);
@@ -137,13 +159,14 @@ export function migrateRow(
   name: string,
   { key, text }: Pick<CollectionRow, "key" | "text">,
   index: number,
+  inspect: Inspector,
 ): string {
   if (!Object.hasOwn(collections, name)) return text;
   const what = `the result of migrations[${index}].collections.${name}`;
   const converter = (value: unknown): unknown => collections[name]!(value, decodeKey(key));
   const [old, given]: unknown[] = [decode(text), decode(text)];
   const migrated = converter(given);
-  if (isFields(migrated)) checkResult(migrated, what);
+  if (isFields(migrated)) inspect(checkResult(migrated, what), what);
   else if (migrated === undefined || (typeof migrated !== "object" && uncheckedText(given) !== uncheckedText(old))) {
     throw new TypeError(`Cannot use ${what}: it is ${migrated}; return the whole new value`);
   }

@@ -93,7 +93,8 @@ export async function recover(
   }
   if (start === undefined || (isRebuilt && isComplete)) start = fromBase(kind, base, own, start);
 
-  const { row, deleted, renamed } = start;
+  const { row, deleted, renamed, warnings = [] } = start;
+  for (const { path, text } of warnings) source.unreadable(stream, `its field ${pathText(path)}`, new Error(text));
   if (renamed !== undefined && !kind.isBuiltIn) {
     const text = `The code has dropped it, and ${pathText(renamed.to)} begins with its default. If that is a rename, ` +
       "add a migration; a state with events also needs a rebuild";

@@ -25,13 +25,17 @@ export interface Default {
 
 /**
  * The data of a row. Every node reads all releases of a kind, including nodes that only know JSON. So the defaults that
- * need tags are kept apart, in a field that those nodes ignore.
+ * need tags, and those of rows, are kept apart, in fields that those nodes ignore.
  */
 interface RowData {
   readonly defaults: Fields;
   readonly drawn: readonly Path[];
   readonly tagged?: readonly Default[] | undefined;
+  readonly rows?: RowDefaults | undefined;
 }
+
+/** The fields of the initial rows, parents first, by the name of their collection. */
+type RowDefaults = readonly (readonly [name: string, defaults: readonly Default[]])[];
 
 /** The code of a kind, as far as its stored states depend on it. */
 export class Release {
@@ -48,25 +52,37 @@ export class Release {
    */
   readonly shape: string;
   readonly #types: ReadonlyMap<string, string>;
+  readonly #rows: RowDefaults;
 
-  private constructor(version: number, defaults: readonly Default[], drawn: readonly Path[], id?: string) {
+  private constructor(
+    version: number,
+    defaults: readonly Default[],
+    drawn: readonly Path[],
+    rows: RowDefaults,
+    id?: string,
+  ) {
     this.version = version;
     this.defaults = defaults;
     this.drawn = drawn;
     this.#types = new Map(defaults.map(({ path, type }) => [JSON.stringify(path), type]));
-    this.shape = `${version}${[...this.#types].map(([name, type]) => name + type).sort()}`;
+    this.#rows = rows;
+    const rowTypes = rows.flatMap(([name, fields]) =>
+      fields.map(({ path, type }) => JSON.stringify([name, path, type]))
+    );
+    this.shape = `${version}${[...this.#types].map(([name, type]) => name + type).sort()}${rowTypes.sort()}`;
     this.id = id ?? hash(this.shape).toString(36) + hash(`${this.shape}.`).toString(36);
   }
 
-  /** The release of code with this initial state and this number of migrations. */
-  static of({ sample, drawn }: InitialState, version: number): Release {
+  /** The release of code with this initial state, this number of migrations and these initial rows. */
+  static of({ sample, drawn }: InitialState, version: number, initialRows: ReadonlyMap<string, unknown>): Release {
     const isPartOfDrawn = (path: Path) => drawn.some((parent) => parent.length < path.length && isWithin(path, parent));
-    return new Release(version, defaultsIn(sample).filter(({ path }) => !isPartOfDrawn(path)), [...drawn]);
+    const rows: RowDefaults = [...initialRows].flatMap(([name, row]) => isFields(row) ? [[name, defaultsIn(row)]] : []);
+    return new Release(version, defaultsIn(sample).filter(({ path }) => !isPartOfDrawn(path)), [...drawn], rows);
   }
 
   static fromRow({ id, version, text }: ReleaseRow): Release {
-    const { defaults, drawn, tagged = [] }: RowData = JSON.parse(text);
-    return new Release(version, [...defaultsIn(defaults), ...tagged], drawn, id);
+    const { defaults, drawn, tagged = [], rows = [] }: RowData = JSON.parse(text);
+    return new Release(version, [...defaultsIn(defaults), ...tagged], drawn, rows, id);
   }
 
   toRow(): ReleaseRow {
@@ -76,8 +92,14 @@ export class Release {
       if (field.text.startsWith(TAGGED)) tagged.push(field);
       else setAt(defaults, field.path, decode(field.text));
     }
-    const data: RowData = { defaults, drawn: this.drawn, tagged: tagged.length === 0 ? undefined : tagged };
+    const rows = this.#rows.length === 0 ? undefined : this.#rows;
+    const data: RowData = { defaults, drawn: this.drawn, tagged: tagged.length === 0 ? undefined : tagged, rows };
     return { id: this.id, version: this.version, text: JSON.stringify(data) };
+  }
+
+  /** The fields of the initial row of a collection, parents first. */
+  rowDefaults(collection: string): readonly Default[] {
+    return this.#rows.find(([name]) => name === collection)?.[1] ?? [];
   }
 
   /** The type of a field of its initial state; undefined if it has no such field. */

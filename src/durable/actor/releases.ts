@@ -1,6 +1,7 @@
 /**
  * Brings a stored state up to the running code, as if its actor had been loaded by every release in between. For that,
  * the store keeps the defaults of each release that added or removed a field, changed its type, or added a migration.
+ * The fields of initial rows count too.
  * @module
  */
 
@@ -11,9 +12,17 @@ import { copyOf, decode, type Fields, isFields, uncheckedText } from "../value/s
 import { areOtherTypes, typeOf } from "../value/types.ts";
 import { addedPaths, type Addition } from "./additions.ts";
 import { hasFieldsOf, type InitialState } from "./initial_state.ts";
-import { checkDropped, checkVersion, migrateState, type Migration } from "./migration.ts";
+import {
+  checkDropped,
+  checkVersion,
+  migrateState,
+  type Migration,
+  undefinedFields,
+  undefinedWarning,
+} from "./migration.ts";
 import { Release } from "./release.ts";
 import { type RetypedField, retypedFields } from "./retyped_fields.ts";
+import { RowUpgrades } from "./row_upgrades.ts";
 import { decodeFields, type Notes } from "./state_codec.ts";
 
 /** A stored state in the shape that the running code expects. */
@@ -30,6 +39,8 @@ export interface Upgraded {
   readonly isRolledBack?: boolean;
   /** A field that the code has dropped and no migration has removed, and a field that has got its default. */
   readonly renamed?: { readonly from: Path; readonly to: Path } | undefined;
+  /** The fields that a migration has left undefined. */
+  readonly warnings?: readonly { readonly path: Path; readonly text: string }[];
 }
 
 /** Follows a field through a migration. No stored value equals it. */
@@ -37,6 +48,8 @@ const TRACER = "\0traced field\0";
 
 /** The releases of one kind. */
 export class Releases {
+  /** Upgrades rows. It knows the earlier releases once this is `ready`. */
+  rows: RowUpgrades;
   readonly #kind: string;
   readonly #migrations: readonly Migration[];
   readonly #sample: Fields;
@@ -50,11 +63,17 @@ export class Releases {
   /** The ids that the store was asked for. */
   readonly #sought: Set<string | undefined> = new Set([undefined]);
 
-  constructor(kind: string, initial: InitialState, migrations: readonly Migration[]) {
+  constructor(
+    kind: string,
+    initial: InitialState,
+    migrations: readonly Migration[],
+    initialRows: ReadonlyMap<string, unknown> = new Map(),
+  ) {
     this.#kind = kind;
     this.#migrations = migrations;
     this.#sample = initial.sample as Fields;
-    this.#running = Release.of(initial, migrations.length);
+    this.#running = Release.of(initial, migrations.length, initialRows);
+    this.rows = new RowUpgrades(migrations, [this.#running]);
   }
 
   /** The id of the running release, once that is `ready`; undefined for a kind whose releases are not recorded. */
@@ -96,6 +115,7 @@ export class Releases {
     );
     let added: Path[] = [];
     const additions: Addition[] = [];
+    const warnings: { path: Path; text: string }[] = [];
     let { version } = row;
     let isMigrated = false;
     let isChanged = false;
@@ -108,7 +128,13 @@ export class Releases {
         added = added.flatMap((path) => trace(path) ?? []);
         deleted = deleted.flatMap((path) => trace(path) ?? [path]);
         const before = copyOf(fields);
-        fields = migrateState(migration, fields, version);
+        fields = migrateState(migration, fields, version, (result, what) => {
+          for (const path of undefinedFields(before, result, release.defaults)) {
+            if (!deleted.some((gone) => isWithin(path, gone))) {
+              warnings.push({ path, text: undefinedWarning(what, path) });
+            }
+          }
+        });
         isMigrated = true;
         const reset = Object.keys(before).filter((name) => !Object.hasOwn(fields, name) && Object.hasOwn(own, name));
         if (reset.length > 0) {
@@ -129,7 +155,8 @@ export class Releases {
     const from = defaulted &&
       known.find((path) => valueAt(own, path) === undefined && valueAt(fields, path) !== undefined);
     const isRolledBack = dropped.length > 0 && writer !== undefined && this.#isAfterRunning(writer);
-    return { fields, deleted, added, additions, isChanged, isRolledBack, renamed: from && { from, to: defaulted! } };
+    const renamed = from && { from, to: defaulted! };
+    return { fields, deleted, added, additions, isChanged, isRolledBack, renamed, warnings };
   }
 
   /** The fields of a loaded state that have kept an earlier type. `row` is the whole state that it began with. */
@@ -151,6 +178,7 @@ export class Releases {
     }
     this.#recorded = recorded;
     this.#own = recorded.find(isOwn);
+    this.rows = new RowUpgrades(this.#migrations, this.#after(undefined, 0));
   }
 
   #find(id: string | undefined): Release | undefined {

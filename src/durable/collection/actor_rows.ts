@@ -76,7 +76,7 @@ export class ActorRows implements Droppable {
     this.#host.rowBudget.keep(this);
     const run = new RowRun(this.#cache, this.#kind);
     run.missedBefore = this.#missed;
-    run.onRenamed = (name, key, warning) => this.#reportRenamed(name, key, warning);
+    run.onWarning = (name, key, warning) => this.#warn(name, key, warning);
     return run;
   }
 
@@ -134,7 +134,7 @@ export class ActorRows implements Droppable {
     this.#count();
   }
 
-  #reportRenamed(name: string, key: string, warning: string): void {
+  #warn(name: string, key: string, warning: string): void {
     if (!addNew(this.#kind.reported, `rows ${name}`)) return;
     this.#host.unreadable(this.#stream, rowName(name, key), new Error(warning));
   }

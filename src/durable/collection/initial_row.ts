@@ -3,7 +3,7 @@
  * @module
  */
 
-import { type Path, pathText, setAt } from "../value/paths.ts";
+import { type Path, pathText, setAt, valueAt } from "../value/paths.ts";
 import { copyOf, decode, encode, type Fields, isFields } from "../value/storable.ts";
 import { areOtherTypes, typeOf, typeText } from "../value/types.ts";
 
@@ -27,12 +27,17 @@ interface Misfit {
   readonly wanted: Shape;
 }
 
+/** Gives a row the defaults that the store has recorded, which take precedence over today's. */
+type AddRecorded = (name: string, row: unknown) => void;
+
 /** Fits the rows of one collection to its initial row. */
 export class InitialRow {
   readonly #shape: Shape;
+  readonly #addRecorded: (row: unknown) => void;
 
   /** @throws {TypeError} If `initial` cannot be stored. */
-  constructor(name: string, initial: unknown) {
+  constructor(name: string, initial: unknown, addRecorded?: AddRecorded) {
+    this.#addRecorded = (row) => addRecorded?.(name, row);
     this.#shape = shapeOf(decode(encode(initial, `the initial row of "${name}"`)));
   }
 
@@ -49,7 +54,10 @@ export class InitialRow {
       const remedy = "Convert it with a `collections` migration, or use null in the initial row if it may be either";
       throw new TypeError(`${describe(retyped, "It")}. ${remedy}`);
     }
-    for (const { path, wanted } of misfits) setAt(row as object, path, copyOf(wanted.value));
+    this.#addRecorded(row);
+    for (const { path, wanted } of misfits) {
+      if (valueAt(row, path) === undefined) setAt(row as object, path, copyOf(wanted.value));
+    }
     const unknown = unknownField(row, this.#shape);
     return { warning: unknown && renameWarning(unknown, misfits[0]!.path) };
   }
@@ -66,8 +74,11 @@ export class InitialRow {
 }
 
 /** The initial rows of an actor's collections, by name. */
-export function initialRowsOf(declared: ReadonlyMap<string, unknown> = new Map()): ReadonlyMap<string, InitialRow> {
-  return new Map([...declared].map(([name, initial]) => [name, new InitialRow(name, initial)]));
+export function initialRowsOf(
+  declared: ReadonlyMap<string, unknown> | undefined,
+  addRecorded?: AddRecorded,
+): ReadonlyMap<string, InitialRow> {
+  return new Map([...declared ?? []].map(([name, initial]) => [name, new InitialRow(name, initial, addRecorded)]));
 }
 
 function shapeOf(value: unknown): Shape {
@@ -106,7 +117,8 @@ function describe({ path, found, wanted }: Misfit, it: "It" | "it"): string {
   return `${it}s field ${pathText(path)} is ${is}, but the initial row has ${expected} there`;
 }
 
-function renameWarning(unknown: Path, added: Path): string {
+/** The report of a row that has an `unknown` field, and has got the default of another. */
+export function renameWarning(unknown: Path, added: Path): string {
   const [from, to] = [pathText(unknown), pathText(added)];
   return `The initial row lacks its field ${from}, and ${to} begins with its default. If that is a rename, add a ` +
     `\`collections\` migration. If not, a migration that adds ${to} ends this report`;

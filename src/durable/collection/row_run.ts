@@ -43,7 +43,7 @@ export interface RowCodec {
   /** The version of rows that are written now. */
   readonly version: number;
   /** Applies the migrations that a row needs. Returns its text itself if there are none. */
-  migrateRow(name: string, row: CollectionRow): string;
+  migrateRow(name: string, row: CollectionRow, warn: (warning: string) => void): string;
   /** The initial rows of the collections that have one. */
   readonly initialRows: ReadonlyMap<string, InitialRow>;
 }
@@ -123,8 +123,8 @@ export class RowRun {
   hasChanged = false;
   /** Whether a synchronous handler has sent a message through an address. */
   hasSent = false;
-  /** Reports a row in which a field seems renamed. */
-  onRenamed: ((name: string, key: string, warning: string) => void) | undefined;
+  /** Reports a row in which a default may hide a lost value. */
+  onWarning: ((name: string, key: string, warning: string) => void) | undefined;
   /** Set if earlier runs of the handler were stopped. */
   missedBefore: MissedReads | undefined;
   /** Set if the handler is async. It then reads only through this. */
@@ -299,10 +299,10 @@ export class RowRun {
     this.length += ROW_OVERHEAD + key.length + (row?.text.length ?? 0);
     if (this.length > ROWS_LENGTH_MAX) throw tooManyReads(name);
     try {
-      const read = row === null ? "" : this.#codec.migrateRow(name, row);
+      const read = row === null ? "" : this.#codec.migrateRow(name, row, (text) => this.onWarning?.(name, key, text));
       const value: unknown = row === null ? undefined : decode(read);
       const filled = row === null ? undefined : this.#codec.initialRows.get(name)?.fill(value);
-      if (filled?.warning !== undefined) this.onRenamed?.(name, key, filled.warning);
+      if (filled?.warning !== undefined) this.onWarning?.(name, key, filled.warning);
       used.set(key, { value, read: filled === undefined ? read : textOf(name, key, value), before: row });
       return value;
     } catch (cause) {

@@ -91,8 +91,10 @@ async function unreadableRow(
     if (rows.length === 0) return undefined;
     for (const row of rows) {
       try {
-        const value: unknown = decode(kind.migrateRow(name, row));
-        const warning = kind.initialRows.get(name)?.fill(value)?.warning;
+        const warnings: string[] = [];
+        const value: unknown = decode(kind.migrateRow(name, row, (warning) => warnings.push(warning)));
+        const filled = kind.initialRows.get(name)?.fill(value);
+        const warning = warnings[0] ?? filled?.warning;
         if (warning !== undefined) return describe(new HeldBy(rowName(name, row.key), new Error(warning)));
       } catch (cause) {
         return describe(new HeldBy(rowName(name, row.key), cause));

@@ -178,3 +178,40 @@ Deno.test("host() refuses an initial row that cannot be stored", async () => {
   const host = () => box.entities.host({ ...Boxes, name: "other" }, () => new Box("rows", { n: NaN }));
   assertThrows(host, TypeError, 'the initial row of "rows": n is NaN');
 });
+
+Deno.test("A row that nobody has read gets the defaults of every release in turn", async () => {
+  const store = await storeWith({ n: 1 }, { n: 1 });
+  const migrations: Migration[] = [
+    { collections: { rows: ({ seenBy, ...rest }) => ({ ...rest, isPublic: seenBy === "all" }) } },
+  ];
+  const third = { n: 0, isPublic: false, since: new Date(1) };
+  const releases = [
+    { initial: { n: 0, seenBy: "all" } },
+    { initial: { n: 0, seenBy: "nobody", since: new Date(1) } },
+    { initial: { ...third, size: 1 }, migrations },
+  ];
+  for (const release of releases) {
+    await using box = await open(store, release);
+    await box.run(({ rows }) => rows.get(0));
+  }
+  await using box = await open(store, { initial: { ...third, size: 2 }, migrations });
+  const row = { n: 1, isPublic: true, since: new Date(1), size: 1 };
+  assertEquals([await box.run(all), box.events], [[row, row], []]);
+});
+
+Deno.test("A field that has left the initial row is not added to the rows that were written without it", async () => {
+  const store = await storeWith();
+  await (await open(store, { initial: { n: 0, note: "" } }))[Symbol.asyncDispose]();
+  {
+    await using box = await open(store, { initial: { n: 0 } });
+    await box.run(({ rows }) => rows.set(0, { n: 1 }));
+  }
+  await using box = await open(store, { initial: { n: 0 }, migrations: [{}] });
+  assertEquals(await box.run(all), [{ n: 1 }]);
+});
+
+Deno.test("A rename without a migration is still found after an unrelated migration", async () => {
+  const store = await storeWith({ euros: 5 });
+  for (const initial of [{ euros: 0 }, { cents: 0 }]) await (await open(store, { initial }))[Symbol.asyncDispose]();
+  assertStringIncludes((await misfitsOf(store, { cents: 0 }, [{}]))[0]!, "lacks its field euros");
+});

@@ -6,14 +6,15 @@ import { checkHistories } from "../../../../src/testing/mod.ts";
 import { checkOut } from "../../../support/check_out.ts";
 import { isLong } from "../../../support/long.ts";
 import { needs } from "../../../support/permissions.ts";
+import { open } from "../collection/boxes.ts";
 import { inFolder } from "../engines.ts";
 import { ADDED, deploy, Plan, Plans, Price } from "./program.ts";
 
 needs("read", "write", "run");
 
-async function openFixture(path: string, edit = (text: string) => text): Promise<SqliteStore> {
+async function openFixture(path: string, edit = (text: string) => text, name = "stored.jsonl"): Promise<SqliteStore> {
   const store = await SqliteStore.open(path, { durability: "crash" });
-  await store.import(new Response(edit(await Deno.readTextFile(new URL("stored.jsonl", import.meta.url)))).body!);
+  await store.import(new Response(edit(await Deno.readTextFile(new URL(name, import.meta.url)))).body!);
   return store;
 }
 
@@ -56,7 +57,26 @@ Deno.test("A new field that begins with the present date is drawn when its actor
     assertEquals(state!.seenAt, now);
   }));
 
+Deno.test("A migration finds the defaults of a stored initial row in a row that was never read", () =>
+  inFolder(async (folder) => {
+    await using store = await openFixture(`${folder}/store.db`, undefined, "rows.jsonl");
+    await using box = await open(store, { migrations: [{ collections: { rows: (row) => ({ old: { ...row } }) } }] });
+    const old = { n: 1, seenBy: { group: "all" }, since: new Date(5) };
+    assertEquals(await box.run(({ rows }) => rows.get(0)), { old });
+  }));
+
 if (isLong) {
+  Deno.test("b955204 ignores the initial rows of a release", () =>
+    inFolder(async (folder) => {
+      const [path, here] = [`${folder}/store.db`, "tests/src/durable"];
+      await (await openFixture(path, undefined, "rows.jsonl")).close();
+      for (const part of ["releases", "collection"]) await Deno.mkdir(`${folder}/${here}/${part}`, { recursive: true });
+      await checkOut("b955204", folder, [`${here}/collection/boxes.ts`, `${here}/releases/older_rows.ts`]);
+      const args = ["run", "--no-check", "--allow-read", "--allow-write", `${here}/releases/older_rows.ts`, path];
+      const { stdout } = await new Deno.Command(Deno.execPath(), { args, cwd: folder, stderr: "inherit" }).output();
+      assertEquals(JSON.parse(new TextDecoder().decode(stdout)), { n: 1 });
+    }));
+
   Deno.test("b955204 reads these releases, and runs the actors that have only plain values", () =>
     inFolder(async (folder) => {
       const [path, here] = [`${folder}/store.db`, "tests/src/durable/releases"];
