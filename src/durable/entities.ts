@@ -53,6 +53,7 @@ import type { EntityNode } from "./sharding/peers.ts";
 import { type ShardedContext, ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
+import { doubtSubclasses } from "./value/rejections.ts";
 import type { WorkflowCode } from "./workflow/api/code.ts";
 import { codeAndOptions, type WorkflowWithCode } from "./workflow/api/declare.ts";
 import type { WorkflowOptions, WorkflowRef } from "./workflow/api/kind.ts";
@@ -203,6 +204,8 @@ export class Entities implements AsyncDisposable {
   #hasLostStore = false;
 
   private constructor(system: ActorSystem, node: EntityNode | undefined) {
+    // The program may have been loaded anew since earlier entities were opened.
+    doubtSubclasses();
     const isClustered = node !== undefined;
     this.#system = system;
     this.#node = node;

@@ -11,7 +11,7 @@ const isInstance = Function.prototype[Symbol.hasInstance];
 /** The names of the classes that an object stands in for. */
 const CLASSES = Symbol.for("@cinema/cinema classes");
 
-/** The stand-ins whose class is known only by its name. The others must not match another class of that name. */
+/** The stand-ins whose class is certain only by its name. The others must not match another class of that name. */
 const namedOnly: WeakSet<object> = new WeakSet();
 
 /** Minifiers give such short names to different classes in different builds, so they identify none. */
@@ -39,15 +39,21 @@ export function brand(type: { readonly prototype: object }, name: string, onTest
 /**
  * Makes an instance of a branded class stand in for one of a subclass that this code cannot import, because only its
  * name was stored or sent. `classes` are the names of that class and of its parents. It gets the `prototype` of that
- * class if that is known, and otherwise one of its own.
+ * class if that is known, and otherwise one of its own. With `matchesByName`, it is also an instance of any other class
+ * that has one of those names.
  */
-export function standInFor(value: object, classes: readonly string[], prototype?: object): void {
+export function standInFor(
+  value: object,
+  classes: readonly string[],
+  prototype?: object,
+  matchesByName: boolean = prototype === undefined,
+): void {
   if (classes.length === 0 || namedOnly.has(value)) return;
   const constructor = Object.defineProperty(function () {}, "name", { value: classes[0] });
   const members = { constructor: { value: constructor } };
   Object.setPrototypeOf(value, prototype ?? Object.create(Object.getPrototypeOf(value), members));
   Object.defineProperty(value, CLASSES, { value: classes });
-  if (prototype === undefined) namedOnly.add(value);
+  if (matchesByName) namedOnly.add(value);
 }
 
 /** The names that were given to {@linkcode standInFor}. */

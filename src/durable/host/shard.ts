@@ -83,6 +83,8 @@ export interface Sharing {
 
 /** What a shard needs. */
 export interface ShardOptions extends HomeContext {
+  /** If the store is not shared: the routes to its own actors and to the in-memory ones. */
+  readonly routes?: Routes;
   readonly store: ShardStore;
   readonly claim: Claim;
   readonly shared?: Sharing;
@@ -151,7 +153,7 @@ export class Shard implements EntityHost {
     this.now = now;
     this.probe = probe;
     this.messageVersion = options.messageVersion;
-    this.routes = shared?.routes ?? { to: () => this.actors };
+    this.routes = shared?.routes ?? options.routes ?? { to: () => this.actors };
     // A node that takes many shards at once must not tidy them at once.
     this.#tidiedAt = shared === undefined ? -Infinity : now() - HOUSEKEEPING_MS / 2;
     this.gate = new Gate(shared?.writer ?? options.store, clock, claim, {

@@ -25,6 +25,9 @@ export interface ClassOfRejection {
 /** The prototypes of the subclasses that this process has described; undefined for names that several have. */
 const prototypes: Map<string, object | undefined> = new Map();
 
+/** Those of them that have been seen since entities were last opened. A reload may have replaced the others. */
+const current: Set<object | undefined> = new Set();
+
 /** Describes the subclass of a rejection as storable data; undefined for a plain `Rejection`. */
 export function classOfRejection(error: Rejection<unknown>): ClassOfRejection | undefined {
   const classes = classesStoodInFor(error) ?? learnClassOf(error);
@@ -36,16 +39,18 @@ export function classOfRejection(error: Rejection<unknown>): ClassOfRejection | 
 }
 
 /**
- * The rejection that was described, with its class if this process has registered or seen
- * that. Otherwise it is an `instanceof`
- * each class that has one of the described names.
+ * The rejection that was described, with its class if this process has registered or seen that. Unless the class is
+ * registered, or was seen since entities were last opened, it is an `instanceof` each class with one of its names.
  */
 export function restoreRejection(message: string, detail: unknown, of?: ClassOfRejection): Rejection<unknown> {
   if (of?.whole !== undefined) return of.whole;
   const error = new Rejection<unknown>(message, detail);
   if (of === undefined) return error;
   for (const [name, value] of Object.entries(of.fields)) setField(error, name, value);
-  standInFor(error, of.classes, prototypeOf(of));
+  const prototype = prototypeOf(of);
+  const isCertain = prototype !== undefined &&
+    (current.has(prototype) || prototype === registeredPrototype(of.registered ?? ""));
+  standInFor(error, of.classes, prototype, !isCertain);
   return error;
 }
 
@@ -58,6 +63,12 @@ export function matchByName(error: Rejection<unknown>): void {
 /** Forgets the subclasses that have been seen, because a reload brings new classes of the same names. */
 export function forgetSubclasses(): void {
   prototypes.clear();
+  current.clear();
+}
+
+/** Notes that the subclasses seen so far may have successors of the same names. */
+export function doubtSubclasses(): void {
+  current.clear();
 }
 
 /** Whether {@linkcode restoreRejection} has the class itself, and not only its name. */
@@ -94,6 +105,7 @@ function learnClassOf(error: Rejection<unknown>): string[] {
   const classes = chain.map(({ constructor }) => constructor.name);
   const key = classes.join();
   prototypes.set(key, !prototypes.has(key) || prototypes.get(key) === chain[0] ? chain[0] : undefined);
+  current.add(prototypes.get(key));
   return classes;
 }
 

@@ -34,6 +34,9 @@ export interface Sender {
   answered(id: AnsweredId): void;
 }
 
+/** How a try has ended, as far as that matters to its messages. */
+export type TryEnd = "succeeded" | "refused" | "other";
+
 /** The sends of one try. */
 export class Sends implements Mailboxes {
   readonly #routes: Routes;
@@ -74,12 +77,47 @@ export class Sends implements Mailboxes {
     this.#isOver = true;
   }
 
+  /** What to report of a try that has ended in this way. A step that is `"refused"` will not be undone. */
+  warningAt(end: TryEnd): Warning | undefined {
+    if (end === "refused") return this.#changeBeforeRefusal ?? this.#deviation;
+    return this.#deviation ?? (end === "succeeded" ? this.#omission : undefined);
+  }
+
+  /** The warning for a step that counts as having had no effect, although one of its tries may have had one. */
+  get #changeBeforeRefusal(): Warning | undefined {
+    const name = this.#changes[0] ?? this.#leftOut;
+    if (name === undefined) return undefined;
+    const { type, stream, likeness } = partsOf(name);
+    const text = `The step "${this.#sender.step}" sent "${type}" to /${stream} and then threw a Rejection. A refused ` +
+      "step is not undone, but the message may have changed that actor. Use one step for each effect";
+    return { text, topic: `refusal after ${likeness}` };
+  }
+
+  /** The warning for a step that has succeeded without a change of an earlier try. That may be meant, too. */
+  get #omission(): Warning | undefined {
+    const name = this.#leftOut;
+    if (name === undefined) return undefined;
+    const { type, stream, likeness } = partsOf(name);
+    const text = `The step "${this.#sender.step}" has succeeded without sending "${type}" to /${stream}, which an ` +
+      "earlier try sent and which may have taken effect. If another message has replaced it, check that actor for " +
+      "a double effect, and rename a message only when no step that sends it is being retried";
+    return { text, topic: `omission of ${likeness}` };
+  }
+
+  /** The name of the first change of an earlier try that this one has not sent again. */
+  get #leftOut(): string | undefined {
+    const { changes } = this.#sender.tries;
+    if (changes === undefined) return undefined;
+    const sent = new Set(this.#names.values());
+    return changes.find((name) => !sent.has(name));
+  }
+
   /**
    * The warning for a try that has left out a change of an earlier one, and made one like it elsewhere. That can be
    * told only at its end, because concurrent messages have no fixed order. It may be meant, as in a step that counts
    * its failures in one actor and its successes in another.
    */
-  get deviation(): Warning | undefined {
+  get #deviation(): Warning | undefined {
     const { step, tries: { changes: earlier = [] } } = this.#sender;
     if (earlier.length === 0) return undefined;
     const [before, sent] = [new Set(earlier), new Set(this.#names.values())];

@@ -29,6 +29,7 @@ import { type StepResult, undoIdOf } from "../history/commands.ts";
 import { encodeCause } from "../history/refusal.ts";
 import type { Tries } from "../history/tries.ts";
 import type { Pauses, Pausing } from "./pauses.ts";
+import type { TryEnd } from "./sends.ts";
 import { Stragglers } from "./stragglers.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";
 import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result.ts";
@@ -517,24 +518,29 @@ export class Task implements TryOwner, Pausing {
     const { run } = this.#undo ?? this.work;
     this.#hasBegun = true;
     const handling = this.#host.trying(this, this.#failures + 1);
+    let end: TryEnd = "other";
     try {
       const call = () => attempt.run(run, this.work.policy.timeout);
       const value = await (handling === undefined ? call() : handling.run(call));
       if (attempt.fault !== undefined) throw attempt.fault;
       const result = resultOf(this, value);
       handling?.succeeded();
+      end = "succeeded";
       return result;
     } catch (error) {
       handling?.failed(error);
       try {
-        return judgeError(this, attempt.fault ?? error);
+        const result = judgeError(this, attempt.fault ?? error);
+        const isUndone = this.#tries.saved !== undefined && this.work.undo !== undefined;
+        if ("refusal" in result && !isUndone) end = "refused";
+        return result;
       } catch (error) {
         return { error };
       }
     } finally {
       attempt.close();
-      const deviation = attempt.sends?.deviation;
-      if (deviation !== undefined) this.#host.warn(deviation);
+      const warning = attempt.warningAt(end);
+      if (warning !== undefined) this.#host.warn(warning);
     }
   }
 

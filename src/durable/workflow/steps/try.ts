@@ -12,8 +12,9 @@ import { enclosingTry, runInTry } from "../../host/try_scope.ts";
 import { decodeValue, encodeValue } from "../../value/values.ts";
 import type { StepContext } from "../api/code.ts";
 import { describe, HeldError } from "../api/errors.ts";
+import type { Warning } from "../api/warning.ts";
 import { type OutputHome, OutputWriter } from "../output/writer.ts";
-import { type Sender, Sends } from "./sends.ts";
+import { type Sender, Sends, type TryEnd } from "./sends.ts";
 
 /** What a try needs. */
 export interface TryHost {
@@ -224,6 +225,11 @@ export class Try {
     this.#sends?.close();
     this.#stopOutput();
     this.#releasePermit();
+  }
+
+  /** See {@linkcode Sends.warningAt}. A try that has sent nothing may have left out what an earlier one sent. */
+  warningAt(end: TryEnd): Warning | undefined {
+    return (this.#owner.tries.changes?.length ? this.#sendsNow() : this.#sends)?.warningAt(end);
   }
 
   #stopOutput(): void {

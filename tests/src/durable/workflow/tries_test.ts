@@ -230,7 +230,7 @@ test("a workflow that has asked for too many steps keeps none of them, and a can
 });
 
 test("a retried step that sends to another actor is reported, but not one that gets further, or in another order", async () => {
-  for (const [second, reports] of [["b", 1], ["ba", 0], ["", 0]] as const) {
+  for (const [second, reports] of [["b", 1], ["ba", 0]] as const) {
     const [tries, failures] = [["a", second], [] as UnobservedFailure[]];
     await live((_, { step }) =>
       step("debit", async ({ at }) => {
