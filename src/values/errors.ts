@@ -4,6 +4,7 @@
  */
 
 import { Rejection } from "../errors.ts";
+import { classesStoodInFor, standInFor } from "../internal/brand.ts";
 import { refuseDamage, type ValueType } from "./built_ins.ts";
 
 type Fields = Record<string, unknown>;
@@ -21,6 +22,9 @@ const HIDDEN_FIELDS: Readonly<Record<string, readonly string[]>> = {
   AggregateError: ["errors"],
   SuppressedError: ["error", "suppressed"],
 };
+
+/** Holds the names of the unregistered classes of a `Rejection`, so that `instanceof` knows them. */
+const CLASSES = "~classes";
 
 const globals = globalThis as unknown as Record<string, { readonly prototype: object } | undefined>;
 
@@ -47,6 +51,7 @@ export function errorType(name: string, prototype: object): ValueType {
         ...Object.fromEntries(Object.entries(error)),
       };
       for (const field of hidden) fields[field] = Reflect.get(error, field);
+      if (Base === Rejection) fields[CLASSES] = classesBelow(prototype, error);
       return Object.assign(fields, { name: `${error.name}`, message: `${error.message}`, stack: undefined });
     },
     decode: (fields: Fields | null): Error => {
@@ -58,12 +63,27 @@ export function errorType(name: string, prototype: object): ValueType {
       // A stack that leads into the decoder would mislead.
       define(error, "stack", `${name}: ${message}`, false);
       if (error.name !== name) define(error, "name", name, true);
-      for (const [field, value] of Object.entries(fields!)) {
+      const { [CLASSES]: classes = [], ...others } = fields!;
+      if (!Array.isArray(classes) || classes.some((name) => typeof name !== "string")) return refuseDamage();
+      for (const [field, value] of Object.entries(others)) {
         if (field !== "name" && field !== "message") define(error, field, value, !hidden.includes(field));
       }
+      standInFor(error, classes);
       return error;
     },
   };
+}
+
+function classesBelow(prototype: object, error: Error): readonly string[] | undefined {
+  const names: string[] = [];
+  for (
+    let at = Object.getPrototypeOf(error);
+    isOrExtends(at, prototype) && at !== prototype;
+    at = Object.getPrototypeOf(at)
+  ) {
+    names.push(at.constructor.name);
+  }
+  return names.length === 0 ? undefined : classesStoodInFor(error) ?? names;
 }
 
 /**

@@ -8,6 +8,7 @@ import type { AnyMessage } from "../../message.ts";
 import type { AwaitedReads } from "../collection/awaited_reads.ts";
 import { declaredBy } from "../collection/collection.ts";
 import type { TurnScope } from "../common/turn_scope.ts";
+import { membersOf } from "../value/storable.ts";
 import {
   type AnyDurable,
   beginTurn,
@@ -62,6 +63,11 @@ export function checkHooks(kind: string, actor: AnyDurable): void {
   }
   if (Object.hasOwn(actor, "state")) {
     refuse("its field `state` hides the stored state; pass the initial state to super()");
+  }
+  if (membersOf(actor).some(([name, { value }]) => name === "state" && typeof value === "function")) {
+    console.warn(
+      `The method state() of "${kind}" hides the stored state, so nothing in this.state is stored: rename it`,
+    );
   }
   if (methodOf(actor, "terminated") !== undefined) {
     console.warn(

@@ -11,7 +11,7 @@ import { type EncodeOptions, textOfValue, Writer } from "../../values/encode.ts"
 import { isError } from "../../values/errors.ts";
 import { asJson } from "../../values/fallbacks.ts";
 import { isForeign, LEVELS_MAX } from "../../values/json_loss.ts";
-import { warnOfMatch } from "../../values/matches.ts";
+import { warnOfNamedFields } from "../../values/array_fields.ts";
 import { ValueError } from "../../values/value_error.ts";
 import { SCANNED_LENGTH_MAX, SMALL_STATE_LENGTH, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import type { StateRow } from "../store/turn.ts";
@@ -329,11 +329,23 @@ function isOrdinaryObject(value: object | null, seen: Set<object>, level: number
 
 /** A key of an array that is not an index. In a long array only -1, the result of a failed search, is cheap to find. */
 function strayKeyOf(array: readonly unknown[]): string | undefined {
-  warnOfMatch(array);
   if (array.length > LISTED_ITEMS_MAX) return (-1) in array ? "-1" : undefined;
   const key = Object.keys(array)[array.length];
   // The result of a regular expression has such fields, and means its items.
-  return key === "index" && "input" in array ? undefined : key;
+  if (key !== "index" || !("input" in array)) return key;
+  warnOfNamedFields(array);
+  return undefined;
+}
+
+let hasWarnedOfGetter = false;
+
+function warnOfGetter(path: string): void {
+  if (hasWarnedOfGetter) return;
+  hasWarnedOfGetter = true;
+  console.warn(
+    `The getter ${path} in the state of a durable actor is stored as its present value, and no longer computed. ` +
+      "Use a function, or define the getter in the initial state",
+  );
 }
 
 /** Walks a state, tidies it and finds its links. If it has any but the usual values, the codec checks and writes it. */
@@ -368,6 +380,7 @@ class Scan {
       if (field.get !== undefined) {
         if (initialGetters.has(field.get)) continue;
         if (this.#getters === "refuse") throw lossError(this.#what, `${pathText([...this.#path, name])} is a getter`);
+        warnOfGetter(pathText([...this.#path, name]));
         setField(parent, name, parent[name]);
       }
       const value: unknown = field.get === undefined ? field.value : parent[name];

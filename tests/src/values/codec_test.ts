@@ -251,14 +251,25 @@ test("an error that loses its class keeps what its getters gave", () => {
   assertEquals({ ...again(new ApiError("Slow down")) }, { status: 429 });
 });
 
-test("a hole in an array is refused, and the result of a regular expression is warned of once", () => {
+test("a hole in an array is refused, and its named fields are warned of once", () => {
   assertThrows(() => again({ slots: Object.assign([], { 2: 1 }) }), Error, "slots[0] is a hole");
   const [warnings, { warn }] = [[] as string[], console];
   console.warn = (text) => warnings.push(text);
   try {
-    for (const text of ["a1", "a2"]) assertEquals(again({ found: /a(?<n>\d)/.exec(text) }).found, [text, text[1]]);
+    // Enough for a sample, however many arrays have come before.
+    for (let n = 0; n < 600; n++) assertEquals(again(/a(?<n>\d)/.exec("a1")), ["a1", "1"]);
   } finally {
     console.warn = warn;
   }
-  assertEquals(warnings.map((text) => text.includes("without its groups")), [true]);
+  assertEquals(warnings.map((text) => text.includes("such as index, input, groups")), [true]);
+});
+
+test("a rejection of a class that is not registered is recognized by its name, as when it is thrown", () => {
+  class Refused extends Rejection {}
+  class SoldOut extends Refused {}
+  const stored = '${"$Rejection":{"name":"Rejection","message":"No","~classes":["SoldOut","Refused"]}}';
+  for (const copy of [again(again(new SoldOut("No"))), valueOfText(stored)]) {
+    assertEquals([copy instanceof SoldOut, copy instanceof Refused, "~classes" in copy], [true, true, false]);
+  }
+  assertEquals(again(new Refused("No")) instanceof SoldOut, false);
 });

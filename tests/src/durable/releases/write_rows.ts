@@ -1,4 +1,5 @@
-// Writes `rows.jsonl`: `deno run -A tests/src/durable/releases/write_rows.ts`. Once released, it is never written again.
+// Writes `rows.jsonl`: `deno run -A tests/src/durable/releases/write_rows.ts`. Once released, it is never written
+// again.
 
 import { SqliteStore } from "../../../../src/durable/mod.ts";
 import { open } from "../collection/boxes.ts";
