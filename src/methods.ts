@@ -7,7 +7,7 @@ import { Actor, type ReservedType } from "./actor.ts";
 import type { SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
 import { TAKES_FIELDS } from "./internal/dispatch.ts";
-import { stubOf } from "./internal/method_stub.ts";
+import { MethodCaller } from "./internal/method_caller.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Message, Reply } from "./message.ts";
 
@@ -76,7 +76,7 @@ export interface ContextOf<A> extends Context<MethodMessages<A>> {}
  * ```
  */
 export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
-  if (typeof addr?.doSend === "function") return stubOf(addr) as Methods<M>;
+  if (typeof addr?.doSend === "function") return new MethodCaller(addr as never) as unknown as Methods<M>;
   // The address that a page has of an actor can start too, but has no id.
   if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
     throw new TypeError(

@@ -66,7 +66,7 @@ export function callMethod(this: object, message: AnyMessage, context: unknown):
   const prototype = Object.getPrototypeOf(message);
   // protobufjs keeps the defaults of fields on the prototype.
   if (prototype !== Object.prototype) Object.setPrototypeOf(fields, prototype);
-  const usesDefault = method.length === 0 && !hasFields(fields);
+  const usesDefault = !hasFields(fields) && method.length === 0;
   return method.call(this, usesDefault ? undefined : fields, context);
 }
 

@@ -1,36 +1,26 @@
 /**
- * The object that `ask` returns. Pages load it too, so it imports nothing.
+ * How a method call becomes a message. Pages load it too, so it is small and imports nothing.
  * @module
  */
 
 /** An address of any kind. */
-interface Sender {
+export interface Sender {
   send(message: object, options: unknown): Promise<unknown>;
 }
 
-const METHODS: ProxyHandler<{ readonly to: Sender }> = {
-  get({ to }, type) {
-    // Awaiting, printing or serializing the object must not send a message.
-    if (typeof type !== "string" || type === "then" || type === "toJSON" || type in {}) {
-      return Reflect.get({}, type);
-    }
-    return (given?: object, options?: unknown) => {
-      const fields = given === undefined ? {} : given;
-      if (isPlain(fields) && !("type" in fields)) return to.send({ type, ...fields }, options);
-      return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object, without "type"`));
-    };
-  },
-};
-
-/** A copy of anything else would lose something: a number its value, an instance its methods. */
-function isPlain(value: unknown): boolean {
-  // The prototype of a plain object is null, or the `Object.prototype` of any realm.
-  const prototype = Object.getPrototypeOf(value ?? 0);
-  return !prototype || !Object.getPrototypeOf(prototype);
+/** Whether a property stands for a message. Awaiting, printing or serializing an object must not send one. */
+export function isMethodName(name: string | symbol): name is string {
+  return typeof name === "string" && !(name in { then: 0, toJSON: 0 });
 }
 
-/** An object on which each method sends the message of its name. */
-export function stubOf(to: unknown): unknown {
-  // deno-lint-ignore cinema/plain-language -- An address does not know the names of its messages at run time.
-  return new Proxy({ to: to as Sender }, METHODS);
+/** The function that sends its fields as a message of this type. */
+export function methodOf(to: Sender, type: string): (fields?: object, options?: unknown) => Promise<unknown> {
+  return (given, options) => {
+    const fields = given === undefined ? {} : given;
+    // A copy of anything but a plain object would lose something: a number its value, an instance its methods.
+    const prototype = Object.getPrototypeOf(fields ?? 0);
+    const isPlain = prototype === Object.prototype || !prototype || !Object.getPrototypeOf(prototype);
+    if (isPlain && !("type" in fields)) return to.send({ type, ...fields }, options);
+    return Promise.reject(new TypeError(`Cannot call ${type}(): pass one plain object without "type"`));
+  };
 }

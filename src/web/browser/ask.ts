@@ -3,7 +3,7 @@
  * @module
  */
 
-import { stubOf } from "../../internal/method_stub.ts";
+import { isMethodName, methodOf } from "../../internal/method_stub.ts";
 import type { CallOptions, Listing } from "./types.ts";
 
 /**
@@ -23,5 +23,8 @@ export function ask<S extends Listing["send"]>(ref: { readonly send: unknown; re
     ? (fields?: S[K][0], options?: CallOptions) => Promise<S[K][1]>
     : (fields: S[K][0], options?: CallOptions) => Promise<S[K][1]>;
 } {
-  return stubOf(ref) as never;
+  // deno-lint-ignore cinema/plain-language -- An address does not know the names of its messages at run time.
+  return new Proxy({}, {
+    get: (base, name) => isMethodName(name) ? methodOf(ref as never, name) : Reflect.get(base, name),
+  }) as never;
 }

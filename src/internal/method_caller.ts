@@ -1,0 +1,36 @@
+/**
+ * The object that `ask` returns. An address does not know the names of its messages at run time, so a proxy at the end
+ * of the prototype chain finds each name at its first use. A getter then takes over, which is several times as fast.
+ * @module
+ */
+
+import { isMethodName, methodOf, type Sender } from "./method_stub.ts";
+
+/** How many names get a getter: more than any program has, unless it takes them from its input. */
+const GETTERS_MAX = 10_000;
+
+/** Has a method for every name, which sends the message of that type. */
+export class MethodCaller {
+  static {
+    let getters = 0;
+    const find = (base: object, name: string | symbol, caller: object): unknown => {
+      if (!isMethodName(name) || !(#to in caller)) return Reflect.get(base, name);
+      if (getters++ < GETTERS_MAX) {
+        Object.defineProperty(this.prototype, name, {
+          get(this: MethodCaller) {
+            return methodOf(this.#to, name);
+          },
+        });
+      }
+      return methodOf(caller.#to, name);
+    };
+    // deno-lint-ignore cinema/plain-language -- Nothing else can answer for names that are not known yet.
+    Object.setPrototypeOf(this.prototype, new Proxy({}, { get: find }));
+  }
+
+  readonly #to: Sender;
+
+  constructor(to: Sender) {
+    this.#to = to;
+  }
+}
