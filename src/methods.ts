@@ -6,7 +6,7 @@
 import { Actor, type ReservedType } from "./actor.ts";
 import type { SendOptions, SendResult } from "./addr.ts";
 import type { Context } from "./context.ts";
-import { TAKES_FIELDS } from "./internal/dispatch.ts";
+import { markTakesFields } from "./internal/dispatch.ts";
 import { MethodCaller } from "./internal/method_caller.ts";
 import type { LateReply } from "./late_reply.ts";
 import type { AnyMessage, Message, Reply } from "./message.ts";
@@ -38,7 +38,7 @@ import type { AnyMessage, Message, Reply } from "./message.ts";
  */
 export abstract class MethodActor extends Actor {
   static {
-    Object.defineProperty(this.prototype, TAKES_FIELDS, { value: true });
+    markTakesFields(this);
   }
 
   /** Phantom: never present at run time. */

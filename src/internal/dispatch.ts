@@ -10,6 +10,9 @@ import type { ActorContext } from "./actor_context.ts";
 /** An actor as the runtime sees it: its protocol is the compiler's concern. */
 export type AnyActor = Actor<AnyMessage>;
 
+/** An actor that may be marked by {@linkcode markTakesFields}. */
+type Marked = { readonly "~takesFields"?: true };
+
 /** A handler as the runtime sees it. */
 export type AnyHandler = (this: AnyActor, msg: AnyMessage, ctx: ActorContext) => unknown;
 
@@ -18,9 +21,6 @@ export type AnyHandler = (this: AnyActor, msg: AnyMessage, ctx: ActorContext) =>
  * other members are `#private`, so no message can call them.
  */
 export const ANY_MESSAGE: unique symbol = Symbol("any message");
-
-/** Marks the actors whose methods get the fields of a message without its `type`, in any copy of this library. */
-export const TAKES_FIELDS: unique symbol = Symbol.for("@cinema/cinema takes fields");
 
 /** A message must never call these hooks, nor a member of the base class. */
 const HOOKS: ReadonlySet<string> = new Set(["started", "stopped", "terminated"]);
@@ -39,7 +39,11 @@ const recent = { last: "", beforeLast: "" };
  */
 export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler !== "function" ? catchAllOf(actor) : takesFields(actor) ? callMethod : handler as AnyHandler;
+  return typeof handler !== "function"
+    ? catchAllOf(actor)
+    : (actor as Marked)["~takesFields"]
+    ? callMethod
+    : handler as AnyHandler;
 }
 
 /**
@@ -48,12 +52,22 @@ export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined
  */
 export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);
-  return typeof handler !== "function" ? catchAllOf(actor) : takesFields(actor) ? callMethod : handler as AnyHandler;
+  return typeof handler !== "function"
+    ? catchAllOf(actor)
+    : (actor as Marked)["~takesFields"]
+    ? callMethod
+    : handler as AnyHandler;
 }
 
-/** Whether it is a `MethodActor` or a `DurableMethodActor`. */
+/** Marks a class whose methods get the fields of a message without its `type`. */
+export function markTakesFields({ prototype }: { readonly prototype: object }): void {
+  // Every dispatch reads this, and V8 finds a literal name ten times as fast as a symbol.
+  Object.defineProperty(prototype, "~takesFields", { value: true });
+}
+
+/** Whether it is a `MethodActor` or a `DurableMethodActor`, of any copy of this library. */
 export function takesFields(actor: object): boolean {
-  return (actor as { [TAKES_FIELDS]?: true })[TAKES_FIELDS] === true;
+  return (actor as Marked)["~takesFields"] === true;
 }
 
 /**

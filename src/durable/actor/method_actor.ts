@@ -3,7 +3,7 @@
  * @module
  */
 
-import { TAKES_FIELDS } from "../../internal/dispatch.ts";
+import { markTakesFields } from "../../internal/dispatch.ts";
 import type { MethodMessages } from "../../methods.ts";
 import { DurableActor, type DurableContext } from "./durable_actor.ts";
 
@@ -38,7 +38,7 @@ import { DurableActor, type DurableContext } from "./durable_actor.ts";
  */
 export abstract class DurableMethodActor<S extends object> extends DurableActor<never, S> {
   static {
-    Object.defineProperty(this.prototype, TAKES_FIELDS, { value: true });
+    markTakesFields(this);
   }
 
   /** Phantom: never present at run time. */
