@@ -61,7 +61,6 @@ export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undef
 
 /** Marks a class whose methods get the fields of a message without its `type`. */
 export function markTakesFields({ prototype }: { readonly prototype: object }): void {
-  // Every dispatch reads this, and V8 finds a literal name ten times as fast as a symbol.
   Object.defineProperty(prototype, "~takesFields", { value: true });
 }
 

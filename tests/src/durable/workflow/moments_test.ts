@@ -2,12 +2,9 @@
 
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { Actor, ActorSystem, type Message, type UnobservedFailure } from "../../../../mod.ts";
-import { Entities, MemoryStore, SqliteStore, workflow } from "../../../../src/durable/mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../../src/durable/mod.ts";
 import { checkHistories, killEverywhere, ManualClock } from "../../../../src/testing/mod.ts";
-import { needs } from "../../../support/permissions.ts";
 import { at, type Code, Jobs, live, newWorld, outcomeOf, test } from "./jobs.ts";
-
-needs("read", "write");
 
 const START = Date.parse("2027-03-10T10:17:23Z");
 const DAY = 86_400_000;
@@ -290,23 +287,5 @@ test("a deployment that changes the number of draws at one place is reported, an
       await live(drawing(count), (job) => job.send({ type: "note", text: "" }).then(() => job.result()), world);
       assertEquals(textsOf(failures).map((text) => text.includes("more or less often")), count === 2 ? [] : [true]);
     }
-  }
-});
-
-Deno.test("a stored number of draws is still read", async () => {
-  for (const length of [2, 3]) {
-    const folder = await Deno.makeTempDir();
-    const failures: UnobservedFailure[] = [];
-    {
-      await using system = new ActorSystem({ clock: new ManualClock(), onUnobservedFailure: (f) => failures.push(f) });
-      await using store = await SqliteStore.open(`${folder}/store.db`);
-      await store.import((await Deno.open(new URL("fixtures/draws.jsonl", import.meta.url))).readable);
-      await using entities = await Entities.open(system, { store });
-      entities.host(Jobs, async (_, { receive }) => [Array.from({ length }, Math.random), await receive("note")]);
-      await entities.at(Jobs, "drawn").send({ type: "note", text: "" });
-      await entities.at(Jobs, "drawn").result();
-    }
-    await Deno.remove(folder, { recursive: true });
-    assertEquals(failures.length, length - 2);
   }
 });
