@@ -53,7 +53,8 @@ export async function run() {
   const first = await durable(system, store);
   await copy.import(store.export());
   // The second replaces the first, as in a hot reload.
-  await using _first = await Entities.open(`${folder}/owned.db`);
+  const replaced = await Entities.open(`${folder}/owned.db`);
   await using _second = await Entities.open(`${folder}/owned.db`);
+  await replaced.close();
   return `${first} ${await durable(system, copy)} ${await cluster(system)}`;
 }
