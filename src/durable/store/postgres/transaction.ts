@@ -1,0 +1,86 @@
+/**
+ * Runs SQL in a transaction of the program, whichever client or query builder has opened it.
+ * @module
+ */
+
+import { inSchema } from "./tables.ts";
+
+/**
+ * An open transaction of the program: the argument of `sql.begin()` of `npm:postgres`, a client of `npm:pg` after
+ * `begin`, or a function that runs SQL in the transaction and returns the result, such as `(sql) => tx.execute(sql)`.
+ */
+export type Transaction =
+  | { unsafe(sql: string): PromiseLike<unknown> }
+  | { query(sql: string): PromiseLike<unknown> }
+  | ((sql: string) => PromiseLike<unknown>);
+
+/** A setting that ends with its transaction, so a later statement sees it only if it runs in the same one. */
+const ENTERED = "'cinema_store.entered'";
+
+/** What a statement returns in place of its value if it runs outside of the transaction. */
+const OUTSIDE = "~outside";
+
+/** A transaction of the program in which the store's functions can be called. */
+export class ProgramTransaction {
+  readonly #run: (sql: string) => PromiseLike<unknown>;
+  readonly #schema: string;
+
+  /** @throws {TypeError} If `given` cannot run SQL. */
+  constructor(given: Transaction, schema: string) {
+    this.#run = runnerOf(given);
+    this.#schema = schema;
+  }
+
+  /** Must precede {@linkcode ProgramTransaction.call}. It writes nothing, and returns the value of a text expression. */
+  enter(expression: string): Promise<string> {
+    return this.#valueOf(`select ${expression} as value where set_config(${ENTERED}, 'on', true) is not null`);
+  }
+
+  /**
+   * Returns the value of a text expression, which is evaluated only within the transaction that was entered.
+   *
+   * @throws {TypeError} For a pool, or a transaction that has ended.
+   */
+  async call(expression: string): Promise<string> {
+    const isInside = `current_setting(${ENTERED}, true) = 'on'`;
+    const value = await this.#valueOf(`select case when ${isInside} then ${expression} else '${OUTSIDE}' end as value`);
+    if (value !== OUTSIDE) return value;
+    throw new TypeError(
+      "No transaction is open on this connection. Pass the transaction instead of the pool, and await the call " +
+        "before the transaction ends",
+    );
+  }
+
+  /** Runs any statement, in which `cinema.` stands for the schema of the store. */
+  run(sql: string): PromiseLike<unknown> {
+    return this.#run(inSchema(sql, this.#schema));
+  }
+
+  async #valueOf(sql: string): Promise<string> {
+    const result = await this.run(sql) as { readonly rows?: readonly object[] } | object[] | undefined;
+    const [value] = Object.values((Array.isArray(result) ? result : result?.rows)?.[0] ?? {});
+    if (typeof value === "string") return value;
+    throw new TypeError("The function for the transaction returned no rows. It must run the SQL and return the result");
+  }
+}
+
+function runnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> {
+  const client = given as Partial<Record<"unsafe" | "query", (sql: string) => PromiseLike<unknown>>> | null | undefined;
+  // A transaction of `npm:postgres` is a function too.
+  if (typeof client?.unsafe === "function") return (sql) => client.unsafe!(sql);
+  if (typeof given === "function") return given;
+  if (typeof client?.query === "function") return (sql) => client.query!(sql);
+  throw new TypeError(
+    "Cannot use this value as a transaction. Pass a transaction of postgres, a client of pg, or a function that runs " +
+      "SQL, such as (sql) => tx.execute(sql)",
+  );
+}
+
+/** A text as an SQL expression in which no client finds a quote or a placeholder, and `inSchema` no name. */
+export function literal(text: string | undefined): string {
+  if (text === undefined) return "null";
+  const bytes = new TextEncoder().encode(text);
+  let binary = "";
+  for (let at = 0; at < bytes.length; at += 8_192) binary += String.fromCharCode(...bytes.subarray(at, at + 8_192));
+  return `convert_from(decode('${btoa(binary)}', 'base64'), 'UTF8')`;
+}
