@@ -13,6 +13,11 @@ export function isSupported(): boolean {
     : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
 }
 
+/** Whether the runtime is Node.js itself. */
+export function isNode(): boolean {
+  return typeof Deno === "undefined" && process.versions["bun"] === undefined;
+}
+
 /** A message channel to another thread. */
 export interface Channel {
   /** Deno is slower if it is given a `transfer`, even an empty one. */

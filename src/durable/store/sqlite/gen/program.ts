@@ -11,6 +11,9 @@ modules["src/durable/store/sqlite/platform.ts"] = (() => {
 function isSupported() {
 return typeof Deno !== "undefined" ? !/^(1|2\\.[0-7])\\./.test(Deno.version.deno) : "setReturnArrays" in (process.getBuiltinModule?.("node:sqlite")?.StatementSync.prototype ?? {});
 }
+function isNode() {
+return typeof Deno === "undefined" && process.versions["bun"] === undefined;
+}
 const DENO_LOADER = \`import * as sqlite from "node:sqlite";
 onmessage = async ({ data }) => {
 let main;
@@ -169,7 +172,7 @@ if (code === "ENOENT") return undefined;
 throw error;
 }
 }
-return { isSupported, startThread, hasPosixLocks, locksBySocket, platformFiles, readableBy, unlessMissing };
+return { isSupported, isNode, startThread, hasPosixLocks, locksBySocket, platformFiles, readableBy, unlessMissing };
 })();
 modules["src/durable/store/sqlite/requests.ts"] = (() => {
 function failureOf(error) {
@@ -1871,7 +1874,7 @@ if (found !== undefined) throw lineError(Number(found["line"]), \`\${found["why"
 return { Import };
 })();
 modules["src/durable/store/sqlite/worker/main.ts"] = (() => {
-const { startThread } = modules["src/durable/store/sqlite/platform.ts"];
+const { isNode, startThread } = modules["src/durable/store/sqlite/platform.ts"];
 const { failureOf } = modules["src/durable/store/sqlite/requests.ts"];
 const { serveSlot, SLOT_REQUESTS } = modules["src/durable/store/sqlite/slot.ts"];
 const { copyDatabase } = modules["src/durable/store/sqlite/worker/backup.ts"];
@@ -1975,7 +1978,7 @@ undefined,
 failureOf(error)
 ])
 };
-async function handleMessage({ data }) {
+async function handleMessage(data) {
 if (data instanceof MessagePort) return listenOn(data);
 const [id, name, argument] = data;
 try {
@@ -1991,7 +1994,8 @@ id
 }
 function listenOn(port) {
 replyPort = port;
-port.onmessage = handleMessage;
+if (isNode()) port.on("message", handleMessage);
+else port.onmessage = ({ data })=>handleMessage(data);
 port.postMessage([
 0
 ]);

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { type Channel, startThread } from "../platform.ts";
+import { type Channel, isNode, startThread } from "../platform.ts";
 import { failureOf, type Reply, type Requests, type StartRequest } from "../requests.ts";
 import { serveSlot, SLOT_REQUESTS, type SlotMemory, type SlotServer } from "../slot.ts";
 import { copyDatabase } from "./backup.ts";
@@ -105,7 +105,7 @@ const server: SlotServer = {
   fail: (id, error) => replyPort.postMessage([id, undefined, failureOf(error)]),
 };
 
-async function handleMessage({ data }: MessageEvent): Promise<void> {
+async function handleMessage(data: MessageEvent["data"]): Promise<void> {
   if (data instanceof MessagePort) return listenOn(data);
   const [id, name, argument] = data;
   try {
@@ -119,9 +119,14 @@ async function handleMessage({ data }: MessageEvent): Promise<void> {
   if (name === "close" && replyPort !== parentPort) parentPort.postMessage([id]);
 }
 
-function listenOn(port: MessagePort): void {
+/** A port of Node.js is also an event emitter. */
+type Port = MessagePort & { on?(event: "message", listener: (data: unknown) => void): void };
+
+function listenOn(port: Port): void {
   replyPort = port;
-  port.onmessage = handleMessage;
+  // For `onmessage`, Node.js first loads its HTTP client, which defines `MessageEvent`. That takes about 45 ms.
+  if (isNode()) port.on!("message", handleMessage);
+  else port.onmessage = ({ data }) => handleMessage(data);
   port.postMessage([0]);
 }
 
