@@ -1,25 +1,15 @@
 /**
  * The local runtime's interface for the layers above: extension points and shared utilities. The package does not
- * export it.
+ * export it. Of durable actors it has only types, so that programs without them do not load them: see `durable/spi.ts`.
  * @module
  */
 export { backgroundClock, type Clock, type ClockTimer, queueRealMicrotask, systemClock, unixMs } from "./clock.ts";
-export {
-  type DurableStores,
-  durableStoresOf,
-  type DurableView,
-  type KindView,
-  type ProjectionView,
-} from "./durable/inspection.ts";
+export type { DurableStores, DurableView, KindView, ProjectionView } from "./durable/inspection.ts";
 export type { ShardOwners } from "./durable/sharding/sharded_home.ts";
 export type { WorkflowView } from "./durable/workflow/run/overview.ts";
 export type { Entities } from "./durable/entities.ts";
-export { entity } from "./durable/common/kind.ts";
-export { excerptOf } from "./durable/repair/excerpt.ts";
 export type { ListedWorkflow, ListOptions } from "./durable/workflow/index/list.ts";
 export type { WorkflowRef, WorkflowStatus } from "./durable/workflow/api/kind.ts";
-export { workflow } from "./durable/workflow/api/declare.ts";
-export { StoreError } from "./durable/common/errors.ts";
 export type { Store } from "./durable/store/store.ts";
 export type { DurableEvent } from "./durable/common/events.ts";
 export type { Push } from "./durable/feed/protocol.ts";

@@ -4,15 +4,8 @@
  */
 
 import type { ActorSystem } from "../../mod.ts";
-import {
-  backgroundClock,
-  type Clock,
-  durableStoresOf,
-  ignore,
-  Inspection,
-  refuseUnknown,
-  systemClock,
-} from "../../src/spi.ts";
+import { durableStoresOf } from "../../src/durable/spi.ts";
+import { backgroundClock, type Clock, ignore, Inspection, refuseUnknown, systemClock } from "../../src/spi.ts";
 import type { ClusterEvent, ClusterNode } from "../mod.ts";
 import { Access, type ObserverRequestInfo } from "./access.ts";
 import { Broadcast, eventOf } from "./broadcast.ts";

@@ -1,6 +1,6 @@
 /**
- * What the gateway gets of durable actors besides their public names. It is apart from `src/spi.ts`, so that programs
- * without durable actors do not load it.
+ * What the gateway, the observer and the test kit get of durable actors. It is apart from `src/spi.ts`, so that
+ * programs without durable actors do not load it.
  * @module
  */
 export { contentHash, textHash } from "./actor/answers.ts";
@@ -12,8 +12,12 @@ export { type FeedReaders, feedsOf, type Subscription } from "./feed/feeds.ts";
 export type { PresenceChange } from "./feed/presence.ts";
 export { resetItem } from "./feed/stream.ts";
 export { type EntitiesInternals, internalsOf } from "./internals.ts";
-export { checkKey } from "./common/kind.ts";
+export { checkKey, entity } from "./common/kind.ts";
 export { PRESENCE_LENGTH_MAX } from "./common/limits.ts";
 export { checkOutputKey } from "./workflow/output/actor.ts";
 export { streamOf } from "./store/turn.ts";
 export { READS_JSON } from "./sharding/json_askers.ts";
+export { StoreError } from "./common/errors.ts";
+export { durableStoresOf } from "./inspection.ts";
+export { excerptOf } from "./repair/excerpt.ts";
+export { workflow } from "./workflow/api/declare.ts";

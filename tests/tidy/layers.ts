@@ -125,6 +125,7 @@ export const LAYERS: readonly Layer[] = [
       "cluster/directory/",
       "cluster/wire/",
       "src/spi.ts",
+      "src/durable/spi.ts",
       "src/testing/mod.ts",
     ],
     packages: [],
@@ -132,7 +133,14 @@ export const LAYERS: readonly Layer[] = [
   // What looks at everything: nothing below imports it, so that it costs nothing where it is not used.
   {
     path: "cluster/observer/",
-    files: ["cluster/observer/", "cluster/mod.ts", "cluster/node/observers.ts", "mod.ts", "src/spi.ts"],
+    files: [
+      "cluster/observer/",
+      "cluster/mod.ts",
+      "cluster/node/observers.ts",
+      "mod.ts",
+      "src/spi.ts",
+      "src/durable/spi.ts",
+    ],
     packages: [],
   },
   {

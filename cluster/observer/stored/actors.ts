@@ -3,7 +3,7 @@
  * @module
  */
 
-import { entity } from "../../../src/spi.ts";
+import { entity } from "../../../src/durable/spi.ts";
 import { EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";

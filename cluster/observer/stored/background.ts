@@ -3,7 +3,7 @@
  * @module
  */
 
-import { workflow } from "../../../src/spi.ts";
+import { workflow } from "../../../src/durable/spi.ts";
 import { EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { excerptOf } from "../../../src/spi.ts";
+import { excerptOf } from "../../../src/durable/spi.ts";
 import { EXCERPT_CHARS } from "../limits.ts";
 import type { Excerpt } from "./documents.ts";
 import { type Query, quoted, RouteError } from "./query.ts";

@@ -4,7 +4,7 @@
  */
 
 import { Rejection } from "../../../mod.ts";
-import { entity, workflow } from "../../../src/spi.ts";
+import { entity, workflow } from "../../../src/durable/spi.ts";
 import { LOOKS_PER_LINE, MATCHES_MAX, READ_TIMEOUT_MS, REPAIR_ERRORS_MAX, REPAIRS_AT_ONCE } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
 import { type Action, ACTIONS, type Ref } from "./actions.ts";

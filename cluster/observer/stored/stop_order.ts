@@ -4,7 +4,8 @@
  * @module
  */
 
-import { workflow, type WorkflowRef } from "../../../src/spi.ts";
+import { workflow } from "../../../src/durable/spi.ts";
+import type { WorkflowRef } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, WITHDRAWAL_MS } from "../limits.ts";
 import type { ReachedKind } from "./census.ts";
 

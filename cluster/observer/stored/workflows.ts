@@ -3,7 +3,8 @@
  * @module
  */
 
-import { keepStart, unixMs, workflow, type WorkflowStatus } from "../../../src/spi.ts";
+import { workflow } from "../../../src/durable/spi.ts";
+import { keepStart, unixMs, type WorkflowStatus } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { ReachedKind } from "./census.ts";
 import { type Disclosure, HIDDEN, piecesOf } from "./disclosure.ts";

@@ -3,7 +3,7 @@ import type { DurableState, ObserverState } from "../../../cluster/observer/mod.
 import { observer } from "../../../cluster/observer/mod.ts";
 import { ActorSystem, Rejection } from "../../../mod.ts";
 import { Entities, MemoryStore, type Workflow, workflow } from "../../../src/durable/mod.ts";
-import { durableStoresOf } from "../../../src/spi.ts";
+import { durableStoresOf } from "../../../src/durable/spi.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Balance, Kept, live, Plain } from "../../src/durable/accounts.ts";
 import { FaultyStore } from "../../src/durable/faulty_store.ts";
