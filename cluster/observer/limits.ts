@@ -138,6 +138,12 @@ export const REPAIR_ERRORS_MAX = 10;
 /** Bytes of a request for a repair: room for the largest result of a step. */
 export const REPAIR_BYTES_MAX: number = 2 * 1024 * 1024;
 
+/** How deeply an operator's input or message may be nested. Deeper values could overflow the stack of a handler. */
+export const VALUE_DEPTH_MAX = 64;
+
+/** How long an export waits for its client to read. An open export holds a transaction, so the store's log grows. */
+export const EXPORT_STALL_MS = 60_000;
+
 /** Held workflows of a kind, failing ones, and troubled actors of a node, that are read to be grouped by cause. */
 export const TROUBLES_READ_MAX = 1_000;
 

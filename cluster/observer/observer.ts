@@ -38,15 +38,45 @@ export interface ObserverOptions {
    */
   readonly token?: string | undefined;
   /**
-   * Whether whoever has the token may make repairs, such as to retry, skip or cancel a workflow. Needs a `token`.
+   * Whether anyone with the token may start workflows, send messages to workflows and durable actors, backfill
+   * schedules, and export the store. No schema checks these inputs and messages. Needs a `token`. The export is
+   * refused if `data` is `false` or `hide` is set.
    *
    * @default {false}
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { observer } from "@cinema/cinema/observer";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Greetings = workflow("greeting", async (name: string) => `Hello, ${name}!`);
+   * await using entities = await Entities.open();
+   * entities.host(Greetings);
+   *
+   * const token = crypto.randomUUID();
+   * using page = observer(entities.system, { token, admin: true });
+   * await page(
+   *   new Request("http://localhost/repair.json", {
+   *     method: "POST",
+   *     headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+   *     body: JSON.stringify({ action: "start", kind: "greeting", key: "1", input: "Ada" }),
+   *   }),
+   * );
+   * assertEquals(await entities.at(Greetings, "1").result(), "Hello, Ada!");
+   * ```
+   */
+  readonly admin?: boolean | undefined;
+  /**
+   * Whether anyone with the token may make repairs, such as retrying, skipping or cancelling. Needs a `token`.
+   *
+   * @default {the value of `admin`}
    */
   readonly control?: boolean | undefined;
   /**
    * Whether to show stored data: inputs, results, tags, states, events and messages. Needs a `token`.
    *
-   * @default {false}
+   * @default {the value of `admin`}
    */
   readonly data?: boolean | undefined;
   /**
@@ -88,13 +118,13 @@ export interface ObserverOptions {
 export interface Observer extends Disposable {
   /** Serves the page or its data. `info` is the second argument that `Deno.serve` passes to its handler. */
   (request: Request, info?: ObserverRequestInfo): Promise<Response>;
-  /** Ends all event streams and repairs, and stops recording. */
+  /** Ends all event streams, repairs and exports, and stops recording. */
   [Symbol.dispose](): void;
 }
 
 const KNOWN_OPTIONS = {
   call: "observer()",
-  names: ["cluster", "token", "control", "data", "hide", "name", "history", "share", "clock"],
+  names: ["cluster", "token", "admin", "control", "data", "hide", "name", "history", "share", "clock"],
   instead: { hidden: "hide", redact: "hide", mask: "hide" },
 };
 
@@ -103,7 +133,7 @@ type EndReason = ObserverEnd["reason"];
 
 /**
  * Creates an HTTP handler for a live page that shows a system's actors, durable actors, workflows and cluster. It is
- * read-only unless `control` is set.
+ * read-only unless `control` or `admin` is set.
  *
  * Without a token, only requests from this machine are answered. With a token, send `Authorization: Bearer <token>`, or
  * open the page once with `?token=<token>`, which sets a cookie.
@@ -123,8 +153,8 @@ type EndReason = ObserverEnd["reason"];
  * letters, failures and the history.
  *
  * @throws {RangeError} When the token has fewer than 16 or more than 1,000 characters.
- * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII, or `control` or
- * `data` is set without a token, or with an unknown option.
+ * @throws {TypeError} When the token contains spaces, or characters other than printable ASCII, or `admin`,
+ * `control` or `data` is set without a token, or with an unknown option.
  *
  * @example
  * ```ts
@@ -178,10 +208,11 @@ class ObserverServer {
     const cluster = options.cluster as ClusterNode | undefined;
     const { token, name = cluster?.id ?? "Actor system", clock = systemClock } = options;
     this.#access = new Access(token);
-    const control = isSwitchedOn(options, "control");
-    const disclosure = new Disclosure(isSwitchedOn(options, "data"), options.hide ?? []);
+    const admin = isSwitchedOn(options, "admin", false);
+    const control = isSwitchedOn(options, "control", admin);
+    const disclosure = new Disclosure(isSwitchedOn(options, "data", admin), options.hide ?? []);
     // A misspelled `hide` would show what it was meant to hide.
-    if (control || disclosure.isOn) refuseUnknown(KNOWN_OPTIONS, options);
+    if (admin || control || disclosure.isOn) refuseUnknown(KNOWN_OPTIONS, options);
     const inspection = new Inspection(system);
     const troubles = new Troubles(() => this.end("system"));
     const lag = new LagMeter(clock);
@@ -212,7 +243,7 @@ class ObserverServer {
     this.#nodeId = cluster?.id;
     this.#otherNodes = cluster && new OtherNodes(cluster, options.share === false ? undefined : show);
     const census = new Census(stores, this.#otherNodes, clock);
-    this.#stored = new StoredRoutes({ census, disclosure, control, clock });
+    this.#stored = new StoredRoutes({ census, stores, disclosure, admin, control, clock });
     // A test that runs its clock until no timer is left would never end with a history.
     if (options.history ?? options.clock === undefined) history.start();
     this.#listening = inspection.listenForTroubles(troubles);
@@ -304,8 +335,8 @@ class ObserverServer {
 }
 
 /** Every program on a machine can reach its loopback address, so these options need a token there, too. */
-function isSwitchedOn(options: ObserverOptions, name: "control" | "data"): boolean {
-  const { [name]: isOn = false, token } = options;
+function isSwitchedOn(options: ObserverOptions, name: "admin" | "control" | "data", byDefault: boolean): boolean {
+  const { [name]: isOn = byDefault, token } = options;
   // The text "false" of an environment variable must not switch it on.
   if (typeof isOn !== "boolean") throw new TypeError(`${name} must be true or false, but is of type ${typeof isOn}`);
   if (isOn && token === undefined) {

@@ -203,7 +203,7 @@ export class Entities implements AsyncDisposable {
   #isDrained = false;
   #hasLostStore = false;
 
-  private constructor(system: ActorSystem, node: EntityNode | undefined) {
+  private constructor(system: ActorSystem, { node, store }: EntitiesOptions) {
     // The program may have been loaded anew since earlier entities were opened.
     doubtSubclasses();
     const isClustered = node !== undefined;
@@ -222,6 +222,7 @@ export class Entities implements AsyncDisposable {
       clock: system.clock,
       isClustered,
       report: this.#emit,
+      source: store,
       home: () => this.#home,
       recoveries: () => this.#recoveries.size,
       hosted: this.#hosted,
@@ -268,7 +269,7 @@ export class Entities implements AsyncDisposable {
   static async #openOn(system: ActorSystem, options: EntitiesOptions): Promise<Entities> {
     const { store, cacheSize = CACHE_LENGTH } = options;
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
-    const entities = new Entities(system, options.node);
+    const entities = new Entities(system, options);
     entities.#builtIns = new BuiltIns([OUTPUTS, QUEUES, SCHEDULES], (name) => entities.#hosted.has(name), (kind) => {
       if (entities.#isDrained) return;
       const hosting = kind.host(context);

@@ -23,7 +23,7 @@ import { workflowsIn } from "./workflow/run/workflows.ts";
 export type Hosted = HostedKind | WorkflowPlan | KeyedKind;
 
 /** The data sources of a view. */
-export interface EntitiesParts extends Pick<DurableView, "entities" | "isClustered" | "report"> {
+export interface EntitiesParts extends Pick<DurableView, "entities" | "isClustered" | "report" | "source"> {
   readonly clock: Clock;
   /** A function, because the home is created after the view. */
   readonly home: () => EntitiesHome;
@@ -38,6 +38,7 @@ export class EntitiesView implements DurableView {
   readonly entities: Entities;
   readonly isClustered: boolean;
   readonly report: (event: DurableEvent) => void;
+  readonly source: DurableView["source"];
   readonly #parts: EntitiesParts;
   #commits = 0;
   #turns = 0;
@@ -48,6 +49,7 @@ export class EntitiesView implements DurableView {
     this.entities = parts.entities;
     this.isClustered = parts.isClustered;
     this.report = parts.report;
+    this.source = parts.source;
   }
 
   /** Counts a commit and its turns. */

@@ -10,6 +10,7 @@ import type { Entities } from "./entities.ts";
 import type { ProjectionStatus } from "./host/projection.ts";
 import type { QueueView } from "./queue/client.ts";
 import type { ShardOwners } from "./sharding/sharded_home.ts";
+import type { Store } from "./store/store.ts";
 import type { WorkflowView } from "./workflow/run/overview.ts";
 
 /** A kind that this process hosts. */
@@ -46,6 +47,8 @@ export interface DurableView {
   readonly isClustered: boolean;
   /** Passes an event to the readers of `entities.events`. */
   readonly report: (event: DurableEvent) => void;
+  /** The store that the entities were opened with. */
+  readonly source: Store | undefined;
   /** The display name of the store. */
   readonly store: string;
   /** Commits so far. */

@@ -18,7 +18,7 @@ export async function listQueues(census: Census, query: Query, shown: Disclosure
       name: kind,
     });
     const limits = { limit: finite(limit), groupLimit: finite(groupLimit), rate };
-    const named = shown.isOn && !shown.hidesAny ? groups : undefined;
+    const named = shown.isComplete ? groups : undefined;
     return { kind, ...limits, running, waiting, oldestMs, runningKeys, groups: named };
   });
   return { queues: await Promise.all(queues) };

@@ -60,6 +60,11 @@ export class Disclosure {
     this.#patterns = hide.filter((rule) => rule instanceof RegExp);
   }
 
+  /** Whether all stored data may be shown. */
+  get isComplete(): boolean {
+    return this.isOn && !this.hidesAny;
+  }
+
   /** Whether the value of a field, tag, step or collection of this name is hidden. */
   hides(name: unknown): boolean {
     if (typeof name !== "string") return false;

@@ -26,6 +26,7 @@ export interface StoredKind {
 export interface StoredKinds {
   readonly at: number;
   /** The options of the observer. */
+  readonly admin: boolean;
   readonly control: boolean;
   readonly data: boolean;
   readonly kinds: readonly StoredKind[];
@@ -264,5 +265,9 @@ export interface RepairProgress extends Hinted {
   readonly errors: readonly { readonly key: string; readonly error: string }[];
   /** With a filter by tag: the running workflows that were left out because they have no tags yet. */
   readonly untagged?: number | undefined;
+  /** After `send` to an actor: its reply. Absent if there is none, without `data`, and with `hide`. */
+  readonly reply?: Omit<Excerpt, "id"> | undefined;
+  /** After `backfill`: the keys of the runs in the range, including those that had already run. */
+  readonly keys?: readonly string[] | undefined;
   readonly isOver: boolean;
 }

@@ -16,7 +16,8 @@ import { Query, quoted, RouteError, straySpaceIn, withHint } from "./query.ts";
 import { StopOrder } from "./stop_order.ts";
 import { rowOf, unknownWorkflow } from "./workflows.ts";
 
-const ONE_CHANGED: RepairProgress = { total: 1, changed: 1, unchanged: 0, failed: 0, errors: [], isOver: true };
+/** The result of an action on one workflow, actor or schedule. */
+export const ONE_CHANGED: RepairProgress = { total: 1, changed: 1, unchanged: 0, failed: 0, errors: [], isOver: true };
 
 /**
  * Checks a request, and makes a single change at once. With a filter, the changes are made as the result is read.

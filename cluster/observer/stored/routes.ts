@@ -5,15 +5,17 @@
  */
 
 import { Rejection } from "../../../mod.ts";
-import { type Clock, textOf, unixMs } from "../../../src/spi.ts";
+import { type Clock, type DurableStores, textOf, unixMs } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX } from "../limits.ts";
 import { answer, json } from "../responses.ts";
 import type { Route } from "../routes.ts";
 import { listKeys, readActor } from "./actors.ts";
+import { isAdminAction, perform } from "./admin_actions.ts";
 import { listQueues, listSchedules } from "./background.ts";
 import type { Census, ReachedKind } from "./census.ts";
 import type { Disclosure } from "./disclosure.ts";
 import type { StoredKind, StoredKinds, TroublesDocument } from "./documents.ts";
+import { EXPORT_ROUTE, Exports } from "./exports.ts";
 import { FILTER_NAMES } from "./filter.ts";
 import { Query, RouteError } from "./query.ts";
 import { repair } from "./repairs.ts";
@@ -27,11 +29,14 @@ export const REPAIR_ROUTE = "repair.json";
 
 /** Whether the last segment of a path is meant for these routes. */
 export function isStoredRoute(segment: string): boolean {
-  return segment.endsWith(".json");
+  return segment.endsWith(".json") || segment === EXPORT_ROUTE;
 }
 
 /** These give stored keys, names, errors and stacks, also of what is in no trouble. Any of them can be a secret. */
 const STORE_ROUTES = ["workflows", "count", "workflow", "keys", "actor", "schedules"].map((name) => `${name}.json`);
+
+const READ_ONLY = "This observer is read-only: pass control: true to observer() to allow repairs, or admin: true to " +
+  "also allow starting workflows and sending messages";
 
 const PAGE_NAMES = ["after", "limit"];
 const PART_NAMES = ["value", "path", "offset"];
@@ -39,7 +44,10 @@ const PART_NAMES = ["value", "path", "offset"];
 /** Options of {@linkcode StoredRoutes}. */
 export interface StoredRoutesOptions {
   readonly census: Census;
+  readonly stores: DurableStores;
   readonly disclosure: Disclosure;
+  /** Whether starts, messages, backfills and exports are allowed. */
+  readonly admin: boolean;
   /** Whether repairs are allowed. */
   readonly control: boolean;
   readonly clock: Clock;
@@ -49,10 +57,12 @@ export interface StoredRoutesOptions {
 export class StoredRoutes implements Disposable {
   readonly #options: StoredRoutesOptions;
   readonly #troubles: SharedRead<TroublesDocument>;
+  readonly #exports: Exports;
   #hasEnded = false;
 
   constructor(options: StoredRoutesOptions) {
     this.#options = options;
+    this.#exports = new Exports(options);
     this.#troubles = new SharedRead(options.clock, () => readTroubles(options.census, options.clock));
   }
 
@@ -60,6 +70,7 @@ export class StoredRoutes implements Disposable {
   async answer(request: Request, { segment, url }: Route): Promise<Response> {
     try {
       if (segment === REPAIR_ROUTE) return await this.#repair(request);
+      if (segment === EXPORT_ROUTE) return await this.#exports.answer(request, url.searchParams);
       const read = this.#read(segment, url.searchParams);
       return json(`${JSON.stringify(await within(this.#options.clock, READ_TIMEOUT_MS, read))}\n`);
     } catch (error) {
@@ -67,13 +78,14 @@ export class StoredRoutes implements Disposable {
     }
   }
 
-  /** Stops the repairs that are under way, for which the HTTP server would wait. */
+  /** Stops the repairs and the export that are under way, for which the HTTP server would wait. */
   [Symbol.dispose](): void {
     this.#hasEnded = true;
+    this.#exports[Symbol.dispose]();
   }
 
   async #read(segment: string, values: URLSearchParams): Promise<object> {
-    const { census, disclosure, control } = this.#options;
+    const { census, disclosure, admin, control } = this.#options;
     const ofKind = async (
       type: StoredKind["type"],
       names: readonly string[],
@@ -91,7 +103,7 @@ export class StoredRoutes implements Disposable {
     switch (segment) {
       case "kinds.json": {
         const kinds = (await census.kinds()).map(({ name, type, hasQueue }) => ({ name, type, hasQueue }));
-        return { at: unixMs(), control, data: disclosure.isOn, kinds } satisfies StoredKinds;
+        return { at: unixMs(), admin, control, data: disclosure.isOn, kinds } satisfies StoredKinds;
       }
       case "troubles.json":
         return await this.#troubles.get();
@@ -117,13 +129,21 @@ export class StoredRoutes implements Disposable {
   }
 
   async #repair(request: Request): Promise<Response> {
-    const { census, disclosure, control } = this.#options;
-    if (!control) throw new RouteError(403, "This observer is read-only: repairs need its option control");
+    const { census, disclosure, admin, control } = this.#options;
+    if (!admin && !control) throw new RouteError(403, READ_ONLY);
     // No form can send this type, and a script of another origin needs a permission that the observer never gives.
     if (!/^application\/json\s*(?:;|$)/i.test(request.headers.get("content-type") ?? "")) {
       throw new RouteError(415, "A repair must be sent with Content-Type: application/json");
     }
-    const progress = await repair(await bodyOf(request), census, disclosure);
+    const body = await bodyOf(request);
+    const needsAdmin = isAdminAction(body["action"]);
+    if (needsAdmin && !admin) {
+      throw new RouteError(403, `The action "${body["action"]}" is not allowed: pass admin: true to observer()`);
+    }
+    if (!needsAdmin && !control) throw new RouteError(403, "Repairs are not allowed: pass control: true to observer()");
+    const progress = needsAdmin
+      ? [await perform(body, census, disclosure)].values()
+      : await repair(body, census, disclosure);
     const lines = new ReadableStream<Uint8Array>({
       // Once the client is gone, nothing pulls, and so the repair stops.
       pull: async (controller) => {

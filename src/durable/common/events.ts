@@ -45,7 +45,8 @@
  * - `"key-reused"`: a durable actor, or the workflow `by`, has started or called a key that does not run again, and
  *   `reason` says why that looks like a mistake;
  * - `"repaired"`: somebody has made a repair, in code or through the observer. `action` names it, as in `"pause"`, and
- *   `details` has its arguments apart from stored data. For a projection, `key` is its name; for a schedule, too;
+ *   `details` has its arguments apart from stored data. For a projection or a schedule, `key` is its name. The
+ *   observer also reports its actions `"start"`, `"send"`, `"backfill"` and `"export"` this way;
  * - `"gateway-failed"`: a gateway could not `action` for a client, which was told only the outcome. `entity` and `key`
  *   are empty if it did not get that far;
  * - `"shard-taken"`: this node has the shard `shard` of the kind `entity` now;

@@ -1,9 +1,8 @@
 // The routes that list, read and repair what is stored, and who may use them.
 
 import { assert, assertEquals, assertFalse, assertMatch, assertThrows } from "@std/assert";
-import { createHash } from "node:crypto";
 import { ClusterNode } from "../../../cluster/mod.ts";
-import { type Observer, observer } from "../../../cluster/observer/mod.ts";
+import { observer } from "../../../cluster/observer/mod.ts";
 import type { TroubleGroup } from "../../../cluster/observer/stored/documents.ts";
 import { Query } from "../../../cluster/observer/stored/query.ts";
 import { Simulation } from "../../../cluster/testing/mod.ts";
@@ -19,12 +18,8 @@ import {
 } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { HERE } from "../../support/observer.ts";
+import { client, TOKEN } from "./client.ts";
 
-// The token is hashed on another thread. On a busy machine, virtual time would run out meanwhile.
-crypto.subtle.digest = (_name, bytes) =>
-  Promise.resolve(new Uint8Array(createHash("sha256").update(bytes as Uint8Array).digest()).buffer);
-
-const TOKEN = "0123456789abcdef";
 const OPEN = { token: TOKEN, control: true, data: true };
 const SECRET = "s3cret";
 
@@ -81,26 +76,6 @@ function host(entities: Entities, world: { isBroken: boolean }) {
   entities.host(Carts, () => new Cart(new Lines()));
 }
 
-type Headers = Record<string, string | undefined>;
-
-function client(page: Observer, run: <T>(promise: Promise<T>) => Promise<T>) {
-  async function send(path: string, init: { method?: string; body?: string; headers?: Headers }) {
-    const given = { authorization: `Bearer ${TOKEN}`, "content-type": "application/json", ...init.headers };
-    const headers = Object.entries(given).filter(([, value]) => value !== undefined);
-    const response = await page(new Request(`http://localhost/ops/${path}`, { ...init, headers }), HERE);
-    const text = await response.text();
-    const isJson = response.headers.get("content-type")!.includes("json");
-    const lines = isJson ? text.trim().split("\n").map((line) => JSON.parse(line)) : [];
-    return { status: response.status, headers: response.headers, text, lines, body: lines.at(-1) };
-  }
-  const ask = (path: string, init: Parameters<typeof send>[1] = {}) => run(send(path, init));
-  return {
-    ask,
-    read: async (path: string) => (await ask(path)).body,
-    post: (body: unknown, headers = {}) => ask("repair.json", { method: "POST", body: JSON.stringify(body), headers }),
-  };
-}
-
 /** Some fields of each row, as one text. */
 function fieldsOf(rows: Record<string, unknown>[], ...names: string[]) {
   return rows.map((row) => names.map((name) => row[name]).join(" "));
@@ -142,9 +117,9 @@ async function shop(options: object = OPEN) {
 
 const keysOf = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 
-Deno.test("control and data each need a token, and must be booleans", async () => {
+Deno.test("admin, control and data each need a token, and must be booleans", async () => {
   await using system = new ActorSystem();
-  for (const name of ["control", "data"]) {
+  for (const name of ["admin", "control", "data"]) {
     assertThrows(() => observer(system, { [name]: true }), TypeError, `${name} without a token`);
     assertThrows(() => observer(system, { token: TOKEN, [name]: "false" }), TypeError, "true or false");
   }

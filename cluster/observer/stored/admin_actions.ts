@@ -1,0 +1,144 @@
+/**
+ * The actions that need the option `admin`, because they give the application new work: start, send and backfill.
+ * They use only the public calls of `Entities`, so they also reach nodes of earlier releases.
+ * @module
+ */
+
+import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
+import { entity, excerptOf, textOf, unixMs, workflow } from "../../../src/spi.ts";
+import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
+import { errorText } from "../shown_text.ts";
+import type { Census, ReachedKind } from "./census.ts";
+import type { Disclosure } from "./disclosure.ts";
+import type { RepairProgress } from "./documents.ts";
+import { Query, quoted, RouteError, straySpaceIn, withHint } from "./query.ts";
+import { ONE_CHANGED } from "./repairs.ts";
+import { unknownWorkflow } from "./workflows.ts";
+
+type Body = Readonly<Record<string, unknown>>;
+type AdminAction = (body: Body, census: Census, shown: Disclosure) => Promise<RepairProgress>;
+
+const ADMIN_ACTIONS: ReadonlyMap<unknown, AdminAction> = new Map([
+  ["start", start],
+  ["send", send],
+  ["backfill", backfill],
+]);
+
+const TIMED = { timeout: READ_TIMEOUT_MS };
+
+/** Whether the `action` of a request names one of these. */
+export function isAdminAction(name: unknown): boolean {
+  return ADMIN_ACTIONS.has(name);
+}
+
+/** Performs the action that a request names, and reports it as a `"repaired"` event. */
+export async function perform(body: Body, census: Census, shown: Disclosure): Promise<RepairProgress> {
+  try {
+    return await ADMIN_ACTIONS.get(body["action"])!(body, census, shown);
+  } catch (error) {
+    if (error instanceof MessageRefusedError || error instanceof UnhandledMessageError) {
+      throw new RouteError(400, error.message);
+    }
+    if (error instanceof MessageError && error.outcome === "handled") {
+      const cause = error.cause === undefined ? "" : `: ${errorText(error.cause)}`;
+      throw new RouteError(500, error.message + cause);
+    }
+    if (!mayTakeEffect(error)) throw error;
+    const remedy = body["action"] === "send" ? ' To retry safely, use the same "idempotencyKey" each time.' : "";
+    throw new RouteError(504, `${textOf(error)}. The action may still take effect.${remedy}`);
+  }
+}
+
+async function start(body: Body, census: Census): Promise<RepairProgress> {
+  const query = queryOf(body, "input");
+  const kind = await census.kind(query.required("kind"), "workflow");
+  const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
+  checkValue(body["input"], ["input"]);
+  const ref = kind.view.entities.at(workflow<unknown>(kind.name), key, { idempotencyKey });
+  if (!await ref.start(body["input"], TIMED)) {
+    throw new RouteError(409, `Cannot start ${quoted(`${kind.name}/${key}`)}: a workflow with this key already exists`);
+  }
+  report(kind, "start", key, idempotencyKey === undefined ? {} : { idempotencyKey });
+  return ONE_CHANGED;
+}
+
+async function send(body: Body, census: Census, shown: Disclosure): Promise<RepairProgress> {
+  const query = queryOf(body, "message");
+  const kind = await census.kind(query.required("kind"));
+  const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
+  const message = messageOf(body["message"]);
+  const details = { type: message.type, ...idempotencyKey !== undefined && { idempotencyKey } };
+  const { entities } = kind.view;
+  const sent = kind.type === "actor"
+    ? entities.at(entity<AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED)
+    : entities.at(workflow<unknown, unknown, AnyMessage>(kind.name), key, { idempotencyKey }).send(message, TIMED);
+  const reply: unknown = await sent.catch(async (error) => {
+    // The message may still be handled, so it belongs in the record.
+    if (mayTakeEffect(error)) report(kind, "send", key, { ...details, outcome: "unknown" });
+    if (kind.type === "actor" || !(error instanceof Rejection)) throw error;
+    const status = await entities.at(workflow<unknown>(kind.name), key).status(TIMED);
+    throw status.kind === "none" ? unknownWorkflow(kind, key) : error;
+  });
+  report(kind, "send", key, details);
+  // A reply can be the bare value of a hidden field, which no name would reveal.
+  if (reply === undefined || !shown.isComplete) return ONE_CHANGED;
+  return { ...ONE_CHANGED, reply: excerptOf(reply, [], 0, REPAIR_BYTES_MAX) };
+}
+
+async function backfill(body: Body, census: Census): Promise<RepairProgress> {
+  const query = Query.of(body, ["action", "kind", "schedule", "from", "to"]);
+  const kind = await census.kind(query.required("kind"), "workflow");
+  const [name, now] = [query.required("schedule"), unixMs()];
+  query.required("from");
+  const [from, to] = [query.time("from", now)!, query.time("to", now) ?? now];
+  const schedule = kind.view.entities.schedule(workflow<unknown>(kind.name), name);
+  const keys = await schedule.backfill(from, to, TIMED).catch((error) => {
+    if (!(error instanceof Rejection)) throw error;
+    throw new RouteError(409, withHint(error.message, straySpaceIn("name", name)));
+  });
+  const range = { from: new Date(from).toISOString(), to: new Date(to).toISOString() };
+  if (keys.length === 0) {
+    const why = `it has no past scheduled time from ${range.from} to ${range.to}`;
+    throw new RouteError(409, `Cannot backfill the schedule ${quoted(name)}: ${why}`);
+  }
+  report(kind, "backfill", name, { schedule: name, ...range, runs: keys.length });
+  return { ...ONE_CHANGED, keys };
+}
+
+function mayTakeEffect(error: unknown): boolean {
+  return error instanceof MessageError && error.outcome === "unknown";
+}
+
+/** The parameters of a request whose field `valueName` may be any JSON. */
+function queryOf(body: Body, valueName: string): Query {
+  return Query.of({ ...body, [valueName]: "" }, ["action", "kind", "key", valueName, "idempotencyKey"]);
+}
+
+function messageOf(value: unknown): AnyMessage {
+  if (typeof (value as Partial<AnyMessage> | null | undefined)?.type !== "string") {
+    throw new RouteError(400, '"message" must be a JSON object with a "type", such as {"type":"paid"}');
+  }
+  checkValue(value, ["message"]);
+  return value as AnyMessage;
+}
+
+/**
+ * Refuses JSON that would not reach the application as it was typed, or could harm the code that reads it. A value that
+ * passes is plain data and stays so, because the store's codec escapes fields that look like its tags for classes.
+ */
+function checkValue(value: unknown, path: readonly string[]): void {
+  const refuse = (why: string, at = path): never => {
+    throw new RouteError(400, `Cannot use ${quoted(at.join("."))}: ${why}`);
+  };
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+    refuse("the number is too large for JavaScript to keep all its digits. Pass it as a string");
+  }
+  if (typeof value !== "object" || value === null) return;
+  if (path.length > VALUE_DEPTH_MAX) refuse(`it is nested more than ${VALUE_DEPTH_MAX} levels deep`, path.slice(0, 1));
+  if (Object.hasOwn(value, "__proto__")) refuse('a field must not be named "__proto__"');
+  for (const [name, part] of Object.entries(value)) checkValue(part, [...path, name]);
+}
+
+function report(kind: ReachedKind, action: string, key: string, details: Record<string, string | number>): void {
+  kind.view.report({ kind: "repaired", action, entity: kind.name, key, details });
+}
