@@ -17,7 +17,6 @@ import {
   workflow,
 } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
-import { HERE } from "../../support/observer.ts";
 import { client, TOKEN } from "./client.ts";
 
 const OPEN = { token: TOKEN, control: true, data: true };
