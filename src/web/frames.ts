@@ -20,7 +20,8 @@ export function parseFrame(text: string): ClientFrame | undefined {
   if (op === "hello") {
     const { token } = fields;
     const tags = fields["tags"] === 1 ? 1 : undefined;
-    return token === undefined || typeof token === "string" ? { op, token, tags } : undefined;
+    const parts = fields["parts"] === 1 ? 1 : undefined;
+    return token === undefined || typeof token === "string" ? { op, token, tags, parts } : undefined;
   }
   if (!isCount(n) || !isCount(credit)) return undefined;
   if (op === "end") return { op, n };

@@ -116,7 +116,8 @@ export class HttpExchange extends Connection {
   #stream(open: Opener): Response {
     if (this.#isDismissed) throw unavailable();
     const source = this.#source = open({
-      isFull: () => this.#isFull(),
+      // A reply that is queued behind an unread one would only be out of date.
+      isFull: () => this.#out?.desiredSize !== UNSENT_BYTES_MAX,
       room: () => this.#isFull() ? 0 : CREDIT_MAX,
       page: (page) => this.#out?.enqueue(page.events.slice()),
       latest: (_, text) => this.#write(`data: ${text ?? null}\n\n`),

@@ -73,8 +73,20 @@ export const CREDIT_MAX = 256;
 /** With this much unsent, a connection gets no more items, and falls behind. */
 export const UNSENT_BYTES_MAX = 1_048_576;
 
-/** Items are cut into frames of about this length, so that a slow network is not taken for a silent server. */
-export const PAGE_LENGTH = 65_536;
+/** Items are cut into frames of about this length, since the answer to a call cannot pass a frame on its way. */
+export const PAGE_LENGTH = 16_384;
+
+/** The characters that may be on their way to any page. Two parts, so that one travels while the other is confirmed. */
+export const WINDOW_MIN = 16_384;
+
+/** About how long subscriptions may delay a call, besides a round trip. Less would let jitter slow a fast link down. */
+export const QUEUE_MS = 200;
+
+/** The replies to a live question that may be on their way. With one, the link would idle for each round trip. */
+export const LIVE_REPLIES_MAX = 2;
+
+/** The receipts that a client may owe before its socket counts as full. The gateway remembers each. */
+export const RECEIPTS_MAX = 2_048;
 
 /** How often a full socket is looked at. No event says that it has room again. */
 export const DRAIN_POLL_MS = 50;

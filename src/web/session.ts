@@ -8,6 +8,8 @@ import { type ClockTimer, TAGGED, waitAtMost } from "../spi.ts";
 import {
   type Call,
   type ClientFrame,
+  PART,
+  RECEIPT,
   SERVER_FAILED,
   type ServerFrame,
   type Subscribe,
@@ -15,11 +17,13 @@ import {
 } from "./browser/wire.ts";
 import { Connection, type Connections, type Dismissal } from "./connections.ts";
 import { INVALID_USER, UNCHECKED_TOKEN, UncheckedToken } from "./door.ts";
+import { Downlink } from "./downlink.ts";
 import { type ClientFailure, refusal, unavailable } from "./failure.ts";
-import { isLonger, parseFrame } from "./frames.ts";
-import { DRAIN_POLL_MS, HELLO_MS, OPENING_MS, UNREAD_FRAMES_MAX, UNSENT_BYTES_MAX, WAIT_MS } from "./limits.ts";
+import { parseFrame } from "./frames.ts";
+import { HELLO_MS, OPENING_MS, UNREAD_FRAMES_MAX, WAIT_MS } from "./limits.ts";
 import { frameOf, SocketOutlet } from "./socket_outlet.ts";
 import type { GatewaySocket, SocketListener } from "./upgrade.ts";
+import { Uplink } from "./uplink.ts";
 import type { Receiver } from "./values.ts";
 
 /** Why a socket is closed. The codes are 4000 and the nearest status of HTTP. */
@@ -48,17 +52,15 @@ export class Session extends Connection implements SocketListener {
   /** The handshake's request, until it has been given to `authenticate`. */
   #request: Request | undefined;
   #socket: GatewaySocket | undefined;
+  readonly #uplink: Uplink;
+  /** Undefined until the socket is open. */
+  #downlink: Downlink | undefined;
   #state: "open" | "closing" | "closed" = "open";
-  /** Until the user is known, it closes the socket. Later it looks whether a full socket has room again. */
+  /** Until the user is known, it closes the socket. */
   #timer: ClockTimer | undefined;
   #readsTags = false;
   #silentBeats = 0;
-  /** How many frames the client may send at once, as of `#heardAt`. */
-  #allowance = 0;
-  #heardAt = -Infinity;
-  /** An upper bound of the bytes that are unsent. Asking the socket each time would slow a broadcast down. */
-  #unsentBytes = 0;
-  #isFull = false;
+  /** The frames that have arrived since the socket last had room. */
   #unreadFrames = 0;
   /** The subscriptions that are being checked, including those that the client has ended meanwhile. */
   #checks = 0;
@@ -66,6 +68,7 @@ export class Session extends Connection implements SocketListener {
   /** @throws {ClientFailure} If there is no place for it. */
   constructor(connections: Connections, request: Request) {
     super(connections);
+    this.#uplink = new Uplink(connections.limits, connections.door.clock);
     // Deno closes the request with the upgrade.
     this.#request = new Request(request.url, { headers: request.headers });
     this.#timer = connections.door.clock.schedule(HELLO_MS, () => this.#giveUp());
@@ -73,24 +76,30 @@ export class Session extends Connection implements SocketListener {
 
   open(socket: GatewaySocket): void {
     this.#socket = socket;
-    if (this.#state !== "open") socket.close(...GOODBYES.closing);
+    if (this.#state !== "open") return socket.close(...GOODBYES.closing);
+    this.#downlink = new Downlink(socket, this.connections.door.clock, () => this.#close("closing"));
   }
 
   message(data: unknown): void {
     if (this.#state !== "open") return;
-    const { limits, door } = this.connections;
     if (typeof data !== "string") return this.#close("malformed");
-    if (isLonger(data, limits.frameBytes)) return this.#close("large");
-    const frame = parseFrame(data);
-    if (frame?.op === "hello" && this.#request !== undefined) return this.#greet(frame);
-    if (frame === undefined || frame.op === "hello" || this.user === undefined) return this.#close("malformed");
-    const now = door.clock.now();
-    const earned = (now - this.#heardAt) * limits.framesPerSecond / 1_000;
-    this.#allowance = Math.min(this.#allowance + earned, limits.framesPerSecond) - 1;
-    this.#heardAt = now;
-    if (this.#allowance < 0 || (this.isFull() && ++this.#unreadFrames > UNREAD_FRAMES_MAX)) return this.#close("fast");
+    if (this.user === undefined) return this.#readHello(data);
     this.#silentBeats = 0;
-    this.#handle(frame);
+    const [uplink, downlink] = [this.#uplink, this.#downlink!];
+    if (downlink.hasReceipts) {
+      if (data === RECEIPT) return downlink.confirm() ? undefined : this.#close("malformed");
+      const isPart = data[0] === PART;
+      if (isPart && !uplink.addPart(data.slice(1))) return this.#close("large");
+      for (let due = uplink.receiptsFor(data.length - Number(isPart)); due > 0; due--) downlink.write(RECEIPT);
+      if (isPart) return;
+    }
+    const text = uplink.frameOf(data);
+    if (text === undefined) return this.#close("large");
+    const frame = parseFrame(text);
+    if (frame === undefined || frame.op === "hello") return this.#close("malformed");
+    this.#unreadFrames = downlink.isFull() ? this.#unreadFrames + 1 : 0;
+    if (!uplink.admit() || this.#unreadFrames > UNREAD_FRAMES_MAX) return this.#close("fast");
+    if (this.#state === "open") this.#handle(frame);
   }
 
   closed(): void {
@@ -111,37 +120,6 @@ export class Session extends Connection implements SocketListener {
     this.#close(why);
   }
 
-  /** Whether the socket has too much unsent. When that is over, the subscriptions are woken. */
-  isFull(): boolean {
-    if (this.#isFull || this.#unsentBytes < UNSENT_BYTES_MAX) return this.#isFull;
-    this.#unsentBytes = this.#socket!.bufferedAmount;
-    if (this.#unsentBytes < UNSENT_BYTES_MAX || this.#state !== "open") return false;
-    this.#timer = this.connections.door.clock.schedule(DRAIN_POLL_MS, () => {
-      this.#isFull = false;
-      if (this.isFull()) return;
-      this.#unreadFrames = 0;
-      // Each that is served goes to the end of the line, so that a busy one starves no other.
-      for (const [n, outlet] of [...this.#subscriptions]) {
-        if (this.isFull()) break;
-        if (this.#subscriptions.delete(n)) this.#subscriptions.set(n, outlet);
-        outlet.wake();
-      }
-    });
-    return this.#isFull = true;
-  }
-
-  /** Writes a frame, unless the socket is closing. */
-  write(text: string): void {
-    if (this.#state !== "open") return;
-    this.#unsentBytes += 3 * text.length;
-    try {
-      this.#socket!.send(text);
-    } catch {
-      // The peer has gone, and the runtime is about to say so. Other readers of the same event must not notice.
-      this.#close("closing");
-    }
-  }
-
   /** Ends a subscription. */
   unsubscribe(n: number, failure?: ClientFailure): void {
     this.#subscriptions.get(n)?.close();
@@ -149,11 +127,11 @@ export class Session extends Connection implements SocketListener {
   }
 
   #fail(n: number, { failure, hasTags }: ClientFailure): void {
-    this.write(frameOf(n, "error", (hasTags ? TAGGED : "") + JSON.stringify(failure)));
+    this.#downlink!.write(frameOf(n, "error", (hasTags ? TAGGED : "") + JSON.stringify(failure)));
   }
 
   #send(frame: ServerFrame): void {
-    this.write(JSON.stringify(frame));
+    this.#downlink?.write(JSON.stringify(frame));
   }
 
   /** The user is not known in time. */
@@ -164,7 +142,15 @@ export class Session extends Connection implements SocketListener {
     this.#close("slow");
   }
 
-  #greet({ token, tags }: Extract<ClientFrame, { op: "hello" }>): void {
+  #readHello(message: string): void {
+    const text = this.#uplink.frameOf(message);
+    if (text === undefined) return this.#close("large");
+    const frame = parseFrame(text);
+    if (frame?.op === "hello" && this.#request !== undefined) this.#greet(frame);
+    else this.#close("malformed");
+  }
+
+  #greet({ token, tags, parts }: Extract<ClientFrame, { op: "hello" }>): void {
     this.#readsTags = tags !== undefined;
     const request = this.#request!;
     this.#request = undefined;
@@ -172,7 +158,8 @@ export class Session extends Connection implements SocketListener {
       this.#timer?.cancel();
       this.#timer = undefined;
       const { frameBytes, framesPerSecond } = this.connections.limits;
-      this.#send({ ready: { user: textHash(id), frameBytes, framesPerSecond } });
+      this.#send({ ready: { user: textHash(id), frameBytes, framesPerSecond, parts } });
+      if (this.#downlink !== undefined) this.#downlink.hasReceipts = parts !== undefined;
     }, (failure: ClientFailure) => {
       if (failure instanceof UncheckedToken) this.#close("unchecked");
       else if (failure.status === 401) this.#close("refused");
@@ -204,7 +191,7 @@ export class Session extends Connection implements SocketListener {
   #call(n: number, call: Call & Receiver): void {
     const { limits, isClosing } = this.connections;
     const fail = (failure: ClientFailure) => this.#fail(n, failure);
-    if (isClosing || this.isFull()) {
+    if (isClosing || this.#downlink!.isFull()) {
       fail(unavailable());
       if (isClosing && this.calls === 0) this.#close("closing");
       return;
@@ -212,7 +199,7 @@ export class Session extends Connection implements SocketListener {
     if (this.calls >= limits.calls) return fail(refusal(429, `A socket can have ${limits.calls} open calls`, true));
     this.calls++;
     this.#perform(call)
-      .then((text) => this.write(frameOf(n, "reply", text)), fail)
+      .then((text) => this.#downlink!.write(frameOf(n, "reply", text)), fail)
       .then(() => {
         this.answered();
         if (this.#state === "closed") this.closed();
@@ -249,7 +236,7 @@ export class Session extends Connection implements SocketListener {
       const isTransient = this.#subscriptions.size < most || undefined;
       return this.#send({ n, error: refusal(429, `A socket can have ${most} subscriptions`, isTransient).failure });
     }
-    const outlet = new SocketOutlet(this, n, request);
+    const outlet = new SocketOutlet({ session: this, downlink: this.#downlink! }, n, request);
     this.#subscriptions.set(n, outlet);
     this.#checks++;
     sources.check(this.user!, request)
@@ -269,6 +256,7 @@ export class Session extends Connection implements SocketListener {
   }
 
   #stop(): void {
+    this.#downlink?.close();
     this.#timer?.cancel();
     for (const n of this.#subscriptions.keys()) this.unsubscribe(n);
   }

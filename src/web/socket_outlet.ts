@@ -1,25 +1,36 @@
 import { within } from "../spi.ts";
 import type { Subscribe } from "./browser/wire.ts";
+import type { Downlink, Sender } from "./downlink.ts";
 import type { ClientFailure } from "./failure.ts";
-import { CREDIT_MAX } from "./limits.ts";
+import { CREDIT_MAX, LIVE_REPLIES_MAX, UNSENT_BYTES_MAX } from "./limits.ts";
 import type { Page } from "./pages.ts";
 import type { Session } from "./session.ts";
 import type { Outlet, Source } from "./sources.ts";
 
-/** A subscription on a socket, with its credit. */
-export class SocketOutlet implements Outlet {
+/** A subscription on a socket, with its credit. It writes at once while the link has room, and else in its turn. */
+export class SocketOutlet implements Outlet, Sender {
   readonly request: Subscribe;
   /** Until it is open, if a call that overtook it would be missed. */
   opening: PromiseWithResolvers<void> | undefined;
   readonly #session: Session;
+  readonly #downlink: Downlink;
   readonly #n: number;
   #credit: number;
   #source: Source | undefined;
+  /** The frames of items that wait for their turn: those of one read of the store at most. */
+  #waiting: string[] | undefined;
+  /** The replies to a live question that the page has not received yet. */
+  #repliesUnderWay = 0;
 
-  constructor(session: Session, n: number, request: Subscribe) {
+  constructor(
+    { session, downlink }: { readonly session: Session; readonly downlink: Downlink },
+    n: number,
+    request: Subscribe,
+  ) {
     const { op, after, last, credit = 0 } = request;
     this.request = request;
     this.#session = session;
+    this.#downlink = downlink;
     this.#n = n;
     this.#credit = Math.min(credit, CREDIT_MAX);
     const beginsNow = op === "follow" && (after === undefined || last !== undefined);
@@ -40,6 +51,17 @@ export class SocketOutlet implements Outlet {
     this.#source?.wake();
   }
 
+  takeTurn(): void {
+    const frame = this.#waiting?.shift();
+    if (frame !== undefined) {
+      this.#downlink.waitingLength -= frame.length;
+      this.#downlink.write(frame);
+    }
+    if (this.#waiting?.length) return this.#downlink.join(this);
+    this.#waiting = undefined;
+    this.wake();
+  }
+
   /** Returns whether the subscription is open. */
   setPresence(text: string): boolean {
     this.#source?.set?.(text);
@@ -49,34 +71,69 @@ export class SocketOutlet implements Outlet {
   close(): void {
     this.#source?.close();
     this.#source = undefined;
+    this.#takeWaiting();
     this.#opened();
   }
 
   isFull(): boolean {
-    return this.#session.isFull();
+    return this.#repliesUnderWay >= LIVE_REPLIES_MAX || this.#waitsIf(this.#downlink.isBusy());
   }
 
   room(): number {
-    return this.#credit <= 0 || this.#session.isFull() ? 0 : this.#credit;
+    if (this.#credit <= 0 || this.#waiting !== undefined) return 0;
+    // Items may be read while the link is busy. A source that needs time for them would else miss every turn.
+    const downlink = this.#downlink;
+    const isFull = downlink.isFull() || (downlink.waitingLength >= UNSENT_BYTES_MAX && downlink.isBusy());
+    return this.#waitsIf(isFull) ? 0 : this.#credit;
   }
 
   page(page: Page): void {
     this.#credit -= page.items.length;
-    this.#session.write(within(page.fields, (fields) => `{"n":${this.#n},${fields}}`));
+    const frame = within(page.fields, (fields) => `{"n":${this.#n},${fields}}`);
+    if (this.#waiting === undefined && !this.#waitsIf(this.#downlink.isBusy())) return this.#downlink.write(frame);
+    (this.#waiting ??= []).push(frame);
+    this.#downlink.waitingLength += frame.length;
   }
 
   latest(name: string, text: string | undefined): void {
-    this.#session.write(frameOf(this.#n, name, text));
+    this.#downlink.write(frameOf(this.#n, name, text));
+    if (name !== "reply" || !this.#downlink.hasReceipts) return;
+    this.#repliesUnderWay++;
+    this.#downlink.askReceipt(() => {
+      this.#repliesUnderWay--;
+      this.wake();
+    });
   }
 
   finish(): void {
+    this.#flush();
     this.latest("isLast", "true");
     this.#session.unsubscribe(this.#n);
   }
 
   ended(failure?: ClientFailure): void {
-    if (failure === undefined) this.#session.dismiss("closing");
-    else this.#session.unsubscribe(this.#n, failure);
+    if (failure === undefined) return this.#session.dismiss("closing");
+    this.#flush();
+    this.#session.unsubscribe(this.#n, failure);
+  }
+
+  /** Asks for a turn if it must wait, and returns whether it must. */
+  #waitsIf(mustWait: boolean): boolean {
+    if (mustWait) this.#downlink.join(this);
+    return mustWait;
+  }
+
+  /** The end of a subscription must not overtake its items. */
+  #flush(): void {
+    for (const frame of this.#takeWaiting()) this.#downlink.write(frame);
+  }
+
+  #takeWaiting(): readonly string[] {
+    const frames = this.#waiting ?? [];
+    this.#waiting = undefined;
+    for (const { length } of frames) this.#downlink.waitingLength -= length;
+    this.#downlink.leave(this);
+    return frames;
   }
 
   #opened(): void {

@@ -28,7 +28,7 @@ import { detailForPage, type Receiver, resultForPage, textForPage } from "./valu
 
 /** Where a subscription's data goes. When it has room again, it wakes the source. */
 export interface Outlet {
-  /** Whether the connection has too much unsent. */
+  /** Whether a value that the next one replaces must wait. */
   isFull(): boolean;
   /** How many items it takes now. */
   room(): number;

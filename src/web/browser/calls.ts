@@ -7,34 +7,29 @@ import { CallError, CLOSED } from "./errors.ts";
 import { copyOf } from "./json.ts";
 import { CALL_TIMEOUT_MS } from "./limits.ts";
 import type { Link } from "./link.ts";
-import type { Openings } from "./openings.ts";
+import { behind, type Openings } from "./openings.ts";
 import type { CallOptions } from "./types.ts";
-import type { Call, Failure } from "./wire.ts";
+import { type Call, type Failure, nameOf } from "./wire.ts";
 
-/** The calls of one client. */
-export class Calls {
-  readonly #link: Link;
-  readonly #openings: Openings;
-  readonly #prefix: string;
+const BEHIND_OTHERS = "Calls to one key go one at a time; send many items in one message";
+
+/** Makes a call, and promises its reply. */
+export type Caller = (call: Call, options?: CallOptions) => Promise<unknown>;
+
+/** Makes the function for the calls of one client. */
+export function callerOf(link: Link, openings: Openings): Caller {
+  const prefix = link.platform.unique();
   /** For each key, what starts its calls. Only the first is under way, so that none overtakes a retry. */
-  readonly #lines: Map<string, Set<() => void>> = new Map();
-  #count = 0;
+  const lines = new Map<string, Set<() => void>>();
+  let count = 0;
 
-  constructor(link: Link, openings: Openings) {
-    this.#link = link;
-    this.#openings = openings;
-    this.#prefix = link.platform.unique();
-  }
-
-  /** Makes a call, and promises its reply. */
-  make(call: Call, { timeout = CALL_TIMEOUT_MS, signal, ordered = true }: CallOptions = {}): Promise<unknown> {
-    return new Promise((resolve, reject) => {
+  return (call, { timeout = CALL_TIMEOUT_MS, signal, ordered = true } = {}) =>
+    new Promise((resolve, reject) => {
       if (!(timeout >= 0)) throw new RangeError(`Cannot use ${timeout} as timeout: it must be a number >= 0`);
       signal?.throwIfAborted();
-      const link = this.#link;
       const value = copyOf(call.value);
       const login = link.logins.now();
-      const id = `${this.#prefix}.${++this.#count}`;
+      const id = `${prefix}.${++count}`;
       const endsAt = link.platform.now() + timeout;
       let n = 0;
       let isUnderWay = false;
@@ -43,24 +38,30 @@ export class Calls {
       let isRepeat = false;
       let latest: Failure | undefined;
 
-      const finish = (settle: (result: unknown) => void, result: unknown) => {
+      const finish = () => {
         isOver = true;
         link.remove(n);
         cancelTimer();
         signal?.removeEventListener("abort", abort);
-        settle(result);
-        leave();
+        const [first, second] = line;
+        line.delete(takeTurn);
+        if (!second) lines.delete(name);
+        else if (first === takeTurn) second();
       };
       const fail = ({ outcome, message, detail, isAnswer }: Failure) => {
         const isUnknown = isUnderWay || (isRepeat && !isAnswer);
-        finish(reject, new CallError(isUnknown ? "unknown" : outcome, message, detail));
+        reject(new CallError(isUnknown ? "unknown" : outcome, message, detail));
       };
-      const abort = () => finish(reject, signal!.reason);
-      const cancelTimer = link.platform.schedule(timeout, () => {
-        const why = (link.trouble ?? latest)?.message ?? (isUnderWay ? undefined : link.backlog()) ??
+      const abort = () => (reject(signal!.reason), finish());
+      const timeOut = () => {
+        const why = (link.trouble ?? latest)?.message ?? (isUnderWay ? undefined : waitedFor ?? link.backlog()) ??
           "The gateway has given no answer";
         fail({ outcome: "not-delivered", message: `The call has timed out after ${timeout} ms. ${why}` });
-      });
+        isOver = true;
+        // A try keeps its place in the line until the gateway has given it up too, so that no other runs beside it.
+        if (!isUnderWay) finish();
+      };
+      const cancelTimer = link.platform.schedule(timeout, timeOut);
       signal?.addEventListener("abort", abort);
 
       const start = () => {
@@ -69,35 +70,29 @@ export class Calls {
           login,
           isCall: true,
           begin: () => {
-            isUnderWay = true;
             const leftMs = Math.max(0, Math.ceil(endsAt - link.platform.now()));
-            return { ...call, value, id, isRepeat, timeout: Math.min(leftMs, Number.MAX_SAFE_INTEGER) };
+            // Its timer may be late. A timeout of 0 has always meant one try, if that can be sent at once.
+            if (timeout && !leftMs) return timeOut();
+            isUnderWay = true;
+            waitedFor = undefined;
+            return { ...call, value, id, isRepeat, timeout: Math.min(leftMs, 2 ** 31 - 1) };
           },
-          receive: ({ reply }) => finish(resolve, reply),
+          receive: ({ reply }) => (resolve(reply), finish()),
           interrupt: (failure) => {
             isRepeat ||= isUnderWay && (failure?.outcome ?? "unknown") === "unknown";
             isUnderWay = false;
             latest = failure ?? latest;
+            if (isOver) finish();
           },
-          end: (failure) => fail(failure ?? CLOSED),
+          end: (failure) => (fail(failure ?? CLOSED), finish()),
         });
       };
-      const line = ordered ? JSON.stringify([call.kind, call.key]) : id;
+      const name = ordered ? nameOf(call) : id;
+      const line = lines.get(name) ?? new Set();
+      let waitedFor = line.size ? BEHIND_OTHERS : undefined;
       // A presence causes no event that a follower could miss.
-      const leave = this.#join(line, call.op === "setPresence" ? start : this.#openings.behind(call, start));
+      const takeTurn = call.op === "setPresence" ? start : behind(openings, call, start);
+      lines.set(name, line.add(takeTurn));
+      if (!waitedFor) takeTurn();
     });
-  }
-
-  /** Calls `start` when all before it in the line have left. Returns the function with which it leaves. */
-  #join(name: string, start: () => void): () => void {
-    const line = this.#lines.get(name) ?? new Set();
-    this.#lines.set(name, line.add(start));
-    if (line.size === 1) start();
-    return () => {
-      const [first, second] = line;
-      line.delete(start);
-      if (line.size === 0) this.#lines.delete(name);
-      else if (first === start) second!();
-    };
-  }
 }

@@ -1,15 +1,14 @@
 /**
- * Puts the client together.
+ * Puts the client together. Its parts are closures, because classes would cost each page 200 bytes more.
  * @module
  */
 
-import { Calls } from "./calls.ts";
-import { CallError } from "./errors.ts";
+import { callerOf } from "./calls.ts";
 import { copyOf } from "./json.ts";
-import { Link } from "./link.ts";
-import { Openings } from "./openings.ts";
+import { linkOf } from "./link.ts";
+import type { Openings } from "./openings.ts";
 import { type Platform, webPlatform } from "./platform.ts";
-import { Presences } from "./presence.ts";
+import { presencesOf } from "./presence.ts";
 import { everyItem, latestValue, subscribe } from "./streams.ts";
 import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
 import type { ServerFrame } from "./wire.ts";
@@ -51,24 +50,24 @@ export function connectOn<A>(
     readonly token?: Parameters<typeof connect>[1];
   },
 ): Client<A> {
-  const link = new Link(platform, {
+  const link = linkOf(platform, {
     url: typeof url === "function" ? url : () => url,
     token: typeof token === "function" ? token : () => token,
-    onStatus: (status) => onStatus?.(status),
-    onRetry: ({ outcome, message }) => onRetry?.(new CallError(outcome, message)),
+    onStatus,
+    onRetry,
   });
-  const openings = new Openings();
-  const calls = new Calls(link, openings);
-  const presences = new Presences(link, calls);
+  const openings: Openings = new Set();
+  const call = callerOf(link, openings);
+  const presences = presencesOf(link, call);
 
   function at(kind: string, key: string): ClientRef<Listing> {
     if (typeof key !== "string") throw new TypeError(`A key must be a string, but is ${key}`);
     const target = { kind, key };
     return {
-      send: (value, options) => calls.make({ ...target, op: "send", value }, options),
-      ask: (value, options) => calls.make({ ...target, op: "ask", value }, options),
-      start: (value, options) => calls.make({ ...target, op: "start", value }, options) as Promise<boolean>,
-      cancel: (options) => calls.make({ ...target, op: "cancel" }, options) as Promise<boolean>,
+      send: (value, options) => call({ ...target, op: "send", value }, options),
+      ask: (value, options) => call({ ...target, op: "ask", value }, options),
+      start: (value, options) => call({ ...target, op: "start", value }, options) as Promise<boolean>,
+      cancel: (options) => call({ ...target, op: "cancel" }, options) as Promise<boolean>,
       output: ({ after } = {}) => everyItem({ link, openings }, { ...target, op: "output", after }),
       follow({ after, last, onPresence } = {}) {
         return everyItem(
@@ -97,5 +96,5 @@ export function connectOn<A>(
     };
   }
 
-  return { at, close: () => link.close() } as Client<unknown> as Client<A>;
+  return { at, close: link.close } as Client<unknown> as Client<A>;
 }

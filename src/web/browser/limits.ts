@@ -15,6 +15,9 @@ export const PING_AFTER_MS = 5_000;
 /** How long the answer to a ping may take. */
 export const PONG_MS = 2_500;
 
+/** The characters that may be on their way to the gateway. Further calls wait in the page, and can still be given up. */
+export const UNCONFIRMED_MAX = 65_536;
+
 /** The longest pause before the first retry. It doubles with each failure. */
 export const PAUSE_MIN_MS = 100;
 

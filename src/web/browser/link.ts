@@ -4,16 +4,19 @@
  */
 
 import { valueOfTrustedText } from "../../values/tags.ts";
+import { CallError } from "./errors.ts";
 import { PAUSE_MAX_MS, PAUSE_MIN_MS, PING_AFTER_MS, PONG_MS } from "./limits.ts";
-import { type Login, Logins, NOBODY, type Token } from "./logins.ts";
-import { Pacer } from "./pacer.ts";
+import { type Login, type Logins, loginsOf, NOBODY, type Token } from "./logins.ts";
+import { type Pacer, pacerOf } from "./pacer.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
-import type { ClientStatus } from "./types.ts";
+import type { ClientStatus, ConnectOptions } from "./types.ts";
 import {
   type Call,
   type ClientFrame,
   type Failure,
+  PART,
   type Ready,
+  RECEIPT,
   SERVER_FAILED,
   type ServerFrame,
   type Subscribe,
@@ -25,8 +28,11 @@ export interface Exchange {
   login: Login;
   /** Whether it acts in the name of its user, rather than only reads. */
   readonly isCall?: boolean;
-  /** The frame that opens it. Called when that is written: on each socket, and after each transient failure. */
-  begin(): Call | Subscribe;
+  /**
+   * The frame that opens it. Called when that is written: on each socket, and after each transient failure. An exchange
+   * that has removed itself instead gives none.
+   */
+  begin(): Call | Subscribe | void;
   /** Gets each frame with its number, except errors. */
   receive(frame: ServerFrame, text: string): void;
   /** The try is over, for this reason or with its socket. Another one may follow. */
@@ -39,8 +45,8 @@ export interface Exchange {
 export interface LinkOptions {
   url(): string | URL;
   token(): Token;
-  onStatus(status: ClientStatus): void;
-  onRetry(failure: Failure): void;
+  readonly onStatus: ConnectOptions["onStatus"];
+  readonly onRetry: ConnectOptions["onRetry"];
 }
 
 interface Open {
@@ -52,193 +58,204 @@ interface Open {
 }
 
 /** Connects when there is something to do, keeps to the gateway's pace, and opens every exchange on each socket. */
-export class Link {
+export interface Link {
   readonly platform: Platform;
   readonly logins: Logins;
   /** Why the last socket was lost, until another is ready. */
-  trouble: Failure | undefined;
-  readonly #options: LinkOptions;
-  readonly #open: Map<number, Open> = new Map();
-  #lastNumber = 0;
-  #status: ClientStatus = "disconnected";
-  #isClosed = false;
-  #socket: ClientSocket | undefined;
-  /** Undefined until the token is accepted on this socket. */
-  #ready: Ready | undefined;
-  /** Undefined whenever `#ready` is. */
-  #pacer: Pacer | undefined;
-  #failures = 0;
-  #wasRefused = false;
-  #heardAt = 0;
-  /** Cancels the timer of the next ping, or of the next dial. */
-  #cancelTimer: (() => void) | undefined;
-
-  constructor(platform: Platform, options: LinkOptions) {
-    this.platform = platform;
-    this.#options = options;
-    this.logins = new Logins(options.token);
-  }
-
+  trouble?: Failure | undefined;
   /** Opens an exchange, and returns its number. It hears nothing before this has returned. */
-  add(exchange: Exchange): number {
-    const n = ++this.#lastNumber;
-    this.#open.set(n, { exchange, failures: 0 });
-    if (this.#ready) this.#begin(n);
-    else {
-      queueMicrotask(() => {
-        if (this.#isClosed) this.#endAll();
-        else if (this.#status === "disconnected") this.#dial();
-      });
-    }
-    return n;
-  }
-
+  add(exchange: Exchange): number;
   /** Forgets an exchange. */
-  remove(n: number): void {
-    this.#open.get(n)?.cancelRetry?.();
-    this.#open.delete(n);
-  }
-
+  remove(n: number): void;
   /** Forgets a subscription, and tells the gateway if that knows of it. */
-  cancel(n: number): void {
-    const socket = this.#open.get(n)?.socket;
-    this.remove(n);
-    if (socket && socket === this.#socket) this.#pacer?.add(() => this.#send({ op: "end", n }));
-  }
-
+  cancel(n: number): void;
   /** Lets the gateway send more items of a subscription on this socket. */
-  grant(n: number, credit: number): void {
-    this.#pacer?.add(() => this.#open.has(n) && this.#send({ op: "more", n, credit }));
-  }
+  grant(n: number, credit: number): void;
+  /** Says why, if frames wait to be sent. */
+  backlog(): string | undefined;
+  close(): void;
+}
 
-  /** Says so if frames wait because of the gateway's pace. */
-  backlog(): string | undefined {
-    if (!this.#pacer?.isBehind) return undefined;
-    return `The client has more to send than the gateway's limit of ${this.#ready!.framesPerSecond} framesPerSecond`;
-  }
+/** Makes the link of a client. */
+export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatus, onRetry }: LinkOptions): Link {
+  const logins = loginsOf(tokenOf);
+  const opens = new Map<number, Open>();
+  let lastNumber = 0;
+  let status: ClientStatus = "disconnected";
+  let isClosed = false;
+  let current: ClientSocket | undefined;
+  /** Undefined until the token is accepted on the current socket. */
+  let terms: Ready | undefined;
+  /** Undefined whenever `terms` is. */
+  let pacer: Pacer | undefined;
+  let failures = 0;
+  let wasRefused = false;
+  let heardAt = 0;
+  /** Cancels the timer of the next ping, or of the next dial. */
+  let cancelTimer: (() => void) | undefined;
 
-  close(): void {
-    this.#isClosed = true;
-    this.#endAll();
-  }
+  const link: Link = {
+    platform,
+    logins,
+    add(exchange) {
+      const n = ++lastNumber;
+      opens.set(n, { exchange, failures: 0 });
+      if (terms) begin(n);
+      else {
+        queueMicrotask(() => {
+          if (isClosed) endAll();
+          else if (status === "disconnected") dial();
+        });
+      }
+      return n;
+    },
+    remove(n) {
+      opens.get(n)?.cancelRetry?.();
+      opens.delete(n);
+    },
+    cancel(n) {
+      const socket = opens.get(n)?.socket;
+      link.remove(n);
+      if (socket === current) pacer?.add(() => send({ op: "end", n }));
+    },
+    grant: (n, credit) => pacer?.add(() => opens.has(n) && send({ op: "more", n, credit })),
+    backlog: () => pacer?.backlog(),
+    close() {
+      isClosed = true;
+      endAll();
+    },
+  };
+  return link;
 
-  #dial(): void {
-    if (this.#open.size === 0) return this.#rest();
-    this.#setStatus("connecting");
+  function dial(): void {
+    if (!opens.size) return rest();
+    setStatus("connecting");
     let socket: ClientSocket;
     /** Why it has closed, unless the gateway says so. Browsers hide the status of a failed handshake. */
     let why: string;
     try {
-      const url = this.#options.url();
+      const url = urlOf();
       why = `Cannot connect to ${url}: the server is unreachable, has no gateway there, or does not list this origin`;
-      socket = this.#socket = this.platform.open(url);
+      socket = current = platform.open(url);
     } catch (error) {
-      return this.#endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });
+      return endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });
     }
     let login: Login | undefined;
     socket.onopen = async () => {
       why = "The connection was lost";
       // An earlier token is tried first, to learn which user the waiting calls belong to.
-      const waiting = [...this.#open.values()].map(({ exchange }) => exchange.login);
-      login = waiting.find(({ isChecked }) => !isChecked) ?? this.logins.now();
+      login = [...opens.values()].find(({ exchange }) => !exchange.login.isChecked)?.exchange.login ?? logins.now();
       try {
-        const token = await this.logins.tokenOf(login) ?? undefined;
-        if (socket === this.#socket) socket.send(JSON.stringify({ op: "hello", token, tags: 1 }));
+        const token = await (login.isChecked ? tokenOf() : login.token) ?? undefined;
+        if (socket === current) socket.send(JSON.stringify({ op: "hello", token, tags: 1, parts: 1 }));
       } catch (error) {
         login.isChecked = true;
-        if (socket === this.#socket) this.#redial(`Cannot get a token: ${error}`);
+        if (socket === current) redial(`Cannot get a token: ${error}`);
       }
     };
-    socket.onmessage = ({ data }: { data: string }) => this.#receive(data, login!);
+    let parts = "";
+    socket.onmessage = ({ data }: { data: string }) => {
+      heardAt = platform.now();
+      if (data === RECEIPT) return pacer!.receive();
+      if (data[0] === PART) {
+        parts += data.slice(1);
+        return socket.send(RECEIPT);
+      }
+      data = parts + data;
+      parts = "";
+      receive(data, login!);
+    };
     socket.onclose = ({ code, reason }: { code: number; reason: string }) => {
-      if (code === SERVER_FAILED) return this.#endAll({ outcome: "failed", message: reason });
+      if (code === SERVER_FAILED) return endAll({ outcome: "failed", message: reason });
       // The first token may have expired on its way.
-      if (code === TOKEN_REFUSED && this.#wasRefused) {
-        return this.#endAll({ outcome: "refused", message: "The gateway has refused the token" });
+      if (code === TOKEN_REFUSED && wasRefused) {
+        return endAll({ outcome: "refused", message: "The gateway has refused the token" });
       }
       if (code === TOKEN_REFUSED && login) {
-        login.isChecked = this.#wasRefused = true;
+        login.isChecked = wasRefused = true;
         login.user ??= NOBODY;
       }
-      this.#redial(code >= 4000 ? reason : why);
+      redial(code >= 4000 ? reason : why);
     };
-    this.#heardAt = this.platform.now();
-    this.#watch();
+    heardAt = platform.now();
+    watch();
   }
 
-  #watch(): void {
-    const heardAt = this.#heardAt;
-    const leftMs = heardAt + PING_AFTER_MS - this.platform.now();
-    if (leftMs <= 0) this.#signal("ping");
-    this.#cancelTimer = this.platform.schedule(leftMs > 0 ? leftMs : PONG_MS, () => {
-      if (leftMs <= 0 && this.#heardAt === heardAt) this.#redial("The gateway has given no answer");
-      else this.#watch();
+  function watch(): void {
+    const before = heardAt;
+    const leftMs = heardAt + PING_AFTER_MS - platform.now();
+    if (leftMs <= 0) signal("ping");
+    cancelTimer = platform.schedule(leftMs > 0 ? leftMs : PONG_MS, () => {
+      if (leftMs <= 0 && heardAt === before) redial("The gateway has given no answer");
+      else watch();
     });
   }
 
-  #read(text: string): ServerFrame {
+  function read(text: string): ServerFrame {
     try {
       return valueOfTrustedText(text) as ServerFrame;
     } catch (error) {
       // A browser may lack Temporal. Only the exchange that has such a value fails.
       const { n } = JSON.parse(text.slice(1));
-      this.#pacer?.add(() => this.#send({ op: "end", n }));
+      pacer?.add(() => send({ op: "end", n }));
       return { n, error: { outcome: "failed", message: `Cannot read a value: ${error}`, isAnswer: true } };
     }
   }
 
-  #receive(text: string, login: Login): void {
-    const frame = this.#read(text);
+  function receive(text: string, login: Login): void {
+    const frame = read(text);
     const { ready, ping, n = 0, error } = frame;
-    this.#heardAt = this.platform.now();
     if (ready) {
       // A token that has waited for a socket may no longer be the page's.
-      const hasWaited = !login.isChecked && this.trouble !== undefined;
-      return this.logins.accepted(login, ready.user) && !hasWaited ? this.#resume(ready) : this.#renew();
+      const hasWaited = !login.isChecked && link.trouble;
+      return logins.accepted(login, ready.user) && !hasWaited ? resume(ready) : renew();
     }
-    if (ping) return this.#signal("pong");
-    const open = this.#open.get(n);
-    if (open === undefined) return;
-    if (error === undefined) {
+    if (ping) return signal("pong");
+    const open = opens.get(n);
+    if (!open) return;
+    if (!error) {
       open.failures = 0;
       return open.exchange.receive(frame, text);
     }
     open.exchange.interrupt(error);
-    if (!error.isTransient) return this.#end(n, error);
-    queueMicrotask(() => this.#options.onRetry(error));
-    open.cancelRetry = this.platform.schedule(this.#pauseMs(open.failures++), () => this.#begin(n));
+    if (!error.isTransient) return end(n, error);
+    noteRetry(error);
+    open.cancelRetry = platform.schedule(pauseMs(open.failures++), () => begin(n));
   }
 
-  #resume(ready: Ready): void {
-    this.#ready = ready;
-    this.trouble = undefined;
-    this.#pacer = new Pacer(this.platform, ready.framesPerSecond);
-    this.#failures = 0;
-    this.#wasRefused = false;
-    this.#setStatus("connected");
-    for (const n of [...this.#open.keys()]) this.#begin(n);
+  function resume(ready: Ready): void {
+    terms = ready;
+    link.trouble = undefined;
+    pacer = pacerOf(platform, current!, ready);
+    failures = 0;
+    wasRefused = false;
+    setStatus("connected");
+    for (const n of [...opens.keys()]) begin(n);
   }
 
-  #begin(n: number): void {
-    this.#pacer?.add(() => {
-      const open = this.#open.get(n);
-      if (open === undefined) return;
+  function begin(n: number): void {
+    pacer?.add(() => {
+      const open = opens.get(n);
+      if (!open) return;
       const { exchange } = open;
       // A stream whose token was refused has shown nothing yet, so it may continue for whoever has signed in since.
-      if (exchange.login.user === NOBODY && !exchange.isCall) exchange.login = this.logins.now();
-      const [{ login }, { user, frameBytes }] = [exchange, this.#ready!];
-      if (!login.isChecked) return this.#renew();
+      if (exchange.login.user === NOBODY && !exchange.isCall) exchange.login = logins.now();
+      const { login } = exchange;
+      const { user, frameBytes } = terms!;
+      if (!login.isChecked) return renew();
       if ((login.user ??= user) !== user) {
         const message = login.user === NOBODY
           ? "The gateway has refused the token, and the next may belong to another user"
           : "The token now belongs to another user";
-        return this.#end(n, { outcome: "refused", message });
+        return end(n, { outcome: "refused", message });
       }
-      const text = JSON.stringify({ ...exchange.begin(), n });
+      const frame = exchange.begin();
+      if (!frame) return;
+      const text = JSON.stringify({ ...frame, n });
       const bytes = new TextEncoder().encode(text).length;
       if (bytes <= frameBytes) {
-        open.socket = this.#socket;
-        return this.#send(text);
+        open.socket = current;
+        return pacer!.send(text);
       }
       // The gateway would close the socket, and with it everything else.
       const failure = {
@@ -246,76 +263,77 @@ export class Link {
         message: `Cannot send ${bytes} bytes: the limit is ${frameBytes}`,
       } as const;
       exchange.interrupt(failure);
-      this.#end(n, failure);
+      end(n, failure);
     });
   }
 
   /** Goes before all that waits, so that neither side takes a busy client for a lost connection. */
-  #signal(op: "ping" | "pong"): void {
-    this.#pacer?.add(() => this.#send({ op }), true);
+  function signal(op: "ping" | "pong"): void {
+    pacer?.add(() => send({ op }), true);
   }
 
-  #send(frame: ClientFrame | string): void {
-    this.#pacer!.spend();
-    this.#socket!.send(typeof frame === "string" ? frame : JSON.stringify(frame));
+  function send(frame: ClientFrame): void {
+    pacer!.send(JSON.stringify(frame));
   }
 
   /** Takes another socket, because the token has changed. */
-  #renew(): void {
-    this.#hangUp();
-    this.#dial();
+  function renew(): void {
+    hangUp();
+    dial();
   }
 
-  #redial(message: string): void {
-    this.#hangUp();
-    const trouble = this.trouble = { outcome: "not-delivered", message } as const;
-    queueMicrotask(() => this.#options.onRetry(trouble));
-    this.#setStatus("connecting");
-    this.#cancelTimer = this.platform.schedule(this.#pauseMs(this.#failures++), () => this.#dial());
+  function redial(message: string): void {
+    hangUp();
+    noteRetry(link.trouble = { outcome: "not-delivered", message });
+    setStatus("connecting");
+    cancelTimer = platform.schedule(pauseMs(failures++), () => dial());
   }
 
-  #hangUp(): void {
-    const socket = this.#socket;
-    if (socket) {
-      socket.onopen = socket.onmessage = socket.onclose = null;
-      socket.close();
+  function hangUp(): void {
+    if (current) {
+      current.onopen = current.onmessage = current.onclose = null;
+      current.close();
     }
-    this.#pacer?.close();
-    this.#socket = this.#ready = this.#pacer = undefined;
-    this.#cancelTimer?.();
-    for (const { exchange, cancelRetry } of this.#open.values()) {
+    pacer?.close();
+    current = terms = pacer = undefined;
+    cancelTimer?.();
+    for (const { exchange, cancelRetry } of opens.values()) {
       cancelRetry?.();
       exchange.interrupt();
     }
   }
 
   /** Ends all exchanges, including the calls that were waiting for them and start meanwhile. */
-  #endAll(failure?: Failure): void {
-    this.#hangUp();
-    this.trouble = undefined;
-    this.#wasRefused = false;
-    this.#rest();
-    for (const n of this.#open.keys()) this.#end(n, failure);
+  function endAll(failure?: Failure): void {
+    hangUp();
+    link.trouble = undefined;
+    wasRefused = false;
+    rest();
+    for (const n of opens.keys()) end(n, failure);
   }
 
-  #rest(): void {
-    this.logins.forget();
-    this.#setStatus("disconnected");
+  function rest(): void {
+    logins.close();
+    setStatus("disconnected");
   }
 
-  #end(n: number, failure?: Failure): void {
-    const { exchange } = this.#open.get(n)!;
-    this.remove(n);
-    exchange.end(failure);
+  function end(n: number, failure?: Failure): void {
+    const open = opens.get(n);
+    link.remove(n);
+    open?.exchange.end(failure);
   }
 
   /** Random, so that the clients of a node that has died do not all come back at once. */
-  #pauseMs(failures: number): number {
-    return this.platform.random() * Math.min(PAUSE_MIN_MS * 2 ** failures, PAUSE_MAX_MS);
+  function pauseMs(count: number): number {
+    return platform.random() * Math.min(PAUSE_MIN_MS * 2 ** count, PAUSE_MAX_MS);
   }
 
-  #setStatus(status: ClientStatus): void {
-    if (status !== this.#status) queueMicrotask(() => this.#options.onStatus(status));
-    this.#status = status;
+  function noteRetry({ outcome, message }: Failure): void {
+    queueMicrotask(() => onRetry?.(new CallError(outcome, message)));
+  }
+
+  function setStatus(next: ClientStatus): void {
+    if (next !== status) queueMicrotask(() => onStatus?.(next));
+    status = next;
   }
 }

@@ -20,54 +20,46 @@ export interface Login {
 }
 
 /** Notices when the token changes. Only the gateway can tell whether the user has changed with it. */
-export class Logins {
-  readonly #token: () => Token;
-  #current: Login | undefined;
-  /** Whether the function only looks its token up. One that fetches or makes tokens is not asked for each call. */
-  #isLookup: boolean | undefined;
-
-  constructor(token: () => Token) {
-    this.#token = token;
-  }
-
+export interface Logins {
   /** The login of a call or subscription that begins now. */
-  now(): Login {
-    const current = this.#current;
-    if (current && this.#isLookup === false) return current;
-    const token = this.#ask();
-    return current && token === current.token ? current : this.#current = { token, user: current?.user };
-  }
-
-  /** The token for a socket of this login. */
-  tokenOf(login: Login): Token {
-    return login.isChecked ? this.#token() : login.token;
-  }
-
+  now(): Login;
   /** Notes whose token a socket had. Returns whether that is the latest one. */
-  accepted(login: Login, user: string): boolean {
-    const isCurrent = login === this.#current;
-    if (!login.isChecked || (login.user ?? user) === user) Object.assign(login, { isChecked: true, user });
-    else if (isCurrent) this.#current = { ...login, user };
-    return isCurrent;
-  }
-
+  accepted(login: Login, user: string): boolean;
   /** Nothing is open any more, so any user may come next. */
-  forget(): void {
-    this.#current = undefined;
-  }
+  close(): void;
+}
 
-  /** Never throws: a failure is met when the token is to be sent. */
-  #ask(): Token {
-    let token: Token;
-    try {
-      token = this.#token();
-      const isPromise = typeof token === "object" && token !== null;
-      this.#isLookup = !isPromise && (this.#isLookup ?? token === this.#token());
-    } catch (error) {
-      token = Promise.reject(error);
-    }
-    // This keeps a rejection from counting as unhandled until the token is awaited.
-    Promise.allSettled([token]);
-    return token;
-  }
+/** Makes the logins of a client, from the page's function. */
+export function loginsOf(tokenOf: () => Token): Logins {
+  let current: Login | undefined;
+  /** Whether the function only looks its token up. One that fetches or makes tokens is not asked for each call. */
+  let isLookup: boolean | undefined;
+  return {
+    now() {
+      if (current && isLookup === false) return current;
+      let token: Token;
+      try {
+        token = tokenOf();
+        const isPromise = typeof token === "object" && token !== null;
+        isLookup = !isPromise && (isLookup ?? token === tokenOf());
+      } catch (error) {
+        // The failure is met when the token is to be sent.
+        token = Promise.reject(error);
+      }
+      // This keeps a rejection from counting as unhandled until the token is awaited.
+      Promise.allSettled([token]);
+      return current && token === current.token ? current : current = { token, user: current?.user };
+    },
+    accepted(login, user) {
+      const isCurrent = login === current;
+      if (!login.isChecked || (login.user ?? user) === user) {
+        login.isChecked = true;
+        login.user = user;
+      } else if (isCurrent) current = { ...login, user };
+      return isCurrent;
+    },
+    close() {
+      current = undefined;
+    },
+  };
 }

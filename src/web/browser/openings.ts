@@ -16,39 +16,24 @@ export interface Opening {
   hasCalls?: boolean;
 }
 
-/** The followers of one client that have no cursor yet. */
-export class Openings {
-  readonly #all: Set<Opening> = new Set();
+/** The followers of one client that have no cursor yet. Each holds back the later calls to its key. */
+export type Openings = Set<Opening>;
 
-  /** Holds back the later calls to a key. */
-  add(target: Target): Opening {
-    const opening = { target, waiting: [] };
-    this.#all.add(opening);
-    return opening;
-  }
+/** Lets the calls pass that wait for a follower. */
+export function release(opening: Opening): void {
+  const { waiting = [] } = opening;
+  opening.waiting = undefined;
+  for (const resume of waiting) resume();
+}
 
-  /** Lets the calls pass, although the follower has no cursor. */
-  release(opening: Opening): void {
-    const { waiting = [] } = opening;
-    opening.waiting = undefined;
-    for (const resume of waiting) resume();
-  }
-
-  /** The follower has a cursor, or has ended. */
-  delete(opening: Opening): void {
-    this.#all.delete(opening);
-    this.release(opening);
-  }
-
-  /** Wraps the start of a call, so that it waits for the followers that its key has now. */
-  behind({ kind, key }: Target, start: () => void): () => void {
-    const ahead = [...this.#all].filter(({ target }) => target.kind === kind && target.key === key);
-    for (const opening of ahead) opening.hasCalls = true;
-    const resume = (): void => {
-      const waiting = ahead.find(({ waiting }) => waiting)?.waiting;
-      if (waiting) waiting.push(resume);
-      else start();
-    };
-    return resume;
-  }
+/** Wraps the start of a call, so that it waits for the followers that its key has now. */
+export function behind(openings: Openings, { kind, key }: Target, start: () => void): () => void {
+  const ahead = [...openings].filter(({ target }) => target.kind === kind && target.key === key);
+  for (const opening of ahead) opening.hasCalls = true;
+  const resume = (): void => {
+    const waiting = ahead.find(({ waiting }) => waiting)?.waiting;
+    if (waiting) waiting.push(resume);
+    else start();
+  };
+  return resume;
 }

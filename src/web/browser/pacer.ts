@@ -1,61 +1,83 @@
 /**
- * Keeps the frames of one socket below the gateway's limit of frames per second.
+ * Keeps the frames of one socket below the gateway's limit of frames per second, and within what the link carries.
  * @module
  */
 
-import { BURST_SHARE, RATE_SHARE } from "./limits.ts";
-import type { Platform } from "./platform.ts";
+import { BURST_SHARE, RATE_SHARE, UNCONFIRMED_MAX } from "./limits.ts";
+import type { ClientSocket, Platform } from "./platform.ts";
+import { PART, PART_LENGTH, type Ready } from "./wire.ts";
 
-/** Runs the writes of one socket in order, as fast as the gateway allows. */
-export class Pacer {
-  readonly #platform: Platform;
-  /** How many ms of the gateway's rate one frame uses. */
-  readonly #frameMs: number;
-  /** The writes that wait for their turn. One that is no longer needed sends nothing, and costs nothing. */
-  #queue: Set<() => void> = new Set();
-  /** The time up to which the frames so far have used the gateway's rate. */
-  #spentUntil = 0;
-  #cancelFlush: (() => void) | undefined;
-
-  constructor(platform: Platform, framesPerSecond: number) {
-    this.#platform = platform;
-    this.#frameMs = 1_000 / (framesPerSecond * RATE_SHARE);
-  }
-
-  /** Whether writes are waiting because of the limit. */
-  get isBehind(): boolean {
-    return this.#queue.size > 0 && this.#spentUntil > this.#platform.now();
-  }
-
+/** Runs the writes of one socket in order, as fast as the gateway allows and receives them. */
+export interface Pacer {
   /** Calls `write` when there is room for a frame. An urgent write goes before all that wait. */
-  add(write: () => void, isUrgent = false): void {
-    this.#queue = isUrgent ? new Set([write, ...this.#queue]) : this.#queue.add(write);
-    // Never synchronously, so that no exchange ends within the call that opens it.
-    if (this.#queue.size === 1) queueMicrotask(() => this.#flush());
-  }
-
-  /** Counts a frame that was sent. */
-  spend(): void {
-    this.#spentUntil = Math.max(this.#spentUntil, this.#platform.now()) + this.#frameMs;
-  }
-
+  add(write: () => void, isUrgent?: boolean): void;
+  /** Sends a frame. A long one goes in parts, so that the gateway's receipts show that the link is alive. */
+  send(text: string): void;
+  /** Takes a receipt of the gateway. */
+  receive(): void;
+  /** Says why, if writes are waiting. */
+  backlog(): string | undefined;
   /** Drops the writes that wait. */
-  close(): void {
-    this.#queue.clear();
-    this.#cancelFlush?.();
-  }
+  close(): void;
+}
 
-  #flush(): void {
-    this.#cancelFlush?.();
-    const burstMs = Math.max(0, 1_000 * BURST_SHARE - this.#frameMs);
-    for (const write of this.#queue) {
-      const waitMs = this.#spentUntil - this.#platform.now() - burstMs;
+/** Makes the pacer of a socket that has become ready. */
+export function pacerOf(platform: Platform, socket: ClientSocket, { framesPerSecond, parts }: Ready): Pacer {
+  /** How many ms of the gateway's rate one frame uses. */
+  const frameMs = 1_000 / (framesPerSecond * RATE_SHARE);
+  const burstMs = Math.max(0, 1_000 * BURST_SHARE - frameMs);
+  /** The writes that wait for their turn. One that is no longer needed sends nothing, and costs nothing. */
+  let queue = new Set<() => void>();
+  /** The time up to which the frames so far have used the gateway's rate. */
+  let spentUntil = 0;
+  /** The characters that were sent, and for which no receipt has come. */
+  let unconfirmed = 0;
+  let cancelFlush: (() => void) | undefined;
+
+  const flush = () => {
+    cancelFlush?.();
+    for (const write of queue) {
+      if (unconfirmed > UNCONFIRMED_MAX) return;
+      const waitMs = spentUntil - platform.now() - burstMs;
       if (waitMs > 0) {
-        this.#cancelFlush = this.#platform.schedule(Math.ceil(waitMs), () => this.#flush());
+        cancelFlush = platform.schedule(Math.ceil(waitMs), flush);
         return;
       }
-      this.#queue.delete(write);
+      queue.delete(write);
       write();
     }
-  }
+  };
+
+  return {
+    add(write, isUrgent) {
+      queue = isUrgent ? new Set([write, ...queue]) : queue.add(write);
+      // Never synchronously, so that no exchange ends within the call that opens it.
+      if (queue.size === 1) queueMicrotask(flush);
+    },
+    send(text) {
+      spentUntil = Math.max(spentUntil, platform.now()) + frameMs;
+      if (parts) unconfirmed += text.length;
+      if (parts && text.length > PART_LENGTH) {
+        // These are `PART_LENGTH` code points, so no part ends within a surrogate pair.
+        for (const part of text.slice(0, -1).match(/.{1,8192}/gsu)!) socket.send(PART + part);
+        text = "}";
+      }
+      socket.send(text);
+    },
+    receive() {
+      unconfirmed -= PART_LENGTH;
+      flush();
+    },
+    backlog() {
+      if (!queue.size) return;
+      const limit = unconfirmed > UNCONFIRMED_MAX
+        ? "connection can carry"
+        : `gateway's limit of ${framesPerSecond} framesPerSecond; send many items in one message`;
+      return `The client has more to send than the ${limit}`;
+    },
+    close() {
+      queue.clear();
+      cancelFlush?.();
+    },
+  };
 }

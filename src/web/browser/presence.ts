@@ -3,16 +3,17 @@
  * @module
  */
 
-import type { Calls } from "./calls.ts";
+import type { Caller } from "./calls.ts";
 import { CallError } from "./errors.ts";
 import { copyOf } from "./json.ts";
 import type { Link } from "./link.ts";
 import { type Ending, subscribe } from "./streams.ts";
-import type { Target } from "./wire.ts";
+import { nameOf, type Target } from "./wire.ts";
 
 /** What a client shows at one key, for as long as it has subscriptions there. */
 interface Place {
-  subscriptions: number;
+  /** How many they are. */
+  size: number;
   /** Aborts when the last of them has ended. */
   readonly left: AbortController;
   /** The last value that the gateway has accepted. A new socket begins with it. */
@@ -24,72 +25,71 @@ interface Place {
 }
 
 /** Keeps the lists of who is present, and what this client shows in them. */
-export class Presences {
-  readonly #link: Link;
-  readonly #calls: Calls;
-  readonly #places: Map<string, Place> = new Map();
-
-  constructor(link: Link, calls: Calls) {
-    this.#link = link;
-    this.#calls = calls;
-  }
-
+export interface Presences {
   /** Is present until the returned function is called, and passes each list to `put`. If that throws, it ends. */
-  join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void {
-    const name = nameOf(target);
-    const place = this.#places.get(name) ?? { subscriptions: 0, left: new AbortController() };
-    this.#places.set(name, place);
-    place.subscriptions++;
-    const entries = new Map<string, unknown>();
-    let hasLeft = false;
-    const leave = () => {
-      if (hasLeft) return;
-      hasLeft = true;
-      subscription.cancel();
-      if (--place.subscriptions > 0) return;
-      this.#places.delete(name);
-      place.left.abort();
-    };
-    const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
-    const subscription = subscribe(this.#link, leaving, {
-      begin: () => ({ ...target, op: "presence", value: place.accepted }),
-      receive({ present }) {
-        const { isWhole, joined, left, total } = present!;
-        if (isWhole) entries.clear();
-        for (const id of left) entries.delete(id);
-        for (const [id, value] of joined) entries.set(id, value);
-        try {
-          put([...entries.values()], total);
-        } catch (error) {
-          leaving.error(error);
-        }
-      },
-    });
-    return leave;
-  }
-
+  join(target: Target, ending: Ending, put: (values: unknown[], total: number) => void): () => void;
   /** Shows a value. One call is under way at a time, and only the latest value waits for it. */
-  async set(target: Target, value: unknown): Promise<void> {
-    const place = this.#places.get(nameOf(target));
-    if (place === undefined) {
-      throw new CallError("refused", "Cannot set a presence here: call presence(), or follow() with onPresence, first");
-    }
-    place.wanted = copyOf(value);
-    const send = async () => {
-      const { wanted, left: { signal } } = place;
-      [place.current, place.next] = [place.next!, undefined];
-      try {
-        await this.#calls.make({ ...target, op: "setPresence", value: wanted }, { ordered: false, signal });
-        place.accepted = wanted;
-      } catch (error) {
-        // Whoever has left has nothing to show, which is no failure.
-        if (!signal.aborted) throw error;
-      }
-    };
-    await (place.next ??= Promise.resolve(place.current).then(send, send));
-  }
+  set(target: Target, value: unknown): Promise<void>;
 }
 
-function nameOf({ kind, key }: Target): string {
-  return JSON.stringify([kind, key]);
+/** Makes the presences of a client. */
+export function presencesOf(link: Link, call: Caller): Presences {
+  const places = new Map<string, Place>();
+  return {
+    join(target, ending, put) {
+      const name = nameOf(target);
+      const place = places.get(name) ?? { size: 0, left: new AbortController() };
+      places.set(name, place);
+      place.size++;
+      const entries = new Map<string, unknown>();
+      let hasLeft = false;
+      const leave = () => {
+        if (hasLeft) return;
+        hasLeft = true;
+        subscription.cancel();
+        if (--place.size) return;
+        places.delete(name);
+        place.left.abort();
+      };
+      const leaving: Ending = { close: () => (leave(), ending.close()), error: (why) => (leave(), ending.error(why)) };
+      const subscription = subscribe(link, leaving, {
+        begin: () => ({ ...target, op: "presence", value: place.accepted }),
+        receive({ present }) {
+          const { isWhole, joined, left, total } = present!;
+          if (isWhole) entries.clear();
+          for (const id of left) entries.delete(id);
+          for (const [id, value] of joined) entries.set(id, value);
+          try {
+            put([...entries.values()], total);
+          } catch (error) {
+            leaving.error(error);
+          }
+        },
+      });
+      return leave;
+    },
+    async set(target, value) {
+      const place = places.get(nameOf(target));
+      if (!place) {
+        throw new CallError(
+          "refused",
+          "Cannot set a presence here: call presence(), or follow() with onPresence, first",
+        );
+      }
+      place.wanted = copyOf(value);
+      const send = async () => {
+        const { wanted, left: { signal } } = place;
+        place.current = place.next!;
+        place.next = undefined;
+        try {
+          await call({ ...target, op: "setPresence", value: wanted }, { ordered: false, signal });
+          place.accepted = wanted;
+        } catch (error) {
+          // Whoever has left has nothing to show, which is no failure.
+          if (!signal.aborted) throw error;
+        }
+      };
+      await (place.next ??= Promise.resolve(place.current).then(send, send));
+    },
+  };
 }

@@ -6,7 +6,7 @@
 import { CallError, CLOSED } from "./errors.ts";
 import { CREDIT } from "./limits.ts";
 import type { Link } from "./link.ts";
-import type { Opening, Openings } from "./openings.ts";
+import { type Opening, type Openings, release } from "./openings.ts";
 import type { Failure, ServerFrame, Subscribe } from "./wire.ts";
 
 /** What a kind of subscription does with its frames. */
@@ -59,7 +59,7 @@ export function everyItem(
   const ready = new Promise<void>((resolve) => resolveReady = resolve);
   const opened = () => {
     resolveReady();
-    if (opening) openings.delete(opening);
+    if (openings.delete(opening!)) release(opening!);
     opening = undefined;
   };
   const cancel = () => {
@@ -81,7 +81,7 @@ export function everyItem(
         interrupt(failure) {
           credit = undefined;
           // The gateway may refuse the subscription for a long time while it takes calls.
-          if (failure && opening) openings.release(opening);
+          if (failure && opening) release(opening);
         },
         receive({ items = [], after: next, isLast }) {
           const wasOvertaken = opening?.hasCalls && !opening.waiting && after === undefined;
@@ -99,7 +99,7 @@ export function everyItem(
         },
       });
       cancelOther = beside?.(ending);
-      if (target.last !== undefined) opening = openings.add(target);
+      if (target.last !== undefined) openings.add(opening = { target, waiting: [] });
     },
     pull: grant,
     cancel,

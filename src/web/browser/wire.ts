@@ -5,11 +5,27 @@
  * The client begins with `hello` and waits for `ready`. After that it numbers its calls and subscriptions, and every
  * frame about one of them has that number as `n`. The gateway remembers nothing of a socket that has closed, so on a
  * new one the client opens them all again.
+ *
+ * If `hello` and `ready` both have `parts`, each side learns what the other has received:
+ *
+ * - A message that begins with `+` is a part of the next frame, which ends with the next message that does not.
+ * - The message `-` is a receipt. The client sends one for each part, so the gateway can ask for one with an empty
+ *   part. The gateway sends one for each `PART_LENGTH` characters of the client's frames after `hello`.
+ * - Neither parts nor receipts count against `framesPerSecond`.
  * @module
  */
 
 /** The subprotocol, whose number is the version of these frames. */
 export const SUBPROTOCOL = "cinema.1";
+
+/** Begins a message that is a part of a frame. */
+export const PART = "+";
+
+/** The message that confirms what has arrived. */
+export const RECEIPT = "-";
+
+/** The characters of a part. At 10 kbit/s, that many bytes arrive before a client takes its link for dead. */
+export const PART_LENGTH = 8_192;
 
 /** The close code for a token that was refused. */
 export const TOKEN_REFUSED = 4401;
@@ -29,6 +45,11 @@ export interface Target {
   readonly key: string;
   /** The message, input, question or presence, as the client gave it. */
   readonly value?: unknown;
+}
+
+/** A text that only the targets with this kind and key have. */
+export function nameOf({ kind, key }: Target): string {
+  return JSON.stringify([kind, key]);
 }
 
 /** A call, without its number. */
@@ -53,7 +74,12 @@ export interface Subscribe extends Target {
 
 /** What a client sends. */
 export type ClientFrame =
-  | { readonly op: "hello"; readonly token?: string | undefined; readonly tags?: 1 | undefined }
+  | {
+    readonly op: "hello";
+    readonly token?: string | undefined;
+    readonly tags?: 1 | undefined;
+    readonly parts?: 1 | undefined;
+  }
   | { readonly op: "ping" | "pong" }
   | ((Call | Subscribe) & { readonly n: number })
   | { readonly op: "more"; readonly n: number; readonly credit: number }
@@ -97,6 +123,8 @@ export interface Ready {
   readonly user: string;
   readonly frameBytes: number;
   readonly framesPerSecond: number;
+  /** Whether parts and receipts are used on this socket. */
+  readonly parts?: 1 | undefined;
 }
 
 /** What a gateway sends. The answer to a `ping` has no fields. */

@@ -645,7 +645,7 @@ Deno.test("what a page has given up delays nothing, and a call that waits for th
   const aborted = Promise.allSettled(numbers(500).map((key) => count(key, { signal: stop.signal })));
   const streams = numbers(500).map((key) => page.at("room", key).live({ type: "count" }));
   const { outcome, message } = await site.error(count("t", { timeout: 100 }));
-  assertEquals([outcome, message.endsWith("limit of 100 framesPerSecond")], ["not-delivered", true]);
+  assertEquals([outcome, message.includes("limit of 100 framesPerSecond")], ["not-delivered", true]);
   stop.abort();
   await Promise.all([aborted, ...streams.map((stream) => stream.cancel())]);
   assertEquals([await site.run(count("t", { timeout: 100 })), page.retries], [2, []]);

@@ -9,7 +9,7 @@ import { type DurableEvent, type Entities, MemoryStore } from "../../../src/dura
 import { ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
 import { Nodes } from "../durable/sharding/nodes.ts";
 import { host, listKinds } from "./kinds.ts";
-import { Wire } from "./wire.ts";
+import { type Network, Wire } from "./wire.ts";
 
 export const ORIGIN = "https://chat.example";
 
@@ -33,6 +33,7 @@ export function openPage(
   random: SeededRandom,
   api: () => Gateway<unknown>,
   token: string | (() => string | Promise<string>),
+  network?: Network,
 ): Page {
   const [wires, statuses, retries]: [Wire[], ClientStatus[], string[]] = [[], [], []];
   const client = connectOn({
@@ -43,7 +44,7 @@ export function openPage(
     },
     random: () => random.next(),
     unique: () => `${random.next()}`,
-    open: () => wires[wires.push(new Wire(api(), { origin: ORIGIN })) - 1]!,
+    open: () => wires[wires.push(new Wire(api(), { origin: ORIGIN }, network)) - 1]!,
   }, {
     url: "/api",
     token,
@@ -98,8 +99,8 @@ export class Site implements AsyncDisposable {
   }
 
   /** A real client. */
-  page(token: string | (() => string | Promise<string>)): Page {
-    const page = openPage(this.clock, this.#random, () => this.api, token);
+  page(token: string | (() => string | Promise<string>), network?: Network): Page {
+    const page = openPage(this.clock, this.#random, () => this.api, token, network);
     this.#ends.unshift(() => page.close());
     return page;
   }

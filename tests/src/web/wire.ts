@@ -1,9 +1,20 @@
 // A WebSocket between a gateway and a client, in memory.
 
+import type { Clock } from "../../../mod.ts";
 import { valueOfText } from "../../../src/spi.ts";
 import type { ClientSocket } from "../../../src/web/browser/platform.ts";
-import type { ServerFrame } from "../../../src/web/browser/wire.ts";
+import { PART, RECEIPT, type ServerFrame } from "../../../src/web/browser/wire.ts";
 import type { Gateway, SocketListener } from "../../../src/web/mod.ts";
+
+/** A link whose buffers take everything, like those of a proxy. It may be changed while it is in use. */
+export interface Network {
+  readonly clock: Clock;
+  /** In kbit/s. With 0, nothing arrives. */
+  down: number;
+  up: number;
+  /** Of each direction. */
+  latencyMs: number;
+}
 
 /** The client's end, and the switches of the network. */
 export class Wire implements ClientSocket {
@@ -18,9 +29,14 @@ export class Wire implements ClientSocket {
   code: number | undefined;
   /** While the client reads nothing: what the server has sent. */
   #unread: string[] | undefined;
+  #parts = "";
   #listener: SocketListener | undefined;
 
-  constructor(api: Gateway<unknown>, headers: Record<string, string> = {}) {
+  readonly #network: Network | undefined;
+  readonly #busyUntil = { down: 0, up: 0 };
+
+  constructor(api: Gateway<unknown>, headers?: Record<string, string>, network?: Network) {
+    this.#network = network;
     const all = { "upgrade": "websocket", "sec-websocket-protocol": "cinema.1", ...headers };
     const upgrade = (_: Request, listener: SocketListener) => (this.#listener = listener, new Response());
     this.status = api.fetch(new Request("https://chat.example/api", { headers: all }), upgrade).then((response) => {
@@ -44,7 +60,7 @@ export class Wire implements ClientSocket {
   }
 
   send(data: unknown): void {
-    queueMicrotask(() => this.code === undefined && this.#listener!.message(data));
+    this.#carry("up", data, () => this.#listener!.message(data));
   }
 
   /** Sends frames as JSON. */
@@ -75,10 +91,24 @@ export class Wire implements ClientSocket {
     this.#unread = undefined;
   }
 
+  #carry(way: "down" | "up", data: unknown, arrive: () => void): void {
+    const arriveIfOpen = () => this.code === undefined && arrive();
+    if (this.#network === undefined) return queueMicrotask(arriveIfOpen);
+    const { clock, [way]: rate, latencyMs } = this.#network;
+    if (rate === 0) return;
+    // As on a real socket, half a surrogate pair would not survive.
+    if (!`${data}`.isWellFormed()) throw new Error("A message is not well-formed");
+    this.#busyUntil[way] = Math.max(this.#busyUntil[way], clock.now()) + 8 * (`${data}`.length + 6) / rate;
+    clock.schedule(this.#busyUntil[way] + latencyMs - clock.now(), arriveIfOpen);
+  }
+
   #deliver(data: string): void {
-    queueMicrotask(() => {
-      if (this.code !== undefined) return;
-      this.frames.push(valueOfText(data) as ServerFrame);
+    this.#carry("down", data, () => {
+      if (data[0] === PART) this.#parts += data.slice(1);
+      else if (data !== RECEIPT) {
+        this.frames.push(valueOfText(this.#parts + data) as ServerFrame);
+        this.#parts = "";
+      }
       this.onmessage?.({ data } as never);
     });
   }
