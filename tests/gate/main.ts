@@ -68,10 +68,10 @@ const steps: readonly Step[] = [
   // The tool looks at its environment; it reads the schema and nothing is written.
   {
     name: "generated code",
-    args: ["run", "--no-lock", "--allow-read", "--allow-env", "--allow-sys", "tests/gate/generate_proto.ts", "--check"],
+    args: ["run", "--no-lock", "--allow-read", "--allow-env", "--allow-sys", ".tools/generate/proto.ts", "--check"],
   },
-  { name: "generated page", args: ["run", "--allow-read", "tests/gate/generate_page.ts", "--check"] },
-  { name: "generated worker", args: ["run", "--allow-read", "tests/gate/generate_worker.ts", "--check"] },
+  { name: "generated page", args: ["run", "--allow-read", ".tools/generate/page.ts", "--check"] },
+  { name: "generated worker", args: ["run", "--allow-read", ".tools/generate/worker.ts", "--check"] },
   // It runs in a browser, so it is checked with the types of one.
   {
     name: "page, types",

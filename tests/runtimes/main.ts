@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { RUNTIMES } from "../../src/internal/requirements.ts";
-import { checkTag, makePackage } from "../gate/release.ts";
+import { checkTag, makePackage } from "../../.tools/package/release.ts";
 import { whyNoServer } from "../postgres/binaries.ts";
 import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";

@@ -7,7 +7,7 @@
  * @module
  */
 
-import { ROOT } from "../tidy/source_tree.ts";
+import { ROOT } from "../../tests/tidy/source_tree.ts";
 
 const ABOUT = {
   description: "Typed actors for Deno, Node.js and Bun: supervision, clusters, durable state and workflows",
