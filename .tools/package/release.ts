@@ -1,13 +1,13 @@
 /**
  * Makes the package for npm: `deno task release <tag> <URL of the repository> <folder>`. It publishes nothing.
  *
- * The code and the types are those of `deno pack`. This adds what a registry needs beside them: the repository, without
- * which npm refuses a provenance, and links that work outside of a clone.
+ * The code and the types are those of `compile.ts`. This adds what a registry needs beside them: the repository,
+ * without which npm refuses a provenance, and links that work outside of a clone.
  *
  * @module
  */
 
-import { ROOT } from "../../tests/tidy/source_tree.ts";
+import { compile, ROOT } from "./compile.ts";
 
 const ABOUT = {
   description: "Typed actors for Deno, Node.js and Bun: supervision, clusters, durable state and workflows",
@@ -24,11 +24,7 @@ export function checkTag(tag: string, version: string, changelog: string): void 
 
 /** Writes the package into `folder`, which must not exist. Its links lead to the files of `repository` at `tag`. */
 export async function makePackage(tag: string, repository: string, folder: string): Promise<void> {
-  await Deno.mkdir(folder);
-  const archive = `${await Deno.realPath(folder)}/packed.tgz`;
-  await run(ROOT, Deno.execPath(), ["pack", "--quiet", "--allow-dirty", "--output", archive]);
-  await run(folder, "tar", ["-xzf", archive, "--strip-components=1"]);
-  await Deno.remove(archive);
+  await compile(folder);
   await change(`${folder}/package.json`, (text) => {
     const source = { repository: { type: "git", url: `git+${repository}.git` } };
     return JSON.stringify({ ...JSON.parse(text), ...ABOUT, ...source }, undefined, 2);
@@ -44,11 +40,6 @@ export async function makePackage(tag: string, repository: string, folder: strin
 
 async function change(path: string, edit: (text: string) => string): Promise<void> {
   await Deno.writeTextFile(path, edit(await Deno.readTextFile(path)));
-}
-
-async function run(cwd: string | URL, program: string, args: string[]): Promise<void> {
-  const { success, stderr } = await new Deno.Command(program, { cwd, args }).output();
-  if (!success) throw new Error(`Cannot make the package:\n${new TextDecoder().decode(stderr)}`);
 }
 
 if (import.meta.main) {

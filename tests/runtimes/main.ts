@@ -6,21 +6,20 @@
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { RUNTIMES } from "../../src/internal/requirements.ts";
+import { pack } from "../../.tools/package/compile.ts";
 import { checkTag, makePackage } from "../../.tools/package/release.ts";
 import { whyNoServer } from "../postgres/binaries.ts";
 import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
+import { testBundle } from "./bundle.ts";
 import { testGateway } from "./gateway.ts";
 import { testHotReload } from "./hot_reload.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
-import { HOME, Project, type Runtime } from "./project.ts";
+import { BUN, DENO, HOME, NODE, Project } from "./project.ts";
 import { Registry } from "./registries.ts";
-import { addStd, addTests, filesOf, SUITES, SUITES_OF_NODE } from "./suites.ts";
+import { addStd, addTests, filesOf, internalModules, SUITES, SUITES_OF_NODE } from "./suites.ts";
 import { testThreads, testTools, toolFiles } from "./tools.ts";
 
-const DENO: Runtime = { name: "Deno", run: "deno run --allow-net --allow-read --allow-write" };
-const NODE: Runtime = { name: "Node.js", package: "node@24.21.0", run: "node", test: "node --test --test-force-exit" };
-const BUN: Runtime = { name: "Bun", package: "bun@1.5.0", run: "bun", test: "bun test" };
 const ALL = [DENO, NODE, { ...NODE, package: "node@26.10.0" }, BUN];
 
 const REPOSITORY = "https://example.com/cinema";
@@ -58,6 +57,9 @@ const archive = once(async () => {
   const project = await Project.create(DENO);
   await project.sh(isShort ? "tar -C .. -czf ../cinema.tgz release" : commands("Make the archive"));
 });
+
+/** The same bundle, but the tests of this repository can also import its internal modules. */
+const archiveForTests = once(async () => await pack(`${HOME}/for_tests.tgz`, await internalModules()));
 
 /** A PostgreSQL server, if this machine has one. */
 async function database(): Promise<PostgresServer | undefined> {
@@ -136,6 +138,10 @@ Deno.test("the links of the published README lead to files of the repository at 
 
 Deno.test("deno: a linked clone runs the quick start, and nothing warns", async () => {
   assertEquals(await (await linked()).run("hello.ts"), GREETING);
+});
+
+Deno.test("the bundle is what the sources are", async (t) => {
+  await testBundle(t, await installed.get(NODE)!(), `${HOME}/cinema.tgz`);
 });
 
 for (const runtime of isShort ? [NODE] : ALL) {
@@ -252,8 +258,9 @@ for (const runtime of isShort ? [NODE] : ALL) {
 
   if (runtime.test === undefined) continue;
   long(`${label}: the tests of transports, stores and guarantees pass`, async (t) => {
-    const here = await project();
-    await addTests(here);
+    await archiveForTests();
+    const here = await Project.create(runtime, { "package.json": '{ "type": "module" }' });
+    await addTests(here, "../for_tests.tgz");
     const files = runtime === BUN ? SUITES : [...SUITES, ...SUITES_OF_NODE];
     for (const file of files) await t.step(file, async () => void await here.sh(`exec ${runtime.test} ./${file}`));
   });
@@ -274,6 +281,21 @@ for (const [runtime, check] of [[NODE, commands("Check the types")], [BUN, "bunx
     await assertTyped(project, check);
   });
 }
+
+long("npm pack in a clone makes an archive with the bundle", async () => {
+  await clone();
+  const project = await Project.create(NODE, { ...FIRST_FILES, "package.json": '{ "type": "module" }' });
+  await project.sh(`git clone --quiet ../cinema clone && (cd clone && npm pack --silent --pack-destination ..)
+    npm install ./cinema-cinema-*.tgz && test -d node_modules/@cinema/cinema/dist/chunks`);
+  await assertCounts(project);
+});
+
+long("the unbundled archive of deno pack runs too", async () => {
+  await clone();
+  const project = await Project.create(NODE, { ...FIRST_FILES, "package.json": '{ "type": "module" }' });
+  await project.sh(`(cd ../cinema && deno pack --quiet --output ../plain.tgz) && npm install ../plain.tgz`);
+  await assertCounts(project);
+});
 
 long("with --trust, Bun compiles the package, which then runs on Node.js too", async () => {
   await clone();

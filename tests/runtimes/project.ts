@@ -15,6 +15,15 @@ export interface Runtime {
   readonly test?: string;
 }
 
+export const DENO: Runtime = { name: "Deno", run: "deno run --allow-net --allow-read --allow-write" };
+export const NODE: Runtime = {
+  name: "Node.js",
+  package: "node@24.21.0",
+  run: "node",
+  test: "node --test --test-force-exit",
+};
+export const BUN: Runtime = { name: "Bun", package: "bun@1.5.0", run: "bun", test: "bun test" };
+
 /** Ms after which a command hangs. */
 const COMMAND_LIMIT_MS = 300_000;
 

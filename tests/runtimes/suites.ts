@@ -78,9 +78,27 @@ export async function addStd(project: Project): Promise<void> {
   await project.sh(project.runtime.name === "Bun" ? "bun add ./std/*" : "npm install ./std/*");
 }
 
-/** Copies the tests into a project, where they import the installed package in place of the sources. */
-export async function addTests(project: Project): Promise<void> {
-  await project.sh(`${project.runtime.name === "Bun" ? "bun add" : "npm install"} @deno/shim-deno@0.19.2`);
+/** The modules of the library that the suites import, also through their helpers, by their paths in the package. */
+export async function internalModules(): Promise<string[]> {
+  const files = new Set([...SUITES, ...SUITES_OF_NODE]);
+  const modules = new Set<string>();
+  for (const file of files) {
+    for (
+      const [, specifier] of (await read(file)).matchAll(/^(?:import|export) (?!type )[^;]*?from "(\.[^"]+\.ts)"/gm)
+    ) {
+      const target = join(dirname(file), specifier!);
+      if (isIn(target, LIBRARY)) modules.add(target.replace(/\.ts$/, ".js"));
+      else files.add(target);
+    }
+  }
+  return [...modules];
+}
+
+/** Installs `archive` in a project and copies the tests there, where they import it in place of the sources. */
+export async function addTests(project: Project, archive: string): Promise<void> {
+  await project.sh(`${project.runtime.name === "Bun" ? "bun add" : "npm install"} ${archive} @deno/shim-deno@0.19.2`);
+  await addStd(project);
+  await project.write(await filesOf("examples/**/*.ts"));
   await project.write({ "shim.mjs": SHIM });
   for (const [path, text] of Object.entries(await filesOf("tests/**/*.ts"))) {
     const top = relative(dirname(path), ".");

@@ -190,6 +190,8 @@ export const LAYERS: readonly Layer[] = [
     packages: [OWN_NAME, `${OWN_NAME}/`, "node:worker_threads", "protobufjs"],
   },
   { path: "bench/guard/", files: ["bench/", "tests/support/check_out.ts"], packages: ["node:process"] },
+  // It installs the package as the tests of runtimes do.
+  { path: "bench/start/", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`, "node:"] },
   { path: "bench/permissions.ts", files: ["tests/support/permissions.ts"], packages: [] },
   // It needs certificates, as the tests do.
   { path: "bench/remote_bench.ts", files: ANYTHING, packages: [OWN_NAME, `${OWN_NAME}/`] },

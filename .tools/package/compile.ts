@@ -1,0 +1,78 @@
+/**
+ * Compiles the package for npm: the declarations of `deno pack`, and its code as a bundle.
+ *
+ * @module
+ */
+
+import { stripTypeScriptTypes } from "node:module";
+import { fileURLToPath } from "node:url";
+
+/** The root of the repository. */
+export const ROOT: URL = new URL("../../", import.meta.url);
+
+/** Bundlers find this lazily loaded module by its path, to leave it out for a browser. So it remains a file. */
+const SERVER_ONLY = "src/durable/opening/server_only/replica.js";
+
+/** Writes the package into `folder`, which must not exist. The modules in `alsoKept` can still be imported by path. */
+export async function compile(folder: string, alsoKept: readonly string[] = []): Promise<void> {
+  await Deno.mkdir(folder);
+  const target = await Deno.realPath(folder);
+  const archive = `${target}/packed.tgz`;
+  // Source maps would hold the paths of this machine.
+  const flags = ["--config=deno.json", "--quiet", "--allow-dirty", "--no-source-maps"];
+  await run(ROOT, Deno.execPath(), ["pack", ...flags, "--output", archive]);
+  await run(target, "tar", ["-xzf", archive, "--strip-components=1"]);
+  await Deno.remove(archive);
+
+  const manifest = JSON.parse(await Deno.readTextFile(`${target}/package.json`));
+  const bin = await commands();
+  await Deno.writeTextFile(`${target}/package.json`, JSON.stringify({ ...manifest, bin }, undefined, 2));
+  for (const path of Object.values(bin)) await compileCommand(`${target}/${path}`);
+  const exported = Object.values<{ default: string }>(manifest.exports).map((entry) =>
+    entry.default.slice("./".length)
+  );
+  const entries = [...exported, ...Object.values(bin), SERVER_ONLY, ...alsoKept];
+  const bundler = fileURLToPath(new URL("bundle.ts", import.meta.url));
+  const permissions = ["--allow-read", `--allow-write=${target}`, "--allow-env"];
+  await run(target, Deno.execPath(), [
+    "run",
+    "--no-config",
+    "--no-lock",
+    "--node-modules-dir=none",
+    ...permissions,
+    bundler,
+    ".",
+    ...entries,
+  ]);
+  for (const path of Object.values(bin)) await Deno.chmod(`${target}/${path}`, 0o755);
+}
+
+/** The commands that the package installs, with their paths in it. The repository's `package.json` names them. */
+async function commands(): Promise<Record<string, string>> {
+  const { bin = {} } = JSON.parse(await Deno.readTextFile(new URL("package.json", ROOT)));
+  return Object.fromEntries(
+    Object.entries<string>(bin).map(([name, path]) => [name, path.replace(/^(?:\.\/)?dist\//, "")]),
+  );
+}
+
+/** `deno pack` compiles only what the entry points import, and copies the source of a command as it is. */
+async function compileCommand(path: string): Promise<void> {
+  const source = await Deno.readTextFile(path.replace(/\.js$/, ".ts"));
+  await Deno.writeTextFile(path, stripTypeScriptTypes(source).replaceAll(/(?<=from "\.[^"]*)\.ts"/g, '.js"'));
+}
+
+/** Writes the archive of the package to `file`. */
+export async function pack(file: string, alsoKept: readonly string[] = []): Promise<void> {
+  const folder = await Deno.makeTempDir();
+  try {
+    await compile(`${folder}/package`, alsoKept);
+    await run(Deno.cwd(), "tar", ["-czf", file, "-C", folder, "package"]);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+}
+
+async function run(cwd: string | URL, program: string, args: string[]): Promise<void> {
+  const { success, stderr } = await new Deno.Command(program, { cwd, args }).output();
+  if (!success) throw new Error(`Cannot make the package:\n${new TextDecoder().decode(stderr)}`);
+}
