@@ -40,6 +40,7 @@ import type { HostedKind } from "./hosted_kind.ts";
 import type { Watch } from "./initial_state.ts";
 import type { Recovered } from "./recovery.ts";
 import { type EncodedState, encodeSnapshot, isUnchanged, textOfState } from "./state_codec.ts";
+import { StateGuard } from "./state_guard.ts";
 import { StateWriter } from "./state_writer.ts";
 import type { TurnContext } from "./turn_context.ts";
 
@@ -83,6 +84,8 @@ export class LoadedActor {
   /** Whether the fields of the instance may no longer fit the state, so that the next turn needs a new one. */
   #hasStaleFields = false;
   #seenParts: SeenParts | undefined;
+  /** The last rejected turn whose work may hold objects of the current state. */
+  #rejected: TurnScope | undefined;
   /** The type of the last message that only read the initial state. Watching it again would triple its cost. */
   #readType: string | undefined;
   /** Counts down from the last watched turn to the one that speeds the state up again. */
@@ -137,7 +140,9 @@ export class LoadedActor {
     const events: PersistedEvent[] = [];
     const declared = declaredBy(this.#instance!);
     if (declared !== undefined) declared.run = rows;
+    const guard = this.#rejected && new StateGuard(this.#instance!, this.#state);
     const watch = this.#watch(message);
+    guard?.begin();
     let result: TurnResult | undefined;
     try {
       const run = (handler: () => Promise<unknown>) => turn.run(context, handler);
@@ -153,6 +158,7 @@ export class LoadedActor {
       if (rows?.held === undefined) result = this.#rejectionOf(error);
     } finally {
       if (declared !== undefined) declared.run = undefined;
+      guard?.end();
       if (watch !== undefined) this.#endWatch(watch, message, result);
     }
     if (rows?.held !== undefined) throw rows.held;
@@ -176,9 +182,17 @@ export class LoadedActor {
 
   #begin({ type }: AnyMessage): void {
     this.#checkLastRead();
-    if (this.#hasStaleFields) this.end();
+    if (this.#hasStaleFields || this.#wasChangedLate()) this.end();
     this.#writer.begin(this.#state, type);
     if (!this.#isStarted) this.#start();
+  }
+
+  /** No handler has run since the state was encoded, so a change comes from work that ran on. It is reported. */
+  #wasChangedLate(): boolean {
+    const { whole } = this.#writer;
+    if (this.#rejected === undefined || whole === undefined || isUnchanged(this.#state, whole)) return false;
+    this.#usedLate(this.#rejected);
+    return true;
   }
 
   /** No handler has run since those rows were stored, so a change in one of them comes from work that ran on. */
@@ -191,14 +205,19 @@ export class LoadedActor {
   }
 
   /**
-   * Leaves an unchanged state to a rejected turn, whose work may go on and hold objects of it, and continues with a
-   * copy. A state with events needs none, because only `persist` changes it.
+   * Separates an unchanged state from a rejected turn, whose work may go on and hold objects of it. The turn keeps
+   * those, and the actor continues with a copy. If its fields refer to them too, it keeps and guards them instead, until
+   * that handler is found to leave work running. A state with events needs neither, because only `persist` changes it.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;
     if (whole === undefined || this.isSpoilt || this.#instance !== scope.actor) return;
-    // The fields that were derived from the state must be derived again.
-    if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) return this.#replaceState(whole);
+    if (this.#seenParts !== undefined || this.#kind.keepsPartsInFields) {
+      if (this.#kind.leavingWork.has(scope.messageType)) return this.#replaceState(whole);
+      scope.discardedState = this.#kind.initial.decode(whole);
+      this.#rejected = scope;
+      return;
+    }
     const discarded = scope.discardedState = this.#state;
     restoreState(this.#instance, this.#state = this.#kind.initial.decode(whole));
     watchDiscarded(discarded, (isChange) => {
@@ -215,6 +234,7 @@ export class LoadedActor {
   #usedLate({ actor, messageType, discardedState }: TurnScope): void {
     // It may change fields along with a state that no longer counts.
     if (discardedState !== undefined && actor === this.#instance) this.#hasStaleFields = true;
+    this.#kind.leavingWork.add(messageType);
     this.#owner.usedLate(messageType);
   }
 
@@ -269,7 +289,14 @@ export class LoadedActor {
     const actor = this.#isStarted ? this.#instance : undefined;
     this.#instance = undefined;
     this.#isStarted = this.#hasStaleFields = false;
-    if (actor === undefined || !hasHook(actor, "stopped")) return;
+    if (actor !== undefined && hasHook(actor, "stopped")) this.#stop(actor);
+    // Without the fields, nothing ties the actor to the objects that a rejected turn may hold.
+    const { whole } = this.#writer;
+    if (this.#rejected !== undefined && whole !== undefined) this.#state = this.#kind.initial.decode(whole);
+    this.#rejected = undefined;
+  }
+
+  #stop(actor: AnyDurable): void {
     try {
       if (!this.#leavesState(() => callHook(actor, "stopped"))) throw changeError("stopped");
     } catch (error) {

@@ -302,18 +302,73 @@ Deno.test("a listener of the signal of a rejected handler changes nothing", asyn
   assertEquals(await world.send(({ s }) => s.n), 0);
 });
 
-Deno.test("an index that started() derives refers to the state after a Rejection", async () => {
+/** An actor whose `started()` points a field into its state. */
+async function openIndexed() {
   class Indexed extends Box {
     started() {
       this.first = this.s.items[0];
     }
   }
-  await using world = await open();
+  const world = await open();
   const Kind = entity<Run>("indexed");
   world.entities.host(Kind, () => new Indexed());
-  const send = (script: Script) => world.until(world.entities.at(Kind, "a").send(run(script)));
-  await assertRejects(() => send(refuse), Rejection);
-  assertEquals([await send((box) => (box.first!.isDone = true, box.s.items[0])), world.events], [{ isDone: true }, []]);
+  return { world, send: (script: Script) => world.until(world.entities.at(Kind, "a").send(run(script))) };
+}
+
+Deno.test("a Rejection leaves an index that started() derives, and the other fields, alone", async () => {
+  const indexed = await openIndexed();
+  await using world = indexed.world;
+  const { send } = indexed;
+  const count: Script = async (box) => (box.field++, await world.sleep(5), refuse());
+  await assertRejects(() => send(count), Rejection);
+  await assertRejects(() => send(count), Rejection);
+  const change: Script = async ({ s, first, field, rows }, ctx) => {
+    await world.sleep(5);
+    first!.isDone = true;
+    s.items.push({ isDone: false });
+    s.items.splice(1, 1);
+    rows.set("copy", structuredClone(s));
+    ctx.tell(Boxes, "b", { ...run(() => 0), items: s.items } as Run);
+    return [s.items, s.items.indexOf(first!), field];
+  };
+  const items = [{ isDone: true }, { isDone: false }];
+  assertEquals(await send(change), [items, 0, 2]);
+  await assertRejects(() => send(() => Promise.reject(new Error("Load it again"))), ActorFailedError);
+  assertEquals(await send(({ s }) => s.items), items);
+  assertEquals(causesIn(world.events).filter((cause) => cause === "unawaited" || cause === "stale-field"), []);
+});
+
+Deno.test("what a rejected handler has left running changes no object that the fields keep", async () => {
+  const changes: ((box: Box, state: Box["s"]) => unknown)[] = [
+    (box) => box.s.n++,
+    (box) => box.first!.isDone = true,
+    (_, state) => state.n = 5,
+    (_, { items }) => items.push({ isDone: true }),
+    (_, { items }) => items[1] = { isDone: true },
+    (_, { items }) => items.pop(),
+  ];
+  for (const change of changes) {
+    for (const isDuringTurn of [false, true]) {
+      for (const isStored of [false, true]) {
+        const indexed = await openIndexed();
+        await using world = indexed.world;
+        const { send } = indexed;
+        if (isStored) await send(({ s }) => s.n = 1);
+        const leave: Script = (box) => {
+          const state = box.s;
+          return Promise.all([world.sleep(50).then(() => change(box, state)), refuse()]);
+        };
+        for (let round = 0; round < 2; round++) {
+          await assertRejects(() => send(leave), Rejection);
+          if (isDuringTurn) await send(() => world.sleep(100));
+          else await world.clock.advance(100);
+          const after = await send(({ s, first }) => [s, first === s.items[0]]);
+          assertEquals(after, [{ n: Number(isStored), items: [{ isDone: false }, { isDone: false }] }, true]);
+        }
+        assertEquals(causesIn(world.events), ["unawaited"]);
+      }
+    }
+  }
 });
 
 Deno.test("a field that a handler has pointed into the state is never stale in silence", async () => {
