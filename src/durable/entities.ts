@@ -36,6 +36,7 @@ import { type DurableStores, durableStoresOf } from "./inspection.ts";
 import { internalsOf, setInternals } from "./internals.ts";
 import type { Core } from "./opening/generation.ts";
 import { openOwned, OwnedEntities } from "./opening/owned_entities.ts";
+import { warnIfKept } from "./opening/platform.ts";
 import type { OpenOptions } from "./opening/parts.ts";
 import type { ReplicaNode } from "./opening/replica_node.ts";
 import { configureQueue, queueStatus } from "./queue/client.ts";
@@ -260,7 +261,9 @@ export class Entities implements AsyncDisposable {
   static async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
     const [first, options = {}] = given;
     if (typeof first === "object" && first !== null && !(first instanceof URL)) {
-      return await Entities.#openOn(first as ActorSystem, options);
+      const entities = await Entities.#openOn(first as ActorSystem, options);
+      warnIfKept(entities, () => entities.#closing !== undefined);
+      return entities;
     }
     const openCore = async (system: ActorSystem, on: EntitiesOptions) => (await Entities.#openOn(system, on)).#core();
     return await openOwned(given, openCore) as unknown as Entities;

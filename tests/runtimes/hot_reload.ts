@@ -1,6 +1,7 @@
 // The installed package under the tools that run a module again after an edit, on SQLite and on PostgreSQL.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { delay } from "@std/async";
 import { freePort } from "../postgres/server.ts";
 import type { Project } from "./project.ts";
 
@@ -117,7 +118,7 @@ class Site implements AsyncDisposable {
 
   /** Counts until a version answers. Only a server that `mayBeDown` may fail to. */
   async reach(version: string, { path = "/api", mayBeDown = false } = {}): Promise<void> {
-    for (const end = Date.now() + LIMIT_MS;; await new Promise((resolve) => setTimeout(resolve, 50))) {
+    for (const end = Date.now() + LIMIT_MS;; await delay(50)) {
       assert(Date.now() < end, `"${version}" did not answer\n${this.#server.output()}`);
       try {
         if (await this.count(path) === version) return;
@@ -125,6 +126,16 @@ class Site implements AsyncDisposable {
         if (!(mayBeDown && error instanceof TypeError)) throw error;
       }
     }
+  }
+
+  async prints(text: string): Promise<void> {
+    for (const end = Date.now() + LIMIT_MS; !this.output.includes(text); await delay(50)) {
+      assert(Date.now() < end, `It did not print "${text}"\n${this.output}`);
+    }
+  }
+
+  get output(): string {
+    return this.#server.output();
   }
 
   /** No count was lost or made twice. A restart may cut off the reply to one, which leaves a gap. */
@@ -149,6 +160,7 @@ async function testEdits(project: Project, command: string, { paths = ["/api"], 
   }
   assertEquals(await site.get("/api?do=go"), "three");
   site.assertCounts(restarts);
+  assert(!site.output.includes("are kept in the global"), site.output);
 }
 
 /** As the manual has it. */
@@ -202,6 +214,30 @@ async function testOwnStore(project: Project): Promise<void> {
   assertStringIncludes(await site.get("/"), "in this very process. If hot reload");
 }
 
+/** The ways in which programs keep a client through reloads. */
+const KEPT = {
+  "entities": `(globalThis.kept ??= await Entities.open("data/kept.db"))`,
+  "a promise": `(globalThis.kept ??= Entities.open("data/kept.db").then((entities) => ({ entities })))`,
+  "an object, in the older form": `(globalThis.kept ??= {}).entities ??= await Entities.open(new ActorSystem())`,
+};
+
+/** Entities on `globalThis` keep the old code, so they cause a warning before the first edit. */
+async function testKept(project: Project, command: string, keep: string): Promise<void> {
+  await project.write({
+    "cinema.js": `import { ActorSystem } from "@cinema/cinema";
+      import { Entities } from "@cinema/cinema/durable";
+      await (${keep});
+      export const answer = () => "one 1";`,
+  });
+  try {
+    await using site = new Site(project, command);
+    await site.reach("one", { mayBeDown: true });
+    await site.prints("The entities are kept in the global kept");
+  } finally {
+    await project.write({ "cinema.js": FILES["cinema.js"] });
+  }
+}
+
 /** Tries each tool of the project's runtime, with a file and with a new schema of the database, if there is one. */
 export async function testHotReload(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
   const { name } = project.runtime;
@@ -229,6 +265,12 @@ export async function testHotReload(t: Deno.TestContext, project: Project, datab
       project.env["WHERE"] = where;
       await project.write(counter("one"));
       await t.step(`${tool}, on ${store}`, test);
+    }
+  }
+  const reloaders = { "Node.js": ["node vite.js", "npx next dev --hostname 127.0.0.1"], "Bun": ["bun --hot serve.js"] };
+  for (const command of name === "Deno" ? [] : reloaders[name]) {
+    for (const [what, keep] of Object.entries(KEPT)) {
+      await t.step(`${command} warns of ${what} on globalThis`, () => testKept(project, command, keep));
     }
   }
   if (name === "Bun") await t.step("a store that the program has opened", () => testOwnStore(project));

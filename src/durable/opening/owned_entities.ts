@@ -36,7 +36,7 @@ import { GuestPlace } from "./guest_place.ts";
 import { BuildPlace } from "./next_build.ts";
 import type { OpenOptions } from "./parts.ts";
 import { type Place, placeAt } from "./place.ts";
-import { platform } from "./platform.ts";
+import { platform, warnIfKept } from "./platform.ts";
 import { placeNameOf, type Where, whereOf } from "./where.ts";
 
 const MEMORY: Where = { is: "memory" };
@@ -95,6 +95,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
       isCutOff: () => !forwarder.isBetween && forwarder.current.core.internals.isCutOff(),
       emit,
     });
+    warnIfKept(this, () => own.closing !== undefined);
   }
 
   get system(): ActorSystem {

@@ -18,6 +18,8 @@ export interface Platform {
   isNextBuild(): boolean;
   /** Whether this process is the production server of Next.js, whose code cannot change. */
   isNextProduction(): boolean;
+  /** During development, warns if the program keeps these entities where hot reload does not replace them. */
+  warnIfKept(entities: object, isClosed: () => boolean): void;
 }
 
 let plugged: Platform | undefined;
@@ -25,6 +27,11 @@ let plugged: Platform | undefined;
 /** Makes the platform known. */
 export function setPlatform(given: Platform): void {
   plugged = given;
+}
+
+/** See {@linkcode Platform.warnIfKept}. The test kit opens entities without a platform. */
+export function warnIfKept(entities: object, isClosed: () => boolean): void {
+  plugged?.warnIfKept(entities, isClosed);
 }
 
 /** The platform, which is there wherever a program can reach `Entities.open`. */

@@ -6,6 +6,7 @@
 // deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
 
 import { SqliteStore } from "../store/sqlite/store.ts";
+import { warnIfKept } from "./kept_entities.ts";
 import { setPlatform } from "./platform.ts";
 
 setPlatform({
@@ -28,7 +29,16 @@ setPlatform({
     return process.env["NEXT_RUNTIME"] === "nodejs" && process.env["NODE_ENV"] === "production" &&
       !process.env["__NEXT_DEV_SERVER"];
   },
+  warnIfKept(entities, isClosed) {
+    if (isDevelopment()) warnIfKept(entities, isClosed);
+  },
 });
+
+/** Whether a tool may run modules again in this process. Next.js and Vite set this variable for their dev servers. */
+function isDevelopment(): boolean {
+  if (!mayRead("NODE_ENV") || globalThis.process === undefined) return false;
+  return process.env["NODE_ENV"] === "development" || process.execArgv.includes("--hot");
+}
 
 /** A program on SQLite must not be asked for this permission. */
 function mayRead(variable: string): boolean {

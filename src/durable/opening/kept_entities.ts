@@ -1,0 +1,61 @@
+/**
+ * Warns of entities that a program keeps on `globalThis` during development. Hot reload then skips `Entities.open` and
+ * `host`, so the code from before an edit goes on running, and no call of this library shows that.
+ * @module
+ */
+
+// deno-lint-ignore-file no-process-global -- Bundlers would try to resolve an import of `node:process`.
+
+import { backgroundClock } from "../../clock.ts";
+
+/** Shorter than an edit takes. The program may assign the entities at any time after it has opened them. */
+const SEARCH_INTERVAL_MS = 500;
+
+/** How deep the search goes below a global, and how many properties of one object it looks at. */
+const DEPTH_MAX = 3;
+const BREADTH_MAX = 50;
+
+/** Searches the globals until it finds the entities, or they are closed. It does not keep the process alive. */
+export function warnIfKept(entities: object, isClosed: () => boolean): void {
+  backgroundClock.schedule(SEARCH_INTERVAL_MS, () => {
+    if (isClosed()) return;
+    const name = Reflect.ownKeys(globalThis).find((name) => holds(dataOf(globalThis, name), entities, DEPTH_MAX));
+    if (name === undefined) return warnIfKept(entities, isClosed);
+    console.warn(
+      `The entities are kept in the global ${String(name)}. If that keeps hot reload from opening them again, they ` +
+        "go on running the code from before your edits. Call Entities.open(pathOrUrl) and host() each time that " +
+        "their module runs, and export the entities from there",
+    );
+  });
+}
+
+function holds(value: unknown, entities: object, depth: number): boolean {
+  if (value === entities) return true;
+  if (depth === 0 || typeof value !== "object" || value === null || value === globalThis) return false;
+  const { types } = process.getBuiltinModule("node:util");
+  if (types.isProxy(value) || ArrayBuffer.isView(value)) return false;
+  if (types.isPromise(value)) return isFulfilledWith(value, entities, depth - 1);
+  const parts = types.isMap(value)
+    ? value.values().take(BREADTH_MAX).toArray()
+    : Object.keys(value).slice(0, BREADTH_MAX).map((name) => dataOf(value, name));
+  return parts.some((part) => holds(part, entities, depth - 1));
+}
+
+/** A getter is not called, because it may load a module or print a warning. */
+function dataOf(parent: object, name: PropertyKey): unknown {
+  return Object.getOwnPropertyDescriptor(parent, name)?.value;
+}
+
+/** Only `inspect` can look into a promise without a handler, which would hide its rejection from the program. */
+function isFulfilledWith(promise: Promise<unknown>, entities: object, depth: number): boolean {
+  const { inspect } = process.getBuiltinModule("node:util");
+  let isSeen = false;
+  Object.defineProperty(entities, inspect.custom, { value: () => (isSeen = true, ""), configurable: true });
+  try {
+    inspect(promise, { depth, maxArrayLength: BREADTH_MAX });
+  } catch {
+    // Another object could not be printed. The search is only for a warning.
+  }
+  Reflect.deleteProperty(entities, inspect.custom);
+  return isSeen;
+}
