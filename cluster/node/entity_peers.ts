@@ -133,6 +133,10 @@ class NodePeers implements Peers {
     return new Map(this.#service.offeredBy(kind).map(({ id, version }) => [id, version]));
   }
 
+  members(): readonly string[] {
+    return this.#members();
+  }
+
   isMember(node: string): boolean {
     return this.#members().includes(node);
   }

@@ -51,6 +51,7 @@ import type { Schedule } from "./schedule/schedule.ts";
 import { SCHEDULES } from "./schedule/scheduler.ts";
 import { aloneNode } from "./sharding/alone.ts";
 import type { EntityNode } from "./sharding/peers.ts";
+import { Relay } from "./sharding/relay.ts";
 import { type ShardedContext, ShardedHome } from "./sharding/sharded_home.ts";
 import { backendOf, type Store, type StoredProjection } from "./store/store.ts";
 import { keyOf, streamOf, UNKNOWN_VERSION } from "./store/turn.ts";
@@ -290,6 +291,7 @@ export class Entities implements AsyncDisposable {
       builtIns: entities.#builtIns,
       features: featuresOf(entities.#feeds.publisher),
       feeds: entities.#feeds,
+      relay: new Relay(),
       showOwners: (read) => entities.#stores.addSharded(read),
     };
     entities.#home = await homeOf(context, options);
@@ -297,6 +299,7 @@ export class Entities implements AsyncDisposable {
       clock: system.clock,
       now: () => entities.#home.now(),
       isClosed: () => entities.#closing !== undefined || entities.#hasLostStore,
+      relay: () => context.relay,
       isCutOff: () => entities.#home.isCutOff ?? false,
       emit: entities.#emit,
     });

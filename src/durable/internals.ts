@@ -5,6 +5,7 @@
 
 import type { Clock } from "../clock.ts";
 import type { DurableEvent } from "./common/events.ts";
+import type { Relay } from "./sharding/relay.ts";
 
 /** The parts of open entities that the layers above may use. */
 export interface EntitiesInternals {
@@ -15,6 +16,8 @@ export interface EntitiesInternals {
   isClosed(): boolean;
   /** Whether their node has lost the store and the other nodes, for now. */
   isCutOff(): boolean;
+  /** Reaches what gateways keep in memory, on any node. */
+  relay(): Relay;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
 }

@@ -21,3 +21,4 @@ export { StoreError } from "./common/errors.ts";
 export { durableStoresOf } from "./inspection.ts";
 export { excerptOf } from "./repair/excerpt.ts";
 export { workflow } from "./workflow/api/declare.ts";
+export type { Relay } from "./sharding/relay.ts";

@@ -5,7 +5,15 @@
 
 import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
 import { ActorHeldError, type Entities, type Entity, type Workflow } from "../durable/mod.ts";
-import { checkKey, CONTENT, contentHash, type EntitiesInternals, KeyedRef, READS_JSON } from "../durable/spi.ts";
+import {
+  checkKey,
+  CONTENT,
+  contentHash,
+  type EntitiesInternals,
+  KeyedRef,
+  READS_JSON,
+  type Relay,
+} from "../durable/spi.ts";
 import { type Clock, ignore } from "../spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
@@ -55,6 +63,11 @@ export class Door {
     this.#internals = parts.internals;
     this.#kinds = parts.kinds;
     this.#authenticate = parts.authenticate;
+  }
+
+  /** Reaches the tunnels of all nodes. */
+  get relay(): Relay {
+    return this.#internals.relay();
   }
 
   /** Whether the entities are closed, so that clients must go to another node. */

@@ -6,6 +6,7 @@
 import type { Entities } from "../durable/mod.ts";
 import { feedsOf, internalsOf } from "../durable/spi.ts";
 import { checkNumber } from "../spi.ts";
+import { TUNNEL_QUERY } from "./browser/tunnel_wire.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
 import { Connections } from "./connections.ts";
 import { Door } from "./door.ts";
@@ -15,6 +16,7 @@ import { CLOSE_MS, DEFAULT_LIMITS, type GatewayLimits } from "./limits.ts";
 import { Listed, TOOLS } from "./listed.ts";
 import { Session } from "./session.ts";
 import { Sources } from "./sources.ts";
+import { Tunnels } from "./tunnels.ts";
 import type { Exposed, GatewayTools, GatewayUser } from "./types.ts";
 import { type Upgrade, upgradeOnDeno } from "./upgrade.ts";
 
@@ -134,6 +136,8 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
   }
   const door = new Door(entities, { internals, kinds, authenticate });
   const connections = new Connections(door, new Sources(door, feeds), limits);
+  const tunnels = new Tunnels(connections);
+  let hasReportedProxy = false;
   let closing: Promise<void> | undefined;
 
   async function fetch(request: Request, upgrade?: Upgrade): Promise<Response> {
@@ -145,9 +149,7 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
         // `Deno.serve(api.fetch)` passes something else.
         return acceptSocket(connections, request, typeof upgrade === "function" ? upgrade : upgradeOnDeno);
       }
-      response = request.method === "OPTIONS"
-        ? new Response(null, { status: 204, headers: PREFLIGHT })
-        : await new HttpExchange(connections).answer(request);
+      response = await answerHttp(request);
     } catch (error) {
       response = responseOf(failureOf(error, {}, (error) => door.report("accept a connection", error)));
     }
@@ -158,13 +160,30 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
     return response;
   }
 
+  async function answerHttp(request: Request): Promise<Response> {
+    const { method, headers, url } = request;
+    if (method === "OPTIONS") return new Response(null, { status: 204, headers: PREFLIGHT });
+    if (method === "POST" && new URL(url).searchParams.has(TUNNEL_QUERY)) return await tunnels.answer(request);
+    if (headers.get("sec-websocket-protocol") !== SUBPROTOCOL) {
+      return await new HttpExchange(connections).answer(request);
+    }
+    // Browsers hide this response from the page, so the operator is told too, but not for each attempt.
+    if (!hasReportedProxy) door.report("accept a connection", new Error(UPGRADE_DROPPED));
+    hasReportedProxy = true;
+    throw refusal(426, UPGRADE_DROPPED);
+  }
+
   function close({ timeout = CLOSE_MS }: { readonly timeout?: number | undefined } = {}): Promise<void> {
     checkNumber("timeout", timeout, { orInfinity: true });
-    return closing ??= connections.close(timeout);
+    return closing ??= connections.close(timeout).then(() => tunnels.close());
   }
 
   return { fetch, close, limits, disconnect: (id) => connections.disconnect(id), [Symbol.asyncDispose]: () => close() };
 }
+
+const UPGRADE_DROPPED =
+  "A request for a WebSocket has arrived without its Upgrade header, so a proxy drops upgrades. " +
+  "Let the proxy pass on the headers Upgrade and Connection, or connect with httpTransport or fallbackTransport";
 
 const PREFLIGHT = {
   "access-control-allow-methods": METHODS,

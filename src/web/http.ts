@@ -3,7 +3,7 @@
  * @module
  */
 
-import { ignore } from "../spi.ts";
+import { readBody } from "./body.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { Connection } from "./connections.ts";
 import { type ClientFailure, refusal, unavailable } from "./failure.ts";
@@ -13,6 +13,13 @@ import type { Opener, Source } from "./sources.ts";
 
 /** The methods that a gateway answers. */
 export const METHODS = "GET, POST, PUT, DELETE";
+
+/** They also ask proxies and middleware not to hold the events back. */
+export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
+  "content-type": "text/event-stream",
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+};
 
 const JSON_TYPE = /^application\/json\s*(?:;|$)/i;
 
@@ -86,31 +93,8 @@ export class HttpExchange extends Connection {
     // A page can post other types to any origin without asking first.
     if (!JSON_TYPE.test(headers.get("content-type") ?? "")) throw refusal(415, "The body must be application/json");
     const op = method === "PUT" ? "start" : query.has("ask") ? "ask" : "send";
-    const text = await this.#body(request);
+    const text = await readBody(request, this.connections.door, this.connections.limits.frameBytes);
     return { op, kind, key, id, value: text === "" ? undefined : valueOf(text) };
-  }
-
-  /** Counts the bytes while it reads them, because a body need not say its length. */
-  async #body({ body, headers }: Request): Promise<string> {
-    const { door, limits: { frameBytes } } = this.connections;
-    const tooLarge = () => refusal(413, `The body must have at most ${frameBytes} bytes`);
-    if (Number(headers.get("content-length")) > frameBytes) throw tooLarge();
-    if (body === null) return "";
-    const reader = body.getReader();
-    const read = async () => {
-      const decoder = new TextDecoder("utf-8", { fatal: true });
-      let [text, bytes] = ["", 0];
-      for (let chunk; (chunk = (await reader.read()).value) !== undefined;) {
-        if ((bytes += chunk.length) > frameBytes) return undefined;
-        text += decoder.decode(chunk, { stream: true });
-      }
-      return text + decoder.decode();
-    };
-    const text = await door.within(WAIT_MS, read())
-      .catch(() => Promise.reject(refusal(400, "The body is incomplete, or is not UTF-8")))
-      .finally(() => void reader.cancel().catch(ignore("The body has failed, which is answered")));
-    if (text === undefined) throw tooLarge();
-    return text;
   }
 
   #stream(open: Opener): Response {
@@ -133,10 +117,9 @@ export class HttpExchange extends Connection {
       pull: () => this.#isDismissed ? this.dismiss() : source.wake(),
       cancel: () => this.#stop(),
     }, new ByteLengthQueuingStrategy({ highWaterMark: UNSENT_BYTES_MAX }));
-    // Some runtimes send the headers only with the first bytes. nginx would hold the events back.
+    // Some runtimes send the headers only with the first bytes.
     this.#write(":\n\n");
-    const headers = { "content-type": "text/event-stream", "cache-control": "no-store, no-transform" };
-    return new Response(body, { headers: { ...headers, "x-accel-buffering": "no" } });
+    return new Response(body, { headers: EVENT_STREAM_HEADERS });
   }
 
   #isFull(): boolean {

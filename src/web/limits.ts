@@ -108,3 +108,18 @@ export const CLOSE_MS = 5_000;
 
 /** How long it then waits for clients to confirm, so that the server's shutdown does not cut off the last answers. */
 export const GOODBYE_MS = 1_000;
+
+/** Over HTTP, frames are cut into parts of this length, so that any frame can be passed between nodes. */
+export const TUNNEL_PART_LENGTH = 16_384;
+
+/** One read of a tunnel returns no more parts once it has this length. */
+export const TUNNEL_BATCH_LENGTH = 131_072;
+
+/** How many ms of `framesPerSecond` a tunnel passes on at once. A socket is closed beyond a whole second. */
+export const TUNNEL_BURST_MS = 900;
+
+/** How long a closed tunnel waits for its client to read the rest, and why it was closed. */
+export const TUNNEL_LINGER_MS = 10_000;
+
+/** A client over HTTP has one request that reads, and one that writes. */
+export const TUNNEL_REQUESTS_PER_SOCKET = 2;

@@ -28,7 +28,7 @@ interface ExposeOptions {
 }
 
 const OF_ACTORS = ["allow", "send", "live", "follow", "presence", "setPresence"];
-const OF_WORKFLOWS = ["allow", "start", "send", "ask", "cancel", "output"];
+const OF_WORKFLOWS = ["allow", "start", "send", "ask", "cancel", "output", "live"];
 
 /** What `accept()` makes without a schema: no fields of a message, and no value of any other kind. */
 const NOTHING = Object.freeze({});
@@ -45,7 +45,7 @@ export class Listed {
     this.isWorkflow = "~workflow" in kind;
     this.options = options;
     this["~allow"] = options.allow;
-    const problem = problemIn(options, this.isWorkflow ? OF_WORKFLOWS : OF_ACTORS);
+    const problem = problemIn(options, this.isWorkflow);
     if (problem !== undefined) throw new TypeError(`Cannot expose "${kind.name}": ${problem}`);
   }
 
@@ -67,11 +67,14 @@ export class Listed {
   }
 }
 
-function problemIn(options: ExposeOptions, known: readonly string[]): string | undefined {
+function problemIn(options: ExposeOptions, isWorkflow: boolean): string | undefined {
+  const known = isWorkflow ? OF_WORKFLOWS : OF_ACTORS;
   const { allow, send, ask, live, start, setPresence, follow, presence } = options;
   const stranger = Object.keys(options).find((name) => !known.includes(name));
   if (stranger !== undefined) return `"${stranger}" is not one of its options, which are ${known.join(", ")}`;
   if (typeof allow !== "function") return "allow(user, key) is required, and says who may reach which key";
+  const question = isWorkflow ? Object.keys(live ?? {}).find((type) => type !== "status") : undefined;
+  if (question !== undefined) return `the only live question of a workflow is "status", but "${question}" is listed`;
   if (setPresence !== undefined && presence === undefined) return "setPresence needs presence too";
   if (follow !== undefined && !Array.isArray(follow.events)) return "follow.events must list the types that go out";
   const entries = [

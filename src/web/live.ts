@@ -4,11 +4,12 @@
  */
 
 import type { AnyMessage } from "../../mod.ts";
-import type { Entity } from "../durable/mod.ts";
+import type { Entity, WorkflowStatus } from "../durable/mod.ts";
 import type { FeedReaders, Subscription } from "../durable/spi.ts";
 import type { Clock, ClockTimer } from "../spi.ts";
 import type { ClientFailure } from "./failure.ts";
 import { LIVE_INTERVAL_MS } from "./limits.ts";
+import type { PageStatus } from "./types.ts";
 import { type Receiver, textForPage } from "./values.ts";
 
 /** Who watches a question. */
@@ -26,6 +27,8 @@ export interface QuestionOptions extends Receiver {
   readonly message: AnyMessage;
   readonly feeds: FeedReaders;
   readonly clock: Clock;
+  /** Gets the present reply. */
+  ask(): Promise<unknown>;
   endOf(error: unknown): ClientFailure | undefined;
   /** Nobody watches it any more. */
   closed(): void;
@@ -71,8 +74,8 @@ export class Question {
   }
 
   async #ask(): Promise<void> {
-    const { feeds, kind, key, message, clock } = this.#options;
-    const text = textForPage(await feeds.query(kind, key, message), `the reply to "${message.type}"`, this.#options);
+    const { ask, message, clock } = this.#options;
+    const text = textForPage(await ask(), `the reply to "${message.type}"`, this.#options);
     if (this.#isClosed) return;
     this.#timer = clock.schedule(LIVE_INTERVAL_MS, () => {
       this.#isBusy = false;
@@ -91,4 +94,13 @@ export class Question {
     this.#options.closed();
     for (const watcher of this.#watchers) watcher.ended(failure);
   }
+}
+
+/** The part of a workflow's status that is meant for pages. */
+export function statusForPage({ kind, waits, shown }: WorkflowStatus): PageStatus {
+  return {
+    kind: kind === "held" || kind === "undoing" ? "running" : kind,
+    isWaiting: waits !== undefined,
+    ...shown === undefined ? {} : { shown },
+  };
 }

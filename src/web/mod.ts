@@ -18,8 +18,10 @@ export type {
   GatewayTools,
   GatewayUser,
   ListedMessages,
+  LiveQuestions,
   Made,
   OnlyMessages,
+  PageStatus,
   SchemaResult,
   StandardSchema,
 } from "./types.ts";

@@ -21,7 +21,7 @@ import type { Door } from "./door.ts";
 import { type ClientFailure, refusal } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
-import { Question, type Watcher } from "./live.ts";
+import { Question, statusForPage, type Watcher } from "./live.ts";
 import { EventPages, Page, resetPage } from "./pages.ts";
 import type { GatewayUser } from "./types.ts";
 import { detailForPage, type Receiver, resultForPage, textForPage } from "./values.ts";
@@ -181,12 +181,18 @@ export class Sources {
     };
   }
 
-  #question({ kind }: Listed, request: Subscribe & Receiver, message: AnyMessage): Question {
+  #question({ kind, isWorkflow }: Listed, request: Subscribe & Receiver, message: AnyMessage): Question {
     const { key, readsTags = false } = request;
     // The actor's address refuses a message that needs the fallback.
     const name = textOfValue([kind.name, key, readsTags, message], { fallback: asJson })!;
     const question = this.#questions.get(name) ?? new Question({
       ...{ kind: kind as Entity<AnyMessage>, key, message, readsTags, feeds: this.#feeds, clock: this.#door.clock },
+      ask: () =>
+        isWorkflow
+          ? this.#door.entities.at(kind as Workflow<unknown, unknown>, key).status({ timeout: WAIT_MS }).then(
+            statusForPage,
+          )
+          : this.#feeds.query(kind, key, message),
       endOf: (error) => this.#door.endOf(error, request),
       closed: () => this.#questions.delete(name),
     });

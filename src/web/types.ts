@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { AnyMessage, Reply } from "../../mod.ts";
+import type { AnyMessage, Message, Reply } from "../../mod.ts";
 import type { Entity, EventOf, Followed, OutputItem, Workflow } from "../durable/mod.ts";
 
 /** What `authenticate` returns. It may have any other fields. */
@@ -94,6 +94,24 @@ export type ListedMessages<D, M> = {
   ];
 };
 
+/** What a page sees of a workflow with `live({ type: "status" })`. It has no errors, step names or tags. */
+export interface PageStatus {
+  /** `"none"` before its start and once it is deleted. A workflow that is held, or is being undone, is `"running"`. */
+  readonly kind: "none" | "running" | "done" | "undone";
+  /** Whether it waits for a message, a `sleep`, a child workflow or its queue. */
+  readonly isWaiting: boolean;
+  /** What its code has last passed to `show`. */
+  readonly shown?: unknown;
+}
+
+/**
+ * The messages that can be listed under `live`.
+ *
+ * @typeParam M The messages of the kind.
+ * @typeParam W `true` for a kind of workflow, and otherwise `never`.
+ */
+export type LiveQuestions<M extends AnyMessage, W> = [W] extends [never] ? M : Message<PageStatus> & { type: "status" };
+
 /**
  * What `expose` returns.
  *
@@ -136,7 +154,7 @@ export interface GatewayTools<U> {
     R = never,
     W extends true = never,
     D extends AcceptedMessages<U, M> = Record<never, never>,
-    L extends AcceptedMessages<U, M> = Record<never, never>,
+    L extends AcceptedMessages<U, LiveQuestions<M, W>> = Record<never, never>,
     Q extends AcceptedMessages<U, M> = Record<never, never>,
     S = never,
     E extends EventOf<S>["type"] = never,
@@ -150,8 +168,11 @@ export interface GatewayTools<U> {
     readonly allow: (user: U, key: string) => boolean | Promise<boolean>;
     /** The messages that clients may send. */
     readonly send?: OnlyMessages<D, M>;
-    /** Of an actor: the questions whose replies clients may watch. Their handlers must not change anything. */
-    readonly live?: OnlyMessages<L, M>;
+    /**
+     * The questions whose replies clients may watch. The handlers of an actor must not change anything. A workflow has
+     * one question: `{ status: accept() }` lets clients watch its {@linkcode PageStatus}.
+     */
+    readonly live?: OnlyMessages<L, LiveQuestions<M, W>>;
     /** Of an actor: the class of its state, and those of its events that every follower of a key sees. */
     readonly follow?: { readonly state: abstract new (...args: never) => S; readonly events: readonly E[] };
     /** Of an actor: what other readers see of a user who is present. With `undefined` the user only watches. */
@@ -178,7 +199,7 @@ export interface GatewayTools<U> {
         | (C extends true ? "cancel" : never)
         | (O extends true ? "output" : never);
       readonly send: ListedMessages<D, [W] extends [never] ? M : never>;
-      readonly live: ListedMessages<L, M>;
+      readonly live: ListedMessages<L, LiveQuestions<M, W>>;
       readonly ask: ListedMessages<Q, M>;
       readonly item: [W] extends [never] ? Followed<Extract<EventOf<S>, { readonly type: E }>> : OutputItem<R>;
       readonly input: V;

@@ -32,7 +32,10 @@ export type Upgrade = (request: Request, listener: SocketListener) => Response;
 /** The default. */
 export function upgradeOnDeno(request: Request, listener: SocketListener): Response {
   if (typeof Deno === "undefined") {
-    throw new TypeError("Cannot accept a WebSocket: on this runtime, serve with nodeHandlers() or bunHandlers()");
+    throw new TypeError(
+      "Cannot accept a WebSocket: on this runtime, serve with nodeHandlers() or bunHandlers(), " +
+        "or connect with httpTransport",
+    );
   }
   let upgraded;
   try {

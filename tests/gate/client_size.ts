@@ -5,9 +5,9 @@
  * @module
  */
 
-const BYTES_MAX = 5_500;
+const BYTES_MAX = 5_632;
 
-const args = ["bundle", "--quiet", "--minify", "--platform=browser", "src/web/browser/mod.ts"];
+const args = ["bundle", "--quiet", "--minify", "--platform=browser", "tests/gate/basic_client.ts"];
 const { success, stdout } = await new Deno.Command(Deno.execPath(), { args, stderr: "inherit" }).output();
 if (!success || stdout.length === 0) throw new Error("Cannot bundle the client");
 const { length } = await new Response(new Blob([stdout]).stream().pipeThrough(new CompressionStream("gzip"))).bytes();

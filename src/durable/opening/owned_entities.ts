@@ -92,6 +92,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
       clock: systemClock,
       now: () => forwarder.current.core.internals.now(),
       isClosed: () => this.#isClosed,
+      relay: () => forwarder.current.core.internals.relay(),
       isCutOff: () => !forwarder.isBetween && forwarder.current.core.internals.isCutOff(),
       emit,
     });

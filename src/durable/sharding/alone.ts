@@ -53,6 +53,7 @@ function peersOf(self: string): Peers {
     offer: (kind, version) => void versions.set(kind, version),
     withdraw: (kind) => void versions.delete(kind),
     hosts: (kind) => new Map(versions.has(kind) ? [[self, versions.get(kind)!]] : []),
+    members: () => [],
     isMember: (node) => node.startsWith(ALONE),
     hasEnded: (node) => node.startsWith(ALONE) && ranksBelow(node, self),
     close: () => versions.clear(),

@@ -113,6 +113,8 @@ export interface Peers {
   withdraw(kind: string): void;
   /** The living nodes that host a kind, this one included, with their versions: 0 for a node that names none. */
   hosts(kind: string): ReadonlyMap<string, number>;
+  /** The names of the nodes that are members of this cluster, or were lately. */
+  members(): readonly string[];
   /** Whether a node is a member of this cluster, or was one lately. */
   isMember(node: string): boolean;
   /** Whether a node has ended for certain: one that is only silent may still answer others. */

@@ -29,6 +29,7 @@ import type { LocalShard } from "./own_shards.ts";
 import type { PeerResponse } from "./peer_response.ts";
 import { type Call, type EntityNode, openPeers, type PeerRequest, type Peers } from "./peers.ts";
 import { receivedFrom } from "./shard_task.ts";
+import type { Relay } from "./relay.ts";
 import { ShardedKind } from "./sharded_kind.ts";
 import { ShardedProjection } from "./sharded_projection.ts";
 
@@ -43,6 +44,7 @@ export interface ShardOwners {
 export interface ShardedContext extends HomeContext {
   /** They exchange their pushes over the connections of the home. */
   readonly feeds: Feeds;
+  readonly relay: Relay;
   /** Lets the observer read the owners of the shards, until the result is disposed. */
   readonly showOwners: (read: () => Promise<readonly ShardOwners[]>) => Disposable;
 }
@@ -69,7 +71,7 @@ export class ShardedHome implements EntitiesHome {
   private constructor(context: ShardedContext, node: EntityNode, store: SharedStore | undefined) {
     const peers = openPeers(node, {
       isStored: store !== undefined,
-      receive: (request, call) => this.#receive(request, call),
+      receive: (request, call) => context.relay.receive(request, call) ?? this.#receive(request, call),
       pushed: (push) => context.feeds.publisher.receive(push),
       changed: () => {
         this.#balancer.nodesChanged();
@@ -80,7 +82,7 @@ export class ShardedHome implements EntitiesHome {
     const stored = store && { store, heartbeat: new Heartbeat(store, peers.self, context.clock, context.emit) };
     const shards = store?.shards ?? SHARDS_IN_MEMORY;
     this.#context = context;
-    this.#peers = context.feeds.publisher.peers = peers;
+    this.#peers = context.feeds.publisher.peers = context.relay.peers = peers;
     this.#stored = stored;
     this.#shards = shards;
     this.#claims = new Claims({

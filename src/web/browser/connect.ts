@@ -7,7 +7,7 @@ import { callerOf } from "./calls.ts";
 import { copyOf } from "./json.ts";
 import { linkOf } from "./link.ts";
 import type { Openings } from "./openings.ts";
-import { type Platform, webPlatform } from "./platform.ts";
+import { type ClientSocket, type Platform, webPlatform } from "./platform.ts";
 import { presencesOf } from "./presence.ts";
 import { everyItem, latestValue, subscribe } from "./streams.ts";
 import type { Client, ClientRef, ConnectOptions, Listing } from "./types.ts";
@@ -45,17 +45,20 @@ export function connect<G extends { readonly "~kinds"?: unknown }>(
 /** Like {@linkcode connect}, on any platform. */
 export function connectOn<A>(
   platform: Platform,
-  { url, token, onStatus, onRetry }: ConnectOptions & {
+  { url, token, onStatus, onRetry, transport }: ConnectOptions & {
     readonly url: Parameters<typeof connect>[0];
     readonly token?: Parameters<typeof connect>[1];
   },
 ): Client<A> {
-  const link = linkOf(platform, {
-    url: typeof url === "function" ? url : () => url,
-    token: typeof token === "function" ? token : () => token,
-    onStatus,
-    onRetry,
-  });
+  const link = linkOf(
+    transport ? { ...platform, open: (url) => transport(url, platform as never) as ClientSocket } : platform,
+    {
+      url: typeof url === "function" ? url : () => url,
+      token: typeof token === "function" ? token : () => token,
+      onStatus,
+      onRetry,
+    },
+  );
   const openings: Openings = new Set();
   const call = callerOf(link, openings);
   const presences = presencesOf(link, call);

@@ -29,3 +29,27 @@ export const BURST_SHARE = 0.5;
 
 /** The part of them that it sends in the long run, since the two clocks differ. */
 export const RATE_SHARE = 0.9;
+
+/** How long `fallbackTransport` waits for a WebSocket. The rest of the time until the first ping is left for HTTP. */
+export const UPGRADE_MS = 2_000;
+
+/** An HTTP request without any answer for this long seems to be held up by a proxy, or by the browser. */
+export const STALL_MS = 1_000;
+
+/** How long a request may stay open behind a proxy that buffers. It is less than the timeouts of proxies. */
+export const LONG_POLL_MS = 10_000;
+
+/** For how long a client that was short of connections keeps none open. */
+export const YIELD_MS = 60_000;
+
+/** How long the gateway may keep a request open meanwhile: enough for most replies. */
+export const BRIEF_POLL_MS = 100;
+
+/** The pause after such a request has brought nothing. */
+export const BRIEF_PAUSE_MS = 400;
+
+/** How often an HTTP request is tried before the connection counts as lost. */
+export const REQUEST_TRIES = 4;
+
+/** After this many characters the client confirms them, even if it has nothing else to send. */
+export const CONFIRM_LENGTH = 65_536;

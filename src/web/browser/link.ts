@@ -135,7 +135,8 @@ export function linkOf(platform: Platform, { url: urlOf, token: tokenOf, onStatu
     let why: string;
     try {
       const url = urlOf();
-      why = `Cannot connect to ${url}: the server is unreachable, has no gateway there, or does not list this origin`;
+      why =
+        `Cannot connect to ${url}: the server is unreachable, has no gateway there, or does not list this origin, or a proxy drops WebSocket upgrades`;
       socket = current = platform.open(url);
     } catch (error) {
       return endAll({ outcome: "not-delivered", message: `Cannot connect to the gateway: ${error}` });

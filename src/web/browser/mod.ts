@@ -16,5 +16,7 @@
 export { ask } from "./ask.ts";
 export { connect } from "./connect.ts";
 export { CallError } from "./errors.ts";
-export type { CallOptions, Client, ClientRef, ClientStatus, ConnectOptions, Listing } from "./types.ts";
+export { type StreamState, type StreamStore, streamStore } from "./store.ts";
+export { fallbackTransport, httpTransport } from "./transports.ts";
+export type { CallOptions, Client, ClientRef, ClientStatus, ConnectOptions, Listing, Transport } from "./types.ts";
 export type { CallOutcome } from "./wire.ts";

@@ -10,7 +10,7 @@ import { type Opening, type Openings, release } from "./openings.ts";
 import type { Failure, ServerFrame, Subscribe } from "./wire.ts";
 
 /** What a kind of subscription does with its frames. */
-interface Reader {
+export interface Reader {
   begin(): Subscribe;
   receive(frame: ServerFrame, text: string): void;
   interrupt?(failure?: Failure): void;
@@ -28,8 +28,21 @@ export interface Subscription {
 /** Where the end of a subscription goes. */
 export type Ending = Pick<ReadableStreamDefaultController, "close" | "error">;
 
+let observer: ((reader: Reader, link: Link) => void) | undefined;
+
+/** Calls `open`, and passes each subscription that it makes to `observe` first, which may wrap its methods. */
+export function observing<T>(open: () => T, observe: (reader: Reader, link: Link) => void): T {
+  observer = observe;
+  try {
+    return open();
+  } finally {
+    observer = undefined;
+  }
+}
+
 /** Opens a subscription. */
 export function subscribe(link: Link, ending: Ending, reader: Reader): Subscription {
+  observer?.(reader, link);
   const n = link.add({
     login: link.logins.now(),
     interrupt() {},

@@ -8,8 +8,13 @@ import type { CallError } from "./errors.ts";
 /** Whether a client has a socket. It is `"disconnected"` before its first use, after giving up, and once closed. */
 export type ClientStatus = "connecting" | "connected" | "disconnected";
 
+/** A way to reach a gateway: `httpTransport` or `fallbackTransport`. Its parameters and its result are internal. */
+export type Transport = (url: string | URL, platform: never) => unknown;
+
 /** Options of {@linkcode connect}. */
 export interface ConnectOptions {
+  /** `httpTransport` or `fallbackTransport`, for where a WebSocket cannot reach the gateway. */
+  readonly transport?: Transport | undefined;
   /** Called whenever the status changes. */
   readonly onStatus?: ((status: ClientStatus) => void) | undefined;
   /** Called with the reason whenever a socket, a call or a subscription has failed, and the client will try again. */

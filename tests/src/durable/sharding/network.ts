@@ -120,6 +120,7 @@ export class Network {
         const heard = hosts.filter((other) => this.#hears(machine, other));
         return new Map(heard.map(({ id, offers }) => [id, offers.get(nameOf(kind))!]));
       },
+      members: () => [...this.#machines.keys()],
       isMember: (node) => this.#machines.has(node),
       hasEnded: (node) => this.#machines.get(node)?.fate === "ended",
       close: () => void machine.listeners.delete(listener.isStored),

@@ -1,0 +1,238 @@
+/**
+ * A socket made of HTTP requests. At most two are open at a time: one that reads, and one that writes.
+ * @module
+ */
+
+import {
+  BRIEF_PAUSE_MS,
+  BRIEF_POLL_MS,
+  CONFIRM_LENGTH,
+  LONG_POLL_MS,
+  PAUSE_MIN_MS,
+  REQUEST_TRIES,
+  STALL_MS,
+  YIELD_MS,
+} from "./limits.ts";
+import type { ClientSocket, Platform } from "./platform.ts";
+import { CLOSING, FINAL, TUNNEL_QUERY, type TunnelOpened, type TunnelRequest } from "./tunnel_wire.ts";
+
+/** The part of `fetch` that is used. */
+export type Fetch = (url: URL, init: RequestInit) => Promise<Response>;
+
+/** The link shows the reason of a close code from this one on. */
+const EXPLAINED = 4000;
+
+/** What only a page has. */
+interface Page extends Partial<EventTarget> {
+  readonly location?: { readonly href: string };
+}
+
+/** The status of a response says that repeating the request would not help. */
+class Refused extends Error {}
+
+/** Such a body is reported as not coming from a gateway. */
+function notJson(): void {}
+
+/** Delivers each frame once and in order, in both directions, or closes. */
+export class HttpSocket implements ClientSocket {
+  onopen: ((event: never) => unknown) | null = null;
+  onmessage: ((event: never) => unknown) | null = null;
+  onclose: ((event: never) => unknown) | null = null;
+  readonly #url: URL;
+  readonly #platform: Platform;
+  readonly #fetch: Fetch;
+  readonly #closed: AbortController = new AbortController();
+  #opened: TunnelOpened | undefined;
+  /** The frames that follow the first `#sent`. */
+  readonly #unsent: string[] = [];
+  #sent = 0;
+  #isWriting = false;
+  #received = 0;
+  /** The characters that the gateway does not know to have arrived, and so still keeps. */
+  #unconfirmedLength = 0;
+  /** The parts so far of a frame that is not complete. */
+  #partial = "";
+  /** Whether an event stream was held back, so that each response must end for its events to arrive. */
+  #isBuffered = false;
+  /** Until then it keeps no request open, because the browser seems to have no connection to spare. */
+  #yieldsUntil = -Infinity;
+  /** Aborts the request that reads, unless that is brief. */
+  #abortRead: (() => void) | undefined;
+  #endPause: (() => void) | undefined;
+  readonly #leave = (): void => this.#end(EXPLAINED, "The page was hidden");
+
+  /** @throws {TypeError} If the URL is invalid. */
+  constructor(url: string | URL, platform: Platform, fetch: Fetch) {
+    const page = globalThis as Page;
+    this.#url = new URL(new URL(url, page.location?.href).href.replace(/^ws/, "http"));
+    this.#url.searchParams.set(TUNNEL_QUERY, "1");
+    this.#platform = platform;
+    this.#fetch = fetch;
+    // The gateway would otherwise show the page as present until it notices the silence.
+    page.addEventListener?.("pagehide", this.#leave);
+    this.#run().catch((error) => this.#fail(error));
+  }
+
+  send(text: string): void {
+    this.#unsent.push(text);
+    this.#flush();
+  }
+
+  close(): void {
+    if (this.#closed.signal.aborted) return;
+    this.#closed.abort();
+    this.#abortRead?.();
+    this.#endPause?.();
+    (globalThis as Page).removeEventListener?.("pagehide", this.#leave);
+    if (this.#opened === undefined) return;
+    // If this is lost, the gateway closes the socket for its silence.
+    Promise.allSettled([this.#post({ op: "close", tunnel: this.#opened.tunnel }, { keepalive: true })]);
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closed;
+    const response = await this.#promptly(this.#post({ op: "open" }, { signal }));
+    const opened = await response.json().catch(notJson);
+    if (typeof opened?.tunnel !== "string") throw new Error("the server has no gateway there");
+    if (signal.aborted) return;
+    this.#opened = opened;
+    this.onopen?.(undefined as never);
+    while (!signal.aborted) await this.#repeat(() => this.#read());
+  }
+
+  /** Reads one response to its end, or until another way of reading is chosen. */
+  async #read(): Promise<void> {
+    const isBrief = this.#platform.now() < this.#yieldsUntil;
+    const waitMs = isBrief ? BRIEF_POLL_MS : this.#isBuffered ? LONG_POLL_MS : undefined;
+    const [received, sent] = [this.#received, this.#sent];
+    const request = new AbortController();
+    const abort = () => request.abort();
+    this.#abortRead = isBrief ? undefined : abort;
+    const { signal } = isBrief ? this.#closed : request;
+    const cancelTimer = waitMs !== undefined ? undefined : this.#platform.schedule(STALL_MS, () => {
+      this.#isBuffered = true;
+      abort();
+    });
+    try {
+      this.#unconfirmedLength = 0;
+      const response = await this.#post({ op: "read", tunnel: this.#opened!.tunnel, received, waitMs }, { signal });
+      const reader = response.body!.getReader();
+      const decoder = new TextDecoder();
+      let rest = "";
+      let hasEvents = false;
+      for (let chunk; (chunk = (await reader.read()).value) && !signal.aborted;) {
+        cancelTimer?.();
+        const events = (rest + decoder.decode(chunk, { stream: true })).split("\n\n");
+        rest = events.pop()!;
+        hasEvents ||= events.length > 0;
+        for (const event of events) if (event.startsWith("data: ")) this.#take(JSON.parse(event.slice(6)));
+      }
+      if (!hasEvents) throw new Error("the response has no events");
+    } catch (error) {
+      // A proxy may cut a response off at any time. That only counts as a failure if nothing has come through.
+      if (!signal.aborted && received === this.#received) throw error;
+    } finally {
+      cancelTimer?.();
+    }
+    if (isBrief && received === this.#received && sent === this.#sent) await this.#pause(BRIEF_PAUSE_MS);
+  }
+
+  #take(part: string): void {
+    if (this.#closed.signal.aborted) return;
+    this.#received++;
+    this.#unconfirmedLength += part.length;
+    const data = this.#partial + part.slice(1);
+    if (part[0] === CLOSING) {
+      const { code, reason } = JSON.parse(data);
+      return this.#end(code, reason);
+    }
+    this.#partial = part[0] === FINAL ? "" : data;
+    if (part[0] === FINAL) this.onmessage?.({ data } as never);
+    this.#flush();
+  }
+
+  get #hasNews(): boolean {
+    return !this.#closed.signal.aborted && (this.#unsent.length > 0 || this.#unconfirmedLength >= CONFIRM_LENGTH);
+  }
+
+  #flush(): void {
+    if (this.#isWriting || !this.#hasNews) return;
+    this.#isWriting = true;
+    // Frames that are sent together share a request.
+    queueMicrotask(() => this.#write().catch((error) => this.#fail(error)));
+  }
+
+  async #write(): Promise<void> {
+    const { tunnel, frameBytes } = this.#opened!;
+    while (this.#hasNews) {
+      let [count, bytes] = [0, 0];
+      for (const frame of this.#unsent) {
+        bytes += new TextEncoder().encode(frame).length + 1;
+        if (count > 0 && bytes > frameBytes) break;
+        count++;
+      }
+      const frames = this.#unsent.splice(0, count);
+      const head = { op: "write", tunnel, received: this.#received, sent: this.#sent } as const;
+      this.#unconfirmedLength = 0;
+      await this.#repeat(() => this.#promptly(this.#post(head, { signal: this.#closed.signal }, frames)));
+      this.#sent += count;
+      this.#endPause?.();
+    }
+    this.#isWriting = false;
+  }
+
+  /**
+   * Over HTTP/1.1 a browser has six connections to a host for all its tabs. A request that stalls may be waiting for
+   * one, so this socket gives up the one with which it reads. If that was not the reason, it only costs some speed.
+   */
+  #promptly(response: Promise<Response>): Promise<Response> {
+    return response.finally(this.#platform.schedule(STALL_MS, () => {
+      this.#yieldsUntil = this.#platform.now() + YIELD_MS;
+      this.#abortRead?.();
+    }));
+  }
+
+  /** The next attempt may reach another replica. */
+  async #repeat(attempt: () => Promise<unknown>): Promise<void> {
+    for (let failures = 1; !this.#closed.signal.aborted; failures++) {
+      try {
+        return void await attempt();
+      } catch (error) {
+        if (error instanceof Refused || failures === REQUEST_TRIES || this.#closed.signal.aborted) throw error;
+        if (failures > 1) await new Promise<void>((resolve) => this.#platform.schedule(PAUSE_MIN_MS, resolve));
+      }
+    }
+  }
+
+  #pause(ms: number): Promise<void> {
+    if (this.#closed.signal.aborted) return Promise.resolve();
+    return new Promise<void>((resolve) => this.#endPause = resolve)
+      .finally(this.#platform.schedule(ms, () => this.#endPause!()));
+  }
+
+  async #post(head: TunnelRequest, init: RequestInit, frames: readonly string[] = []): Promise<Response> {
+    const body = [JSON.stringify(head), ...frames].join("\n");
+    // Plain text needs no preflight, and the parsers of JSON bodies leave it alone.
+    const response = await this.#fetch(this.#url, { ...init, method: "POST", body, credentials: "include" })
+      .catch(() => Promise.reject(new Error("the server is unreachable, or does not list this origin")));
+    if (response.ok) return response;
+    const { status } = response;
+    const message: unknown = (await response.json().catch(notJson))?.error?.message;
+    if (typeof message !== "string") throw new Error(`the server answers with status ${status}, and not as a gateway`);
+    // Such a gateway takes the request for a call, which lacks a token or is not JSON.
+    if (status === 401 || status === 415) throw new Error("the gateway is too old for the HTTP transport; update it");
+    throw status === 410 ? new Refused(message) : new Error(message);
+  }
+
+  #fail(error: Error): void {
+    const { origin, pathname } = this.#url;
+    const reason = `Cannot connect to ${origin}${pathname} over HTTP: ${error.message}`;
+    this.#end(EXPLAINED, error instanceof Refused ? error.message : reason);
+  }
+
+  #end(code: number, reason: string): void {
+    if (this.#closed.signal.aborted) return;
+    this.close();
+    this.onclose?.({ code, reason } as never);
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * Streams as stores, for React, Svelte and other frameworks.
+ * @module
+ */
+
+import { CallError } from "./errors.ts";
+import type { Link } from "./link.ts";
+import { webPlatform } from "./platform.ts";
+import { observing, type Reader } from "./streams.ts";
+
+/**
+ * What a {@linkcode StreamStore} holds. Each change makes a new object.
+ *
+ * @typeParam V The value.
+ */
+export interface StreamState<V> {
+  /** What the stream has delivered so far. It stays while the stream reconnects, and after it has ended or failed. */
+  readonly value: V;
+  /** It is `"connecting"` at first, and whenever the value may be outdated because the stream was interrupted. */
+  readonly status: "connecting" | "connected" | "ended" | "failed";
+  /** Why the stream has failed, or why it is connecting again. It is a `CallError`, unless your own code threw it. */
+  readonly error: Error | undefined;
+  /** Whether the value lacks earlier events that `follow` asked for, because the server no longer has them. */
+  readonly isTruncated: boolean;
+}
+
+/**
+ * A stream as a store. It is a readable store of Svelte, and its three functions are the arguments of React's
+ * `useSyncExternalStore`. See {@linkcode streamStore} for an example.
+ *
+ * @typeParam V The value.
+ */
+export interface StreamStore<V> {
+  /** Calls `listener` at once and after each change, until the returned function is called. */
+  subscribe(this: void, listener: (state: StreamState<V>) => void): () => void;
+  /** The current state. It is the same object until the listeners are called again. */
+  getSnapshot(this: void): StreamState<V>;
+  /** The initial state, for rendering on a server and for hydration. */
+  getServerSnapshot(this: void): StreamState<V>;
+}
+
+/**
+ * Makes a store whose value is the latest item of a stream, such as `live()` or `presence()`. It is `undefined` at
+ * first.
+ *
+ * `open` is called when the store gets its first subscriber. After the last one has left, the stream is cancelled and
+ * the store returns to its initial state.
+ *
+ * @example
+ * ```ts
+ * import { streamStore } from "@cinema/cinema/client";
+ * import { assertEquals } from "@std/assert";
+ *
+ * // In a page: streamStore(() => game.live({ type: "score" }))
+ * const score = streamStore(() => ReadableStream.from([1, 2]));
+ * await new Promise((resolve) => score.subscribe(({ status }) => status === "ended" && resolve(status)));
+ * assertEquals(score.getSnapshot().value, 2);
+ * ```
+ */
+export function streamStore<T>(
+  open: () => ReadableStream<T> & { readonly ready?: undefined },
+): StreamStore<T | undefined>;
+/**
+ * Makes a store whose value is built from all items of a stream, such as `follow()` or `output()`. `reduce` returns the
+ * next value, and must not change the previous one. It never gets a reset: the value then returns to `initial`.
+ *
+ * @example
+ * ```ts
+ * import { streamStore } from "@cinema/cinema/client";
+ * import { assertEquals } from "@std/assert";
+ *
+ * // In a page: streamStore(() => room.follow(), (lines, { event }) => [...lines, event], [])
+ * const sum = streamStore(() => ReadableStream.from([1, 2]), (sum, item) => sum + item, 0);
+ * await new Promise((resolve) => sum.subscribe(({ status }) => status === "ended" && resolve(status)));
+ * assertEquals(sum.getSnapshot().value, 3);
+ * ```
+ */
+export function streamStore<T, V>(
+  open: () => ReadableStream<T>,
+  reduce: (value: V, item: Exclude<T, { readonly kind: "reset" } | { readonly type: "reset" }>) => V,
+  initial: V,
+): StreamStore<V>;
+export function streamStore(open: () => ReadableStream, reduce?: Reduce, initial?: unknown): StreamStore<unknown> {
+  const first: State = { value: initial, status: "connecting", error: undefined, isTruncated: false };
+  /** A listener that subscribes twice has two entries. */
+  const subscribers = new Set<{ readonly listener: (state: State) => void }>();
+  let [published, latest] = [first, first];
+  let cancelTimer: (() => void) | undefined;
+  let stop: (() => void) | undefined;
+
+  function change(changes: Partial<State>): void {
+    if (Object.entries(changes).every(([name, value]) => Object.is(latest[name as keyof State], value))) return;
+    latest = { ...latest, ...changes };
+    // Items that arrive together cause one render.
+    cancelTimer ??= webPlatform.schedule(0, () => {
+      cancelTimer = undefined;
+      published = latest;
+      for (const subscriber of [...subscribers]) if (subscribers.has(subscriber)) subscriber.listener(published);
+    });
+  }
+
+  /**
+   * It runs a moment after the subscribers have changed. React's StrictMode unsubscribes and subscribes again at once,
+   * which keeps the stream, and Svelte on a server does the reverse, which opens none.
+   */
+  function adjust(): void {
+    if (subscribers.size > 0) stop ??= read({ open, reduce, initial }, change);
+    else {
+      stop?.();
+      cancelTimer?.();
+      stop = cancelTimer = undefined;
+      published = latest = first;
+    }
+  }
+
+  return {
+    subscribe(listener) {
+      const subscriber = { listener };
+      listener(published);
+      subscribers.add(subscriber);
+      queueMicrotask(adjust);
+      return () => void (subscribers.delete(subscriber) && queueMicrotask(adjust));
+    },
+    getSnapshot: () => published,
+    getServerSnapshot: () => first,
+  };
+}
+
+type State = StreamState<unknown>;
+type Reduce = (value: unknown, item: unknown) => unknown;
+
+/** Opens a stream, and reports how its state changes until the returned function is called. */
+function read(
+  { open, reduce, initial }: { open(): ReadableStream; reduce: Reduce | undefined; initial: unknown },
+  change: (changes: Partial<State>) => void,
+): () => void {
+  let reader: ReadableStreamDefaultReader | undefined;
+  let isOver = false;
+  const report = (changes: Partial<State>) => isOver || change(changes);
+  const end = (changes: Partial<State> = {}) => {
+    report(changes);
+    isOver = true;
+    // A stream that has failed rejects this with the error that was reported.
+    Promise.allSettled([reader?.cancel()]);
+  };
+  const pump = async () => {
+    let isObserved = false;
+    const stream = observing(open, (subscription, link) => {
+      // A second subscription is the presence of a follower.
+      if (!isObserved) reportConnection(subscription, link, report);
+      isObserved = true;
+    });
+    reader = stream.getReader();
+    const hasResets = "ready" in stream;
+    if (hasResets && reduce === undefined) {
+      throw new TypeError(
+        "Cannot keep only the latest item of follow() or output(): pass a reducer and an initial value",
+      );
+    }
+    if (!isObserved) report({ status: "connected" });
+    for (let value = initial;;) {
+      const { done, value: item } = await reader.read();
+      if (done || isOver) return;
+      if (hasResets && (item.kind ?? item.type) === "reset") {
+        report({ value: value = initial, isTruncated: item.isTruncated === true });
+      } else report({ value: value = reduce ? reduce(value, item) : item });
+    }
+  };
+  pump().then(() => end({ status: "ended", error: undefined }), (error) => end({ status: "failed", error }));
+  return () => end();
+}
+
+/** Makes a subscription report when it is interrupted, and when it works again. */
+function reportConnection(subscription: Reader, link: Link, report: (changes: Partial<State>) => void): void {
+  const { begin, receive, interrupt } = subscription;
+  const connected = () => report({ status: "connected", error: undefined });
+  subscription.begin = () => {
+    // The gateway confirms any other subscription with a frame, but an output stays silent until there is an item.
+    if (subscription.isFinite) connected();
+    return begin();
+  };
+  subscription.receive = (...frame) => {
+    connected();
+    receive(...frame);
+  };
+  subscription.interrupt = (failure) => {
+    interrupt?.(failure);
+    // The link notes its trouble after it has interrupted its subscriptions.
+    queueMicrotask(() => {
+      const why = failure ?? link.trouble;
+      report({ status: "connecting", error: why && new CallError(why.outcome, why.message, why.detail) });
+    });
+  };
+}

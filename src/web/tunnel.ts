@@ -1,0 +1,139 @@
+/**
+ * A socket whose frames travel in HTTP requests. It stays on the node that opened it, and the requests that reach other
+ * nodes are relayed to it. `browser/tunnel_wire.ts` describes them.
+ * @module
+ */
+
+import type { Relay } from "../durable/spi.ts";
+import type { Clock, ClockTimer } from "../spi.ts";
+import { CLOSING, FINAL, PARTIAL } from "./browser/tunnel_wire.ts";
+import { PART, RECEIPT } from "./browser/wire.ts";
+import { TUNNEL_BATCH_LENGTH, TUNNEL_BURST_MS, TUNNEL_LINGER_MS, TUNNEL_PART_LENGTH } from "./limits.ts";
+import type { GatewaySocket, SocketListener } from "./upgrade.ts";
+
+/** What a request asks of a tunnel. Nodes send it to each other, so its fields keep their meaning. */
+export type TunnelOperation =
+  /** The reply is `true` once the frames are handled. `sent` frames came before them. */
+  | { readonly op: "write"; readonly received: number; readonly sent: number; readonly frames: readonly string[] }
+  /** The reply has the parts that follow the first `from`. It is `false` if a later read has replaced this one. */
+  | { readonly op: "read"; readonly received: number; readonly from: number; readonly waitMs: number }
+  | { readonly op: "close" };
+
+/** What a tunnel needs of its gateway. */
+export interface TunnelOptions {
+  readonly clock: Clock;
+  readonly relay: Relay;
+  readonly framesPerSecond: number;
+  ended(): void;
+}
+
+/** Numbers what passes in each direction, so that any request can be repeated. */
+export class Tunnel implements GatewaySocket {
+  /** Whoever knows it can use the socket. */
+  readonly address: string;
+  /** The characters that the client has not confirmed. */
+  bufferedAmount = 0;
+  readonly #listener: SocketListener;
+  readonly #options: TunnelOptions;
+  readonly #unlist: () => void;
+  /** The parts that follow the first `#confirmed`. */
+  readonly #parts: string[] = [];
+  #confirmed = 0;
+  #handledFrames = 0;
+  /** The time up to which the frames so far have used the gateway's rate. */
+  #spentUntil = 0;
+  /** Ends the wait of the read that has nothing to return yet. */
+  #wake: ((isCurrent: boolean) => void) | undefined;
+  #linger: ClockTimer | undefined;
+  #hasEnded = false;
+
+  constructor(listener: SocketListener, options: TunnelOptions) {
+    this.#listener = listener;
+    this.#options = options;
+    const { address, close } = options.relay.open((operation) => this.#perform(operation as TunnelOperation));
+    this.address = address;
+    this.#unlist = close;
+  }
+
+  send(text: string): void {
+    let at = 0;
+    for (; text.length - at > TUNNEL_PART_LENGTH; at += TUNNEL_PART_LENGTH) {
+      this.#add(PARTIAL + text.slice(at, at + TUNNEL_PART_LENGTH));
+    }
+    this.#add(FINAL + text.slice(at));
+  }
+
+  close(code: number, reason: string): void {
+    if (this.#hasEnded) return;
+    this.#add(CLOSING + JSON.stringify({ code, reason }));
+    this.#linger ??= this.#options.clock.schedule(TUNNEL_LINGER_MS, () => this.end());
+  }
+
+  /** Forgets the socket, whatever the client has yet to read. */
+  end(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#linger?.cancel();
+    this.#unlist();
+    this.#wake?.(false);
+    this.#options.ended();
+    this.#listener.closed();
+  }
+
+  #add(part: string): void {
+    this.#parts.push(part);
+    this.bufferedAmount += part.length;
+    this.#wake?.(true);
+  }
+
+  async #perform(operation: TunnelOperation): Promise<readonly string[] | boolean> {
+    if (operation.op === "close") {
+      this.end();
+      return true;
+    }
+    const confirmed = this.#parts.splice(0, Math.max(0, operation.received - this.#confirmed));
+    this.#confirmed += confirmed.length;
+    for (const part of confirmed) this.bufferedAmount -= part.length;
+    if (operation.op === "write") return await this.#write(operation.sent, operation.frames);
+    return await this.#read(operation.from, operation.waitMs);
+  }
+
+  /** A request that was held up brings many frames at once. They are spread out, or the client would seem too fast. */
+  async #write(sent: number, frames: readonly string[]): Promise<boolean> {
+    const { clock, framesPerSecond } = this.#options;
+    if (sent > this.#handledFrames) return false;
+    const frameMs = 1_000 / framesPerSecond;
+    while (this.#handledFrames < sent + frames.length && !this.#hasEnded) {
+      const frame = frames[this.#handledFrames - sent]!;
+      const isFree = frame === RECEIPT || frame[0] === PART;
+      const waitMs = isFree ? 0 : this.#spentUntil - clock.now() - Math.max(0, TUNNEL_BURST_MS - frameMs);
+      if (waitMs > 0) await new Promise<void>((resolve) => clock.schedule(Math.ceil(waitMs), resolve));
+      else {
+        if (!isFree) this.#spentUntil = Math.max(this.#spentUntil, clock.now()) + frameMs;
+        this.#handledFrames++;
+        this.#listener.message(frame);
+      }
+    }
+    return true;
+  }
+
+  async #read(from: number, waitMs: number): Promise<readonly string[] | false> {
+    this.#wake?.(false);
+    if (from === this.#confirmed + this.#parts.length) {
+      const { promise, resolve } = Promise.withResolvers<boolean>();
+      const timer = this.#options.clock.schedule(waitMs, () => resolve(true));
+      this.#wake = resolve;
+      const isCurrent = await promise;
+      timer.cancel();
+      if (!isCurrent) return false;
+    }
+    if (from < this.#confirmed || from > this.#confirmed + this.#parts.length) return false;
+    const batch: string[] = [];
+    let length = 0;
+    for (let at = from - this.#confirmed; at < this.#parts.length && length < TUNNEL_BATCH_LENGTH; at++) {
+      batch.push(this.#parts[at]!);
+      length += this.#parts[at]!.length;
+    }
+    return batch;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Answers the HTTP requests of clients that have no WebSocket, whichever node has their tunnel.
+ * @module
+ */
+
+import { ignore } from "../spi.ts";
+import { TUNNEL_HEAD_BYTES_MAX, type TunnelOpened, type TunnelRequest } from "./browser/tunnel_wire.ts";
+import { readBody } from "./body.ts";
+import type { Connections } from "./connections.ts";
+import { refusal, unavailable } from "./failure.ts";
+import { isCount, isObject, parseJson } from "./frames.ts";
+import { EVENT_STREAM_HEADERS } from "./http.ts";
+import { BEAT_MS, TUNNEL_REQUESTS_PER_SOCKET, WAIT_MS } from "./limits.ts";
+import { Session } from "./session.ts";
+import { Tunnel, type TunnelOperation } from "./tunnel.ts";
+
+type Read = Extract<TunnelRequest, { op: "read" }>;
+
+/** The tunnels of one gateway, and the requests that pass through it. */
+export class Tunnels {
+  readonly #connections: Connections;
+  readonly #own: Set<Tunnel> = new Set();
+  /** What ends each open event stream. */
+  readonly #streams: Set<() => void> = new Set();
+  #requests = 0;
+  #isClosed = false;
+
+  constructor(connections: Connections) {
+    this.#connections = connections;
+  }
+
+  /** @throws {ClientFailure} If the request is invalid, or its tunnel is gone or out of reach. */
+  async answer(request: Request): Promise<Response> {
+    const { door, limits } = this.#connections;
+    if (this.#requests + this.#streams.size >= TUNNEL_REQUESTS_PER_SOCKET * limits.sockets) {
+      throw unavailable("The gateway has too many connections");
+    }
+    this.#requests++;
+    try {
+      const [head, ...frames] = (await readBody(request, door, limits.frameBytes + TUNNEL_HEAD_BYTES_MAX)).split("\n");
+      const asked = parseRequest(head!);
+      if (this.#isClosed) throw unavailable("The gateway is closing");
+      if (asked.op === "open") return Response.json(this.#open(request));
+      if (asked.op === "read") return await this.#stream(asked);
+      const { tunnel, ...operation } = asked;
+      const isDone = await this.#ask(tunnel, operation.op === "write" ? { ...operation, frames } : operation);
+      if (!isDone) throw refusal(400, "Earlier frames are missing");
+      return new Response(null, { status: 204 });
+    } finally {
+      this.#requests--;
+    }
+  }
+
+  /** Ends all tunnels and streams. Until then, clients can read the answers to their last calls. */
+  close(): void {
+    this.#isClosed = true;
+    for (const tunnel of this.#own) tunnel.end();
+    for (const end of this.#streams) end();
+  }
+
+  #open(request: Request): TunnelOpened {
+    const { door: { clock, relay }, limits: { frameBytes, framesPerSecond } } = this.#connections;
+    const session = new Session(this.#connections, request);
+    const tunnel: Tunnel = new Tunnel(session, {
+      clock,
+      relay,
+      framesPerSecond,
+      ended: () => this.#own.delete(tunnel),
+    });
+    this.#own.add(tunnel);
+    session.open(tunnel);
+    return { tunnel: tunnel.address, frameBytes };
+  }
+
+  async #ask(tunnel: string, operation: TunnelOperation): Promise<readonly string[] | boolean> {
+    const reply = await this.#connections.door.relay.ask(tunnel, operation, WAIT_MS)
+      .catch(() => Promise.reject(unavailable("The server cannot reach the node that has this connection")));
+    if (reply === undefined) throw refusal(410, "The connection was lost");
+    return reply as readonly string[] | boolean;
+  }
+
+  async #stream({ tunnel, received, waitMs }: Read): Promise<Response> {
+    let from = received;
+    /** The next events; undefined if the client has begun another read. */
+    const next = async (waitMs: number) => {
+      const parts = await this.#ask(tunnel, { op: "read", received, from, waitMs });
+      if (typeof parts === "boolean") return undefined;
+      from += parts.length;
+      return new TextEncoder().encode(parts.map((part) => `data: ${JSON.stringify(part)}\n\n`).join("") || ":\n\n");
+    };
+    // A stream begins at once, which shows the client that no proxy holds it back.
+    const first = await next(Math.min(waitMs ?? 0, BEAT_MS));
+    if (first === undefined) throw refusal(409, "A later request reads this connection");
+    if (waitMs !== undefined || this.#isClosed) return new Response(first, { headers: EVENT_STREAM_HEADERS });
+    let end: () => void;
+    const body = new ReadableStream<Uint8Array>({
+      start: (out) => {
+        this.#streams.add(end = () => this.#streams.delete(end) && out.close());
+        out.enqueue(first);
+      },
+      pull: async (out) => {
+        const events = await next(BEAT_MS).catch(ignore("The client reads again, and is then told what is wrong"));
+        if (!events) end();
+        else if (this.#streams.has(end)) out.enqueue(events);
+      },
+      cancel: () => void this.#streams.delete(end),
+    });
+    return new Response(body, { headers: EVENT_STREAM_HEADERS });
+  }
+}
+
+/** @throws {ClientFailure} If no client would send it. */
+function parseRequest(text: string): TunnelRequest {
+  const fields = parseJson(text)?.value;
+  const { op, tunnel, received, sent, waitMs } = isObject(fields) ? fields : {} as Record<string, unknown>;
+  if (op === "open") return { op };
+  if (typeof tunnel === "string" && text.length <= TUNNEL_HEAD_BYTES_MAX) {
+    if (op === "close") return { op, tunnel };
+    if (op === "write" && isCount(received) && isCount(sent)) return { op, tunnel, received, sent };
+    if (op === "read" && isCount(received) && (waitMs === undefined || isCount(waitMs))) {
+      return { op, tunnel, received, waitMs };
+    }
+  }
+  throw refusal(400, "The request is not one of the client's HTTP transport");
+}

@@ -1,0 +1,115 @@
+// What lies between a client over HTTP and its gateways, in virtual time: a browser, proxies and a balancer.
+
+import { connectOn } from "../../../src/web/browser/connect.ts";
+import { type Fetch, HttpSocket } from "../../../src/web/browser/http_socket.ts";
+import type { ClientSocket, Platform } from "../../../src/web/browser/platform.ts";
+import { openWithFallback } from "../../../src/web/browser/transports.ts";
+import type { Gateway } from "../../../src/web/mod.ts";
+import { type ManualClock, SeededRandom } from "../../../src/testing/mod.ts";
+import { ORIGIN, type Page } from "./site.ts";
+
+/** All its pages are tabs of one browser. */
+export class HttpNetwork {
+  /** Each request goes to the next of these. */
+  replicas: Pick<Gateway<unknown>, "fetch">[];
+  /** Whether a response arrives only when it has ended. */
+  buffers = false;
+  /** The share of requests that are lost, and of responses, and of their chunks. */
+  loss = 0;
+  latencyMs = 5;
+  requests = 0;
+  /** The connections that are in use. A request waits while there are six. */
+  connections = 0;
+  readonly #waiting: Set<() => void> = new Set();
+  readonly #pages: Page[] = [];
+  readonly #clock: ManualClock;
+  readonly #random = new SeededRandom(5);
+
+  constructor(clock: ManualClock, ...replicas: Gateway<unknown>[]) {
+    this.#clock = clock;
+    this.replicas = replicas;
+  }
+
+  /** A real client. With `openSocket`, it tries that first. */
+  page(token: string | (() => string), openSocket?: () => ClientSocket): Page {
+    const [statuses, retries]: [string[], string[]] = [[], []];
+    const platform: Platform = {
+      now: () => this.#clock.now(),
+      schedule: (delayMs, callback) => {
+        const timer = this.#clock.schedule(delayMs, callback);
+        return () => timer.cancel();
+      },
+      random: () => this.#random.next(),
+      unique: () => `${this.#random.next()}`,
+      open: () => openSocket!(),
+    };
+    const client = connectOn(platform, {
+      url: `${ORIGIN}/api`,
+      token,
+      transport: (url) =>
+        openSocket ? openWithFallback(url, platform, this.#fetch) : new HttpSocket(url, platform, this.#fetch),
+      onStatus: (status) => statuses.push(status),
+      onRetry: ({ message }) => retries.push(message),
+    });
+    this.#pages.push({ ...client, statuses, retries } as unknown as Page);
+    return this.#pages.at(-1)!;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const page of this.#pages) page.close();
+    await this.#clock.advance(100);
+  }
+
+  readonly #fetch: Fetch = (url, { signal, ...init }) =>
+    new Promise((resolve, reject) => {
+      let out: ReadableStreamDefaultController | undefined;
+      let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+      let isOver = false;
+      const end = (error?: unknown) => {
+        if (isOver) return;
+        isOver = true;
+        signal?.removeEventListener("abort", abort);
+        if (error === undefined) out?.close();
+        else [reject(error), out?.error(error), reader?.cancel()];
+        if (this.#waiting.delete(start)) return;
+        this.connections--;
+        this.#next();
+      };
+      const abort = () => end(signal!.reason);
+      const travel = async () => {
+        await new Promise<void>((resolve) => this.#clock.schedule(this.latencyMs, resolve));
+        if (isOver || this.#random.next() < this.loss) throw new TypeError("Failed to fetch");
+      };
+      const pass = async () => {
+        await travel();
+        const replica = this.replicas[this.requests++ % this.replicas.length]!;
+        const response = await replica.fetch(new Request(url, { ...init, headers: { origin: ORIGIN } }));
+        reader = response.body?.getReader();
+        if (isOver) return void await reader?.cancel();
+        const chunks: Uint8Array[] = [];
+        for (let chunk; this.buffers && (chunk = (await reader?.read())?.value);) chunks.push(chunk);
+        await travel();
+        resolve(new Response(reader && new ReadableStream({ start: (given) => void (out = given) }), response));
+        for (let chunk; (chunk = chunks.shift() ?? (await reader?.read())?.value);) {
+          // Chunks end anywhere, also within an event or a character.
+          out!.enqueue(chunk.slice(0, chunk.length >> 1));
+          await travel();
+          out!.enqueue(chunk.slice(chunk.length >> 1));
+        }
+      };
+      const start = () => void pass().then(() => end(), end);
+      this.#waiting.add(start);
+      if (signal?.aborted) return abort();
+      signal?.addEventListener("abort", abort);
+      this.#next();
+    });
+
+  #next(): void {
+    for (const start of this.#waiting) {
+      if (this.connections === 6) return;
+      this.#waiting.delete(start);
+      this.connections++;
+      start();
+    }
+  }
+}

@@ -1,0 +1,185 @@
+// The client over HTTP alone, through balancers and proxies.
+
+import { assert, assertEquals, assertLess, assertStringIncludes } from "@std/assert";
+import type { ClientSocket } from "../../../src/web/browser/platform.ts";
+import { HttpNetwork } from "./http_network.ts";
+import { Rooms } from "./kinds.ts";
+import { collect, ORIGIN, Site, textsOf } from "./site.ts";
+import { Wire } from "./wire.ts";
+
+const say = (text: string) => ({ type: "say", text } as const);
+const numbers = (count: number) => Array.from({ length: count }, (_, n) => `${n}`);
+
+for (const buffers of [false, true]) {
+  const proxy = buffers ? "a proxy that buffers" : "an event stream";
+
+  Deno.test(`over ${proxy}, calls and events pass once and in order through replicas, losses and a kill`, async () => {
+    await using site = await Site.open();
+    await using network = new HttpNetwork(site.clock, site.api, await site.start("b"), await site.start("c"));
+    network.buffers = buffers;
+    const page = network.page("ada");
+    const room = page.at("room", "r");
+    const items = collect(room.follow({ last: 0 }));
+    const texts = [...numbers(20), '😀"\n'.repeat(7_000)];
+    assertEquals(await site.run(room.send(say("first"))), 1);
+    assertEquals(page.retries, []);
+    network.loss = 0.1;
+    const replies = Promise.all(texts.map((text) => room.send(say(text), { timeout: 120_000 })));
+    await site.clock.advance(100);
+    site.nodes.network.kill("a");
+    site.nodes.stop("a");
+    network.replicas.shift();
+    assertEquals(await site.run(replies), texts.map((_, n) => n + 2));
+    network.loss = 0;
+    await site.clock.advance(15_000);
+    assertEquals(textsOf(items), ["first", ...texts]);
+    assert(page.retries.length > 0);
+  });
+
+  Deno.test(`over ${proxy}, a presence changes without a gap, lasts while idle, and goes with its page`, async () => {
+    await using site = await Site.open();
+    await using network = new HttpNetwork(site.clock, site.api, await site.start("b"));
+    network.buffers = buffers;
+    const seen = collect(site.page("bob").at("room", "r").presence());
+    await site.clock.advance(1_000);
+    const page = network.page("ada");
+    collect(page.at("room", "r").presence());
+    await site.clock.advance(2_000);
+    await site.run(page.at("room", "r").setPresence("types"));
+    const requests = network.requests;
+    await site.clock.advance(60_000);
+    assertLess(network.requests - requests, 30);
+    page.close();
+    await site.clock.advance(1_000);
+    const lists = seen.map(({ values }) => values.toSorted().join());
+    assertEquals(lists.slice(lists.indexOf("ada,bob")), ["ada,bob", "ada types,bob", "bob"]);
+    assertEquals([page.retries, network.connections], [[], 0]);
+  });
+}
+
+Deno.test("lost requests and responses do not repeat a call to an in-memory actor", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const tally = network.page("ada").at("tally", "t");
+  await site.run(tally.send({ type: "count" }));
+  network.loss = 0.08;
+  for (let n = 2; n < 30; n++) assertEquals(await site.run(tally.send({ type: "count" })), n);
+});
+
+Deno.test("many streams and waiting calls share one connection, and more tabs than connections starve no call", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const first = network.page("ada");
+  for (const key of numbers(10)) {
+    collect(first.at("room", key).follow());
+    Promise.allSettled([first.at("answer", key).ask(say("unanswered"))]);
+  }
+  await site.clock.advance(500);
+  assertEquals(network.connections, 1);
+
+  const tabs = numbers(8).map((n) => network.page(`tab${n}`));
+  const lists = tabs.map((tab) => collect(tab.at("room", "r").follow()));
+  await site.clock.advance(8_000);
+  for (const [n, tab] of tabs.entries()) await site.run(tab.at("room", "r").send(say(`${n}`), { timeout: 2_500 }));
+  await site.clock.advance(2_000);
+  assertEquals(lists.map(textsOf), tabs.map(() => numbers(8)));
+});
+
+Deno.test("a long history arrives whole, and frames that were held up are not taken for a flood", async () => {
+  await using site = await Site.open({ limits: { framesPerSecond: 10 } });
+  await using network = new HttpNetwork(site.clock, site.api);
+  const texts = numbers(40).map((n) => n.padEnd(50_000, "x"));
+  await site.run(Promise.all(texts.map((text) => site.entities.at(Rooms, "r").send({ ...say(text), user: "" }))));
+  const page = network.page("ada");
+  const items = collect(page.at("room", "r").follow());
+  await site.clock.advance(3_000);
+  assertEquals(textsOf(items).map((text, n) => text === texts[n]), texts.map(() => true));
+  network.latencyMs = 1_000;
+  await site.run(Promise.all(numbers(30).map((key) => page.at("room", key).send(say("hi")))));
+  assertEquals(page.retries, []);
+});
+
+Deno.test("over HTTP, tokens are checked, a call stays with its user, and deadlines hold", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const refused = await site.error(network.page("wrong").at("room", "r").send(say("no")));
+  assertEquals(refused.outcome, "refused");
+
+  let token = "ada";
+  const page = network.page(() => token);
+  const own = collect(page.at("room", "@ada").follow());
+  await site.run(page.at("room", "@ada").send(say("mine")));
+  await site.clock.advance(100);
+  token = "bob";
+  assertEquals((await site.error(page.at("room", "@ada").send(say("his")))).message, "This key is not allowed");
+  assertEquals(own.map((item) => item.event?.text ?? item.outcome), ["mine", "refused"]);
+
+  network.loss = 1;
+  const late = await site.error(network.page("ada").at("room", "r").send(say("late"), { timeout: 500 }));
+  assertEquals(late.outcome, "not-delivered");
+  assertStringIncludes(late.message, "over HTTP: the server is unreachable");
+});
+
+Deno.test("a gateway that closes ends the streams that pass through it, and its pages move on", async () => {
+  await using site = await Site.open();
+  const [a, b] = [site.api, await site.start("b")];
+  await using network = new HttpNetwork(site.clock, a, b);
+  const room = network.page("ada").at("room", "r");
+  const items = collect(room.follow());
+  await site.run(room.send(say("one")));
+  network.replicas = [await site.start("c")];
+  await site.run(b.close());
+  await site.run(room.send(say("two"), { timeout: 500 }));
+  await site.run(a.close());
+  await site.run(room.send(say("three"), { timeout: 500 }));
+  await site.clock.advance(100);
+  assertEquals([textsOf(items), network.connections], [["one", "two", "three"], 1]);
+});
+
+Deno.test("a gateway without the HTTP transport is named as the cause, and one among others does no harm", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock);
+  // An earlier release ignores the query.
+  const old = { fetch: (request: Request) => site.api.fetch(new Request(`${ORIGIN}/api`, request)) };
+  network.replicas = [old];
+  const room = network.page("ada").at("room", "r");
+  assertStringIncludes((await site.error(room.send(say("no"), { timeout: 500 }))).message, "gateway is too old");
+  network.replicas = [old, site.api, site.api];
+  for (const n of [1, 2, 3]) assertEquals(await site.run(room.send(say("yes"))), n);
+});
+
+Deno.test("a proxy that drops upgrades is named, and the fallback gets past one that refuses or hangs", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const dropped = () => new Wire(site.api, { upgrade: "" });
+  const silent = (): ClientSocket => ({ onopen: null, onmessage: null, onclose: null, send() {}, close() {} });
+  assertEquals(await site.run(network.page("ada", () => new Wire(site.api)).at("room", "r").send(say("a"))), 1);
+  assertEquals(network.requests, 0);
+  for (const open of [dropped, dropped, silent]) {
+    const page = network.page("ada", open);
+    await site.run(page.at("room", "r").send(say("b"), { timeout: 2_500 }));
+    assertEquals(page.retries, []);
+  }
+  assertEquals(site.reports.length, 1);
+  assertStringIncludes(`${site.reports[0]!.error}`, "a proxy drops upgrades");
+
+  const { api } = site;
+  site.api = { ...api, fetch: ({ url }: Request) => api.fetch(new Request(url)) };
+  const error = await site.error(site.page("ada").at("room", "r").send(say("c"), { timeout: 500 }));
+  assertStringIncludes(error.message, "a proxy drops WebSocket upgrades");
+});
+
+Deno.test("a tunnel refuses what no client sends, keeps to the gateway's limits, and goes when it is unused", async () => {
+  await using site = await Site.open({ limits: { sockets: 1, frameBytes: 1_000 } });
+  const post = (body: unknown, headers = {}) =>
+    site.http("POST", "?cinema-tunnel", typeof body === "string" ? body : JSON.stringify(body), headers);
+  assertEquals((await post({ op: "open" }, { origin: "https://other.example" })).status, 403);
+  const { tunnel } = await (await post({ op: "open" })).json();
+  const write = { op: "write", tunnel, received: 0, sent: 0 };
+  const bodies = [{ op: "open" }, "{", { ...write, sent: -1 }, { ...write, sent: 1 }, "x".repeat(2_000)];
+  const statuses = [];
+  for (const body of [...bodies, { ...write, tunnel: `${tunnel}0` }, write]) statuses.push((await post(body)).status);
+  assertEquals(statuses, [503, 400, 400, 400, 413, 410, 204]);
+  await site.clock.advance(16_000);
+  assertEquals([(await post(write)).status, (await post({ op: "open" })).status], [410, 200]);
+});
