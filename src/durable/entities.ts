@@ -32,6 +32,7 @@ import { type AnyActor, type InMemoryOptions, KeyedKind } from "./host/keyed_act
 import { LocalHome } from "./host/local_home.ts";
 import type { Projection, ProjectionContext, ProjectionPlan, ToldOf } from "./host/projection.ts";
 import { ProjectionStart } from "./host/projection_start.ts";
+import { forwardersOf } from "./inbox/forwarder.ts";
 import { type DurableStores, durableStoresOf } from "./inspection.ts";
 import { internalsOf, setInternals } from "./internals.ts";
 import type { Core } from "./opening/generation.ts";
@@ -62,6 +63,7 @@ import type { WorkflowOptions, WorkflowRef } from "./workflow/api/kind.ts";
 import { WorkflowClient } from "./workflow/client/client.ts";
 import { workflowRef } from "./workflow/client/ref.ts";
 import { type CountOptions, type ListedWorkflow, type ListOptions, WorkflowList } from "./workflow/index/list.ts";
+import { describe } from "./workflow/api/errors.ts";
 import { OUTPUTS } from "./workflow/output/actor.ts";
 import { WorkflowPlan } from "./workflow/run/plan.ts";
 import { workflowsIn } from "./workflow/run/workflows.ts";
@@ -274,7 +276,8 @@ export class Entities implements AsyncDisposable {
     const { store, cacheSize = CACHE_LENGTH } = options;
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
     const entities = new Entities(system, options);
-    entities.#builtIns = new BuiltIns([OUTPUTS, QUEUES, SCHEDULES], (name) => entities.#hosted.has(name), (kind) => {
+    const builtIns = [OUTPUTS, QUEUES, SCHEDULES, forwardersOf(() => entities.#home.shards)];
+    entities.#builtIns = new BuiltIns(builtIns, (name) => entities.#hosted.has(name), (kind) => {
       if (entities.#isDrained) return;
       const hosting = kind.host(context);
       entities.#hosted.set(kind.name, hosting);
@@ -598,11 +601,15 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * What keeps failing now: held actors, stuck projections, timers and tells. In a cluster, each node lists those of
-   * its own shards; a tell counts for the shard of its sender. For workflows, see {@linkcode Entities.list}.
+   * What keeps failing now: held actors, stuck projections, timers and tells, and the oldest row of each kind that
+   * nobody takes from the inbox. In a cluster, each node lists those of its own shards; a tell counts for the shard of
+   * its sender. For workflows, see {@linkcode Entities.list}.
    */
   *troubles(): IterableIterator<Trouble> {
     for (const shard of this.#home.shards) yield* troublesOf(shard);
+    for (const { entity, key, source, messageType, tries, error } of this.#home.stuckInInbox ?? []) {
+      yield { entity, key, source, messageType, tries, error: describe(error) };
+    }
   }
 
   /**

@@ -73,6 +73,8 @@ export {
 export type { QueueOptions, QueueStatus } from "./queue/options.ts";
 export type { OutputItem, OutputOptions } from "./workflow/api/output.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./store/memory/store.ts";
+export { Caller, type CallerOptions } from "./caller/caller.ts";
+export type { Transaction } from "./store/postgres/transaction.ts";
 export type { PgPool, PostgresJsClient } from "./store/postgres/client.ts";
 export type { PostgresScriptOptions, PostgresTablesOptions } from "./store/postgres/script.ts";
 export { PostgresStore, type PostgresStoreOptions } from "./store/postgres/store.ts";

@@ -2,6 +2,7 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { PostgresStore } from "@cinema/cinema/durable";
+import { FUNCTIONS_5 } from "../../src/durable/store/postgres/format_5.ts";
 import { EARLIER_FUNCTIONS, inSchema, OBJECTS } from "../../src/durable/store/postgres/tables.ts";
 import { inStore, newSchema, postgresJs, serverUrl } from "./clients.ts";
 import { assertSample, refusalAt, warningsOf, writeSample } from "./sample_store.ts";
@@ -11,11 +12,11 @@ Deno.test("open() knows every table and function that it creates", () =>
     const names = async (text: string) => (await run(text) as { name: string }[]).map(({ name }) => name).sort();
     assertEquals(
       await names(`select tablename as name from pg_tables where schemaname = '${schema}'`),
-      OBJECTS.table.toSorted(),
+      [...OBJECTS.table, "cluster_key", "replica", "inbox"].sort(),
     );
     assertEquals(
       await names(`select proname as name from pg_proc where pronamespace = '"${schema}"'::regnamespace`),
-      [...OBJECTS.function, ...EARLIER_FUNCTIONS].sort(),
+      [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5].sort(),
     );
   }));
 

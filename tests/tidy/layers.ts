@@ -45,6 +45,7 @@ const DURABLE_ROOMS: readonly string[] = [
   "actor/",
   "host/",
   "feed/",
+  "inbox/",
   "sharding/",
   "queue/",
   "workflow/api/",
@@ -85,14 +86,15 @@ export const LAYERS: readonly Layer[] = [
   },
   { path: "src/testing/", files: ["src/"], packages: [] },
   // The imports that lead upwards: a lazy one that only a `postgres://` URL needs, and the type of a node.
-  { path: "src/durable/opening/server_only/", files: ["cluster/replica.ts"], packages: [] },
+  { path: "src/durable/opening/server_only/", files: ["cluster/replica.ts", "cluster/database_url.ts"], packages: [] },
   {
     path: "src/durable/opening/replica_node.ts",
     files: ["src/durable/sharding/", "cluster/node/events.ts"],
     packages: [],
   },
-  // A part of the entrance, as `entities.ts` is.
+  // Parts of the entrance, as `entities.ts` is.
   { path: "src/durable/opening/", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
+  { path: "src/durable/caller/", files: ["src/"], except: ["src/testing/", "src/web/", "src/spi.ts"], packages: [] },
   // The one store that needs a platform; nothing of the rest of the runtime knows it.
   durableLayer("src/durable/store/sqlite/", ["node:sqlite"]),
   durableLayer("src/durable/schedule/", ["croner"]),

@@ -217,6 +217,25 @@ export const DEFERRED_MAX = 10_000;
 /** Ms by which a timer may be late when the wall clock has jumped ahead. Each check wakes an idle process. */
 export const TIME_CHECK_MS = 5_000;
 
+/** How a node reads the inbox. While no rows come, it looks once per heartbeat. */
+export const INBOX_PACE = {
+  /** The pause between looks while rows are coming, and for how long after the last one it stays that short. */
+  busyLookMs: 40,
+  busyForMs: 10_000,
+  /** After how long a host of a kind takes rows that its first host has left. */
+  stepInMs: 2_000,
+  /** After how long rows that the hosts of their kind do not take are reported: longer than a handler may take. */
+  stuckMs: 40_000,
+  /** The back-off while the receivers have not caught up. */
+  waitForRoom: { minMs: 5, maxMs: 250 },
+} as const;
+
+/** Kinds that a look at the inbox finds besides those of its node. A wrong program may invent one for every row. */
+export const INBOX_OTHER_KINDS_MAX = 100;
+
+/** The pauses between the reads of a `Caller` that waits for a result. */
+export const RESULT_POLL = { minMs: 25, maxMs: 1_000 } as const;
+
 /** Ms that a program has to host a kind before its waiting timers and tells are reported. */
 export const HOSTING_GRACE_MS = 5_000;
 

@@ -16,8 +16,12 @@ import type { BuiltIns } from "./built_ins.ts";
 import type { Features, Hosting } from "./features.ts";
 import type { KeyedKind } from "./keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "./projection.ts";
+import type { DeliveryFailed } from "./retries.ts";
 import type { OperationRoutes } from "./routes.ts";
 import type { Shard } from "./shard.ts";
+
+/** The report of a kind whose rows in the inbox nobody takes. */
+export type StuckInInbox = DeliveryFailed & { readonly source: "tell" };
 
 /** What a home needs of its entities. */
 export interface HomeContext {
@@ -47,6 +51,8 @@ export interface EntitiesHome extends OperationRoutes {
   readonly shards: readonly Shard[];
   /** Whether this node reaches neither the store nor a host of any kind, although other nodes had a lease. */
   readonly isCutOff?: boolean;
+  /** The kinds whose rows in the inbox nobody takes. */
+  readonly stuckInInbox?: readonly StuckInInbox[];
   /** The time of the store, in ms since 1970. */
   readonly now: () => number;
   /** Runs a kind of durable actors or workflows from now on. */

@@ -93,6 +93,22 @@ export class Outbox {
     return this.#known.size;
   }
 
+  /**
+   * How many more tells to a kind it takes now, for a sender that can wait. A kind never gets more than remains free,
+   * so a slow one leaves room for the others.
+   */
+  roomFor(kind: string): number {
+    if (this.#scan.isBehind) return 0;
+    let free = DELIVERIES_MAX;
+    let own = 0;
+    for (const { stream, isSetAside } of this.#known.values()) {
+      if (isSetAside) continue;
+      free--;
+      if (kindOf(stream) === kind) own++;
+    }
+    return Math.max(0, Math.ceil((free - own) / 2));
+  }
+
   /** Looks at all tells, after a kind was hosted or an import. */
   restart(): void {
     this.#scan.restart();

@@ -4,14 +4,20 @@
  * @module
  */
 
+import type { PostgresJsClient } from "../store/postgres/client.ts";
 import type { Store } from "../store/store.ts";
 import type { OpenReplica } from "./parts.ts";
+
+/** Makes a client from a URL, which also names the schema. The client ends with the parts. */
+export type ConnectTo = (url: string, parts: AsyncDisposableStack) => { sql: PostgresJsClient; schema: string };
 
 /** The stores and the facts of a server's runtime. */
 export interface Platform {
   openSqlite(path: string): Promise<Store & AsyncDisposable>;
   /** Loads the cluster and the PostgreSQL client, which a program on SQLite never needs. */
   loadReplica(): Promise<OpenReplica>;
+  /** Loads only the PostgreSQL client. */
+  loadPostgres(): Promise<{ readonly connectTo: ConnectTo }>;
   /** Resolves a path against the working directory, without a look at the file. */
   absolutePath(path: string): string;
   /** Whether this process runs the program's modules only for `next build`. */

@@ -9,12 +9,19 @@ import { SqliteStore } from "../store/sqlite/store.ts";
 import { warnIfKept } from "./kept_entities.ts";
 import { setPlatform } from "./platform.ts";
 
+const IN_BROWSER = "Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js";
+
 setPlatform({
   openSqlite: (path) => SqliteStore.open(path),
   async loadReplica() {
     const { openReplica } = await import("./server_only/replica.ts");
     if (openReplica !== undefined) return openReplica;
-    throw new Error("Cannot open a PostgreSQL URL in a bundle for browsers: build it for Node.js");
+    throw new Error(IN_BROWSER);
+  },
+  async loadPostgres() {
+    const { connectTo } = await import("./server_only/client.ts");
+    if (connectTo !== undefined) return { connectTo };
+    throw new Error(IN_BROWSER);
   },
   absolutePath: (path) => process.getBuiltinModule("node:path").resolve(path),
   isNextBuild() {

@@ -143,7 +143,7 @@ export interface Trouble {
   readonly key: string;
   /** `"state"`: the actor is held, because its data cannot be read. */
   readonly source: PendingDelivery["source"] | "state";
-  /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}; absent for a held actor. */
+  /** For {@linkcode Inspector.retry} and {@linkcode Inspector.drop}; absent for a held actor or a row of the inbox. */
   readonly id?: string;
   /** The name of the projection that is stuck. */
   readonly projection?: string;

@@ -13,6 +13,7 @@ import { type Hosting, isHostedWorkflow } from "../host/features.ts";
 import type { HomeContext } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import { Shard } from "../host/shard.ts";
+import { INBOX_KIND } from "../store/inbox.ts";
 import { shardOf } from "../store/shard_of.ts";
 import type { OwnedShard } from "../store/shared_store.ts";
 import type { Claim } from "../store/store.ts";
@@ -231,7 +232,10 @@ export class Balancer {
       return { name, kind, held: new Map(kind.own.held.map((index) => [index, kind.own.get(index)])) };
     });
     // Built-in kinds serve workflows, and must go on when the node that first needed them has gone.
-    const missing = hosted.values().some(isHostedWorkflow) ? builtIns.missing : [];
+    // The forwarders of the inbox serve actors too.
+    const hasWorkflows = hosted.values().some(isHostedWorkflow);
+    const hasInbox = store.inbox !== undefined && hosted.size > 0;
+    const missing = builtIns.missing.filter((name) => name === INBOX_KIND ? hasInbox : hasWorkflows);
     const owned = Map.groupBy(await store.owned([...hosted.keys(), ...missing]), ({ kind }) => kind);
     for (const name of missing) if (owned.has(name) && !this.#isLeaving) builtIns.found(name);
     const hasDuplicateEnded = ended > this.#duplicatesEnded;

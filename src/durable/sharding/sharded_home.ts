@@ -10,11 +10,13 @@ import { runtimeOf } from "../../system.ts";
 import { LAST_BATCH_MS, SHARDS_IN_MEMORY, TRIED_KEPT_MS } from "../common/limits.ts";
 import type { Feeds } from "../feed/feeds.ts";
 import { type Hosting, isHostedWorkflow } from "../host/features.ts";
-import type { EntitiesHome, HomeContext } from "../host/home.ts";
+import type { EntitiesHome, HomeContext, StuckInInbox } from "../host/home.ts";
 import { KeyedKind } from "../host/keyed_actors.ts";
 import type { Projection, ProjectionPlan } from "../host/projection.ts";
 import type { Operation } from "../host/routes.ts";
 import { Shard } from "../host/shard.ts";
+import { InboxReader } from "../inbox/reader.ts";
+import type { Inbox } from "../store/inbox.ts";
 import { keysIn } from "../store/key_range.ts";
 import type { RunStore } from "../store/runs.ts";
 import { shardOf } from "../store/shard_of.ts";
@@ -66,6 +68,7 @@ export class ShardedHome implements EntitiesHome {
   /** Whether it sends no more messages. */
   #isClosed = false;
   #shown: Disposable | undefined;
+  #inboxReader: InboxReader | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(context: ShardedContext, node: EntityNode, store: SharedStore | undefined) {
@@ -105,6 +108,7 @@ export class ShardedHome implements EntitiesHome {
       throw error;
     }
     home.#balancer.begin();
+    if (store?.inbox !== undefined) home.#read(store.inbox);
     if (!home.#peers.isAlone) home.#shown = context.showOwners(() => home.#owners());
     return home;
   }
@@ -129,6 +133,10 @@ export class ShardedHome implements EntitiesHome {
     const [heartbeat, peers] = [this.#stored?.heartbeat, this.#peers];
     if (!heartbeat?.isLeaseExpired || peers.isAlone || heartbeat.living.size < 2) return false;
     return this.#kinds.keys().every((kind) => peers.hosts(kind).keys().every((node) => node === peers.self));
+  }
+
+  get stuckInInbox(): readonly StuckInInbox[] {
+    return this.#inboxReader?.stuck ?? [];
   }
 
   now(): number {
@@ -202,7 +210,18 @@ export class ShardedHome implements EntitiesHome {
     return this.#closing ??= this.#close();
   }
 
+  #read(inbox: Inbox): void {
+    const peers = this.#peers;
+    this.#inboxReader = new InboxReader({
+      ...{ context: this.#context, inbox, routes: this, hosted: this.#hosted },
+      now: () => this.now(),
+      isFirst: (kind) => this.#kind(kind).places[0] === peers.self,
+      isHostedElsewhere: (kind) => peers.hosts(kind).size > 0,
+    });
+  }
+
   async #close(): Promise<void> {
+    this.#inboxReader?.close();
     const stopped = Promise.all([...this.#projections].map((projection) => projection[Symbol.asyncDispose]()));
     // The actors go on meanwhile. A consumer that needs longer is waited for after the handover.
     if (this.#projections.size > 0) await waitAtMost(this.#context.clock, LAST_BATCH_MS, stopped);

@@ -2,7 +2,7 @@
  * Writes a store as lines of JSON. `exported_lines.ts` reads them. Each line is one object:
  *
  * ```text
- * {"format":"cinema-durable","version":3,"unicode":"é€😀"}
+ * {"format":"cinema-durable","version":4,"unicode":"é€😀"}
  * {"kind":"counter","release":"1x2y","version":0,"data":{"defaults":{"total":0},"drawn":[]},"order":1}
  * {"kind":"counter","key":"visits","state":{"total":3},"seq":0,"version":0}
  * {"kind":"account","key":"ada","snapshot":{"cents":70},"seq":120,"version":0}
@@ -11,8 +11,9 @@
  * {"kind":"account","key":"ada","event":"withdrawn","seq":1,"at":0,"version":0,"data":{"cents":30},"order":2}
  * {"projection":"totals","order":3}
  * {"kind":"account","key":"bob","tell":{"type":"deposit","cents":30},"order":4}
+ * {"kind":"order","key":"17","inbox":"start","text":"{\"cents\":900}","order":5}
  * {"kind":"room","key":"hall","collection":"lines","row":17,"value":{"text":"Hi"},"version":0}
- * {"end":true,"lines":11}
+ * {"end":true,"lines":12}
  * ```
  *
  * A deleted actor has the state `null`. Timers and tells have `version` and `tries`, and tells have `at`, unless these
@@ -20,7 +21,8 @@
  *
  * Three fields show what tools did to the file: `unicode` that its encoding was converted wrongly, `order` that lines
  * whose order matters were sorted, and `lines` that some were dropped. Version 1 has none of them.
- * Version 3 adds the rows of collections.
+ * Version 3 adds the rows of collections, and version 4 those of the inbox, whose `text` is the encoded value. A tell
+ * that has come through the inbox has `"via":"inbox"`, so that the rows behind it do not overtake it after an import.
  * @module
  */
 
@@ -30,7 +32,7 @@ import type { ReleaseRow } from "./store.ts";
 import type { AnsweredRow, EventRow, StateRow, TellId, TellRow, TimerRow } from "./turn.ts";
 
 /** The latest version of exports. This release reads all earlier ones. */
-export const EXPORT_VERSION = 3;
+export const EXPORT_VERSION = 4;
 
 /** Characters of two, three and four bytes, which no other encoding reads as the same text. */
 export const UNICODE_SAMPLE = "é€😀";
@@ -43,11 +45,10 @@ export class ExportWriter {
   #lines = 0;
   #order = 0;
 
-  /** The first line. Its version keeps releases that do not know collections from an export that has any. */
-  start(hasRows: boolean): string {
-    return this.#line(
-      `"format":"cinema-durable","version":${hasRows ? EXPORT_VERSION : 2},"unicode":"${UNICODE_SAMPLE}"`,
-    );
+  /** The first line. Its version keeps an earlier release only from an export with lines that it does not know. */
+  start(hasRows: boolean, hasInbox = false): string {
+    const version = hasInbox ? 4 : hasRows ? 3 : 2;
+    return this.#line(`"format":"cinema-durable","version":${version},"unicode":"${UNICODE_SAMPLE}"`);
   }
 
   /** A release of a kind's code. Those of a kind must come oldest first. */
@@ -86,8 +87,14 @@ export class ExportWriter {
   }
 
   /** A message between actors. Messages are delivered in the order of their lines. */
-  tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>): string {
-    return this.#orderedLine(`${about(target)},"tell":${text}${optional({ version, tries, at })}`);
+  tell({ target, text, version, tries, at }: Omit<TellRow, keyof TellId>, isViaInbox = false): string {
+    const via = isViaInbox ? ',"via":"inbox"' : "";
+    return this.#orderedLine(`${about(target)},"tell":${text}${optional({ version, tries, at })}${via}`);
+  }
+
+  /** A row of the inbox. Rows are delivered in the order of their lines. */
+  inbox(stream: string, verb: string, text: string): string {
+    return this.#orderedLine(`${about(stream)},"inbox":${JSON.stringify(verb)},"text":${JSON.stringify(text)}`);
   }
 
   /** A row of a collection. */

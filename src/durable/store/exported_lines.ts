@@ -6,6 +6,7 @@
 
 import { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } from "../common/limits.ts";
 import { EXPORT_VERSION, UNICODE_SAMPLE } from "./export_writer.ts";
+import { VERBS } from "./inbox.ts";
 import { encodeKey, isCollectionName } from "./row_keys.ts";
 
 /** Enough for the largest state, whatever its characters take in UTF-8. */
@@ -22,8 +23,8 @@ export const LINE_FEED = 10;
 
 /**
  * A parsed line for the staging table. `part` is `state`, `snapshot`, `answered`, `timer`, `event`, `tell`,
- * `row`, `projection` or `release`. `n` numbers the events, or the tells. The `stream` of a release is its kind. The
- * `name` of a row is that of its collection, a slash, and its encoded key.
+ * `row`, `projection`, `release` or `inbox`. `n` numbers the events, or the tells. The `stream` of a release is its
+ * kind. The `name` of a row is that of its collection, a slash, and its encoded key; in the inbox, it is the verb.
  */
 export type IncomingRow = readonly [
   line: number,
@@ -233,7 +234,13 @@ export function newLineReader(put: (row: IncomingRow) => void): LineReader {
     }
     if (fields.has("tell")) {
       const at = fields.optionalInteger("at");
-      return [line, "tell", stream, "", tells, version, at, null, fields.message("tell"), null, tells++, tries];
+      const via = fields.values["via"] === "inbox" ? "inbox" : null;
+      return [line, "tell", stream, "", tells, version, at, null, fields.message("tell"), via, tells++, tries];
+    }
+    if (fields.has("inbox")) {
+      const verb = VERBS.find((verb) => verb === fields.values["inbox"]);
+      if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
+      return [line, "inbox", stream, verb, 0, null, null, null, fields.string("text", VALUE_LENGTH_MAX), null, null, 0];
     }
     const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
     throw lineError(line, `it has none of the fields ${known}`);

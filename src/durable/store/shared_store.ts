@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { Inbox } from "./inbox.ts";
 import type { RunStore } from "./runs.ts";
 import type { Claim, KeyRange, ProjectionStore, ReleaseStore, ShardStore } from "./store.ts";
 
@@ -20,6 +21,8 @@ export interface SharedStore extends ProjectionStore, ReleaseStore, RunStore {
   readonly shards: number;
   /** Why actors must not run on it, although it can be exported. */
   readonly defect?: Error | undefined;
+  /** Only a database that other programs can reach has one. */
+  readonly inbox?: Inbox;
   /** A handle for a shard, from 0 to `shards` - 1. The shard is only created in the store when a node takes it. */
   shard(kind: string, index: number): SharedShard;
   /** Records a heartbeat of this node, and returns the live nodes. */

@@ -66,7 +66,7 @@ Deno.test("Only addresses that the Internet does not route count as private", ()
   assertEquals([...inside, ...outside, "2001:db8::1", "fe80::1", "127.0.0.1"].filter(isPrivate), inside);
 });
 
-Deno.test("Only a URL upgrades a store to format 4, and not while another kind of process uses it", async () => {
+Deno.test("Only a URL upgrades a store beyond format 3, and not while another kind of process uses it", async () => {
   await using database = await newDatabase();
   await using client = postgresJs(database.url);
   await client.run(FORMAT_3);
@@ -80,7 +80,7 @@ Deno.test("Only a URL upgrades a store to format 4, and not while another kind o
   }
   await using entities = await open(database.url);
   assertEquals(await entities.at(Accounts, "ada").send({ type: "deposit", cents: 0 }), 2_114);
-  assertEquals(await formatAt(database.url), 4);
+  assertEquals(await formatAt(database.url), 5);
 });
 
 Deno.test("A role that may not create tables is told which script to run, and its grants stay enough", async () => {

@@ -20,7 +20,7 @@ import { Timelines } from "./timelines.ts";
  * place until the server has finished it, even if the store has given up on it: otherwise a lock or a missing standby
  * would collect one server connection per time-out.
  */
-export const LANES = { heartbeat: 1, commits: 2, claims: 1, reads: 2, chores: 1 } as const;
+export const LANES = { heartbeat: 1, commits: 2, claims: 1, reads: 2, chores: 1, inbox: 1 } as const;
 
 /** A category of statements. */
 export type Lane = keyof typeof LANES;

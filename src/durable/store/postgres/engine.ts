@@ -13,8 +13,9 @@ import { Batcher } from "./batcher.ts";
 import type { Row } from "./client.ts";
 import type { ShardCommit } from "./commit_arguments.ts";
 import { Commits } from "./commits.ts";
-import type { Database, RunOptions, Session } from "./database.ts";
+import type { Database, Lane, RunOptions, Session } from "./database.ts";
 import { tidy } from "./housekeeping.ts";
+import { PostgresInbox } from "./inbox.ts";
 import type { Answer } from "./pool.ts";
 import type { ReadFields, ReadName, ReadRequests, RunRequest } from "./reads.ts";
 import { type Reply, Requests } from "./requests.ts";
@@ -45,6 +46,7 @@ export class PostgresEngine implements SharedStore {
   readonly name: string;
   readonly shards: number;
   readonly defect: Error | undefined;
+  readonly inbox: PostgresInbox;
   readonly #database: Database;
   readonly #schema: string;
   readonly #underWay: Set<Promise<unknown>> = new Set();
@@ -63,6 +65,7 @@ export class PostgresEngine implements SharedStore {
     this.defect = defect;
     this.#database = database;
     this.#schema = schema;
+    this.inbox = new PostgresInbox(this, schema);
     this.#requests = new Requests(database, clock, schema);
     this.#commits = new Commits(database, this.#requests, clock, schema);
     this.#listings = new Batcher({
@@ -236,6 +239,19 @@ export class PostgresEngine implements SharedStore {
   /** Runs a statement of its own, which may be done twice. */
   ask(action: string, text: string, ...values: readonly Value[]): Promise<readonly Row[]> {
     return this.#ask({ lane: "chores" }, action, text, values);
+  }
+
+  /** Like {@linkcode PostgresEngine.ask}, for a statement that must not wait for chores. */
+  askInLane(lane: Lane, action: string, text: string, ...values: readonly Value[]): Promise<readonly Row[]> {
+    return this.#ask({ lane }, action, text, values);
+  }
+
+  /** Runs a statement of its own, which must not be done twice. */
+  async write(action: string, text: string, values: readonly (string | null)[]): Promise<void> {
+    const run = () => this.#database.write(inSchema(text, this.#schema), values, { lane: "commits" });
+    const { fault } = await this.#track(run);
+    if (fault === undefined) return;
+    throw this.#database.errorOf(fault.outcome === "lost" ? `confirm the call to ${action}` : action, fault);
   }
 
   /** Runs a statement that takes long, and must not be done twice. */

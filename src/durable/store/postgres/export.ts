@@ -6,9 +6,12 @@
 import { ignore } from "../../../internal/ignore.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../common/limits.ts";
 import { ExportWriter } from "../export_writer.ts";
-import { kindOf } from "../turn.ts";
+import { INBOX_KIND } from "../inbox.ts";
+import { afterPrefix, kindOf, streamOf } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Session } from "./database.ts";
+import { INBOX_MARK } from "./format_5.ts";
+import { HAS_INBOX } from "./inbox.ts";
 
 /** Bytes of a text that comes with its row. Larger ones are read afterwards, as many as fit into a page. */
 const SMALL_BYTES = 4_096;
@@ -37,7 +40,8 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
   await session.run("begin isolation level repeatable read read only");
   const shards = (await session.run("select shard from cinema.shard order by shard")).map(([shard]) => `${shard}`);
   const filled = await session.run("select id from cinema.collection where stream is not null and size > 0 limit 1");
-  yield writer.start(filled.length > 0);
+  const inbox = await inboxOf(session);
+  yield writer.start(filled.length > 0, inbox.hasWaiting);
   yield* linesOf<[string, string, number]>(
     session,
     whole("release", "kind, id, version", "kind, version, n, id"),
@@ -47,7 +51,8 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
     yield* linesOf<[string, number, number, string]>(
       session,
       whole(part, "stream, seq, version, missing", "stream"),
-      ([stream, seq, version, missing], text) => writer.state(part, stream, { seq, version, missing, text }),
+      ([stream, seq, version, missing], text) =>
+        inbox.forwarders.has(stream) ? "" : writer.state(part, stream, { seq, version, missing, text }),
     );
   }
   yield* linesOf<[string, string, string, number, number]>(
@@ -61,13 +66,48 @@ async function* exportOf(session: Session): AsyncGenerator<string, undefined> {
     ([stream, name, dueAt, version, tries], text) => writer.timer(stream, { name, dueAt, version, tries, text }),
   );
   yield* historyOf(session, writer, shards);
-  yield* linesOf<[string, number, number, number]>(
+  yield* linesOf<[string, number, number, number, string]>(
     session,
-    whole("tell", "target, version, tries, at", "shard, position, n"),
-    ([target, version, tries, at], text) => writer.tell({ target, version, tries, at, text }),
+    whole("tell", "target, version, tries, at, shard", "shard, position, n"),
+    ([target, version, tries, at, shard], text) =>
+      writer.tell({ target, version, tries, at, text }, kindOf(shard) === INBOX_KIND),
   );
+  if (inbox.hasWaiting) {
+    const fields = `kind || '/' || key, verb, ${INBOX_MARK}`;
+    const from = "cinema.inbox as t, lateral (select t.id, t.at) as i order by t.kind, t.id";
+    yield* linesOf<[string, string, string]>(
+      session,
+      { table: "inbox", fields, text: "coalesce(text, '')", from },
+      ([stream, verb, mark], text) => inbox.taken.has(mark) ? "" : writer.inbox(stream, verb, text),
+    );
+  }
   yield* rowsOf(session, writer);
   yield writer.end();
+}
+
+/** What an export has to know of the inbox. */
+interface InboxView {
+  /** The streams of the forwarders. Their states describe this table, and mean nothing in another store. */
+  readonly forwarders: ReadonlySet<string>;
+  /** The marks of rows that have become tells, and may not have been deleted yet. */
+  readonly taken: ReadonlySet<string>;
+  /** Whether there are other rows. */
+  readonly hasWaiting: boolean;
+}
+
+async function inboxOf(session: Session): Promise<InboxView> {
+  if ((await session.run(HAS_INBOX)).length === 0) {
+    return { forwarders: new Set(), taken: new Set(), hasWaiting: false };
+  }
+  const first = streamOf(INBOX_KIND, "");
+  const states = await session.run(
+    "select stream, text from cinema.state where stream >= $1 and stream < $2",
+    [first, afterPrefix(first)],
+  );
+  const taken = new Set<string>(states.flatMap(([, text]) => JSON.parse(`${text || "{}"}`).taken ?? []));
+  const some = await session.run(`select ${INBOX_MARK} from cinema.inbox as i limit ${taken.size + 1}`);
+  const forwarders = new Set(states.map(([stream]) => `${stream}`));
+  return { forwarders, taken, hasWaiting: some.some(([mark]) => !taken.has(`${mark}`)) };
 }
 
 /** The rows of collections. They come last, because their settings last until the end of the transaction. */

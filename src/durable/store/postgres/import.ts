@@ -8,7 +8,9 @@ import { StoreError } from "../../common/errors.ts";
 import { PAGE_LENGTH, PAGE_ROWS } from "../../common/limits.ts";
 import { type IncomingRow, newLineReader } from "../exported_lines.ts";
 import { readImport } from "../import_source.ts";
+import { INBOX_KIND } from "../inbox.ts";
 import { newClaimId } from "../store.ts";
+import { kindOf, streamOf } from "../turn.ts";
 import { arrayOf } from "./arrays.ts";
 import type { PostgresEngine } from "./engine.ts";
 import * as sql from "./statements.ts";
@@ -38,7 +40,9 @@ export async function importLines(
   const id = newClaimId();
   const rows: IncomingRow[] = [];
   let length = 0;
+  let hasInbox = false;
   const reader = newLineReader((row) => {
+    hasInbox ||= row[1] === "inbox";
     rows.push(row);
     length += row[8]?.length ?? 0;
   });
@@ -57,7 +61,8 @@ export async function importLines(
     }
     reader.end();
     if (rows.length > 0) await add();
-    await takeIn(engine, id, action);
+    if (hasInbox) await engine.inbox.require("import the rows of an inbox");
+    await takeIn(engine, id, { action, hasInbox });
   } catch (error) {
     await engine.ask("remove staged lines", sql.DROP_LINES, id).catch(ignore(REMOVED_LATER));
     signal.throwIfAborted();
@@ -78,8 +83,12 @@ function markOf(id: string): string {
 }
 
 /** Moves the staged lines into the store's tables, all or none. */
-async function takeIn(engine: PostgresEngine, id: string, action: string): Promise<void> {
-  const { rows, fault } = await engine.writeLong(sql.TAKE_IN, id, markOf(id));
+async function takeIn(
+  engine: PostgresEngine,
+  id: string,
+  { action, hasInbox }: { readonly action: string; readonly hasInbox: boolean },
+): Promise<void> {
+  const { rows, fault } = await engine.writeLong(hasInbox ? sql.TAKE_IN_WITH_INBOX : sql.TAKE_IN, id, markOf(id));
   if (rows !== undefined) {
     if (rows.length > 0) return;
     const why = "the server has lost lines, as in a crash or failover. Nothing was imported, so run the import again";
@@ -100,7 +109,9 @@ async function takeIn(engine: PostgresEngine, id: string, action: string): Promi
 function columnsOf(rows: readonly IncomingRow[], shards: number): (string | number)[][] {
   const columns: (string | number)[][] = Array.from({ length: 12 }, () => []);
   for (const [line, part, stream, name, seq, version, at, until, text, more, , tries] of rows) {
-    const shard = part === "projection" ? "" : shardIdOf(stream, shards);
+    // The rows of the inbox will follow such a tell through the shard of their forwarder.
+    const owner = part === "tell" && more === "inbox" ? streamOf(INBOX_KIND, kindOf(stream)) : stream;
+    const shard = part === "projection" ? "" : shardIdOf(owner, shards);
     const values = [line, part, shard, stream, name, seq, version ?? 0, at ?? 0, until ?? 0, text ?? "", more ?? ""];
     for (const [index, value] of [...values, tries ?? 0].entries()) columns[index]!.push(value);
   }

@@ -5,6 +5,7 @@
  */
 
 import type { Database } from "./database.ts";
+import { FUNCTIONS_5 } from "./format_5.ts";
 import { SEQUENCE_BEHIND, storeError } from "./store_error.ts";
 import { EARLIER_FUNCTIONS, inSchema, OBJECTS } from "./tables.ts";
 
@@ -16,7 +17,9 @@ begin
   perform pg_advisory_xact_lock('cinema.store'::regclass::oid::bigint);
   for routine in select oid, substring(prosrc from '"[^"]+"[.]') as named from pg_proc
     where pronamespace = (select relnamespace from pg_class where oid = 'cinema.store'::regclass)
-      and proname in (${[...OBJECTS.function, ...EARLIER_FUNCTIONS].map((name) => `'${name}'`).join(", ")})
+      and proname in (${
+  [...OBJECTS.function, ...EARLIER_FUNCTIONS, ...FUNCTIONS_5].map((name) => `'${name}'`).join(", ")
+})
   loop
     if routine.named <> 'cinema.' then
       execute replace(pg_get_functiondef(routine.oid), routine.named, 'cinema.');

@@ -8,7 +8,9 @@ import { backendOf } from "../store.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { IN_MEMORY_MARK, LEASE } from "./sql.ts";
 import type { PostgresStore } from "./store.ts";
-import { FORMATS } from "./tables.ts";
+
+/** The format that has the tables for replicas. */
+const FORMAT = 4;
 
 /** A process that has a lease. */
 export interface Leaseholder {
@@ -69,7 +71,7 @@ export class ReplicaTable {
     return this.#leases("(select addr from cinema.replica where name = n.name)");
   }
 
-  /** Adds the tables for replicas. Releases that do not know them cannot open the store afterwards. */
+  /** Migrates the tables to the latest format. Releases that do not know it cannot open the store afterwards. */
   upgrade(): Promise<void> {
     return this.#engine.upgrade();
   }
@@ -105,7 +107,7 @@ export class ReplicaTable {
     const holders = rows.filter(([, , name]) => name !== null).map(([, , name, addr, heardAt]) => {
       return { name: `${name}`, addr: addr === null ? undefined : `${addr}`, heardAt: Number(heardAt) };
     });
-    return { now: Number(now), isUpgraded: Number(format) >= FORMATS.length, holders };
+    return { now: Number(now), isUpgraded: Number(format) >= FORMAT, holders };
   }
 }
 

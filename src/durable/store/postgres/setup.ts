@@ -4,11 +4,12 @@
  */
 
 import { StoreError } from "../../common/errors.ts";
+import { SHARDS } from "../../common/limits.ts";
 import { SHARD_HASH } from "../shard_of.ts";
 import type { Database } from "./database.ts";
 import { type PostgresTablesOptions, schemaFor, stepsFrom } from "./script.ts";
 import { DENIED, type Fault, LOCK_TIMEOUT, storeError } from "./store_error.ts";
-import { FORMATS, inSchema, SCHEMA } from "./tables.ts";
+import { FORMAT_NEEDED, FORMATS, inSchema, SCHEMA } from "./tables.ts";
 
 /** How often a migration is tried while others hold locks on the tables. Each try waits for a second. */
 const MIGRATION_TRIES = 10;
@@ -18,7 +19,6 @@ const ALREADY_EXISTS: readonly unknown[] = ["42P07", "42710", "42723", "42701"];
 
 /** What is found in a schema. */
 interface Found {
-  readonly database: string;
   readonly encoding: string;
   readonly hasSchema: boolean;
   /** The latest format of the tables; 0 where there are none. */
@@ -28,7 +28,7 @@ interface Found {
 }
 
 /**
- * Creates the tables or migrates them to the format `needed`, and returns the number of shards per kind.
+ * Creates the tables in the latest format, or migrates them to the format `needed`. Returns the shards per kind.
  *
  * @throws {StoreError} When they cannot be used.
  */
@@ -39,7 +39,6 @@ export async function prepareTables(
 ): Promise<number> {
   const { schema = SCHEMA } = options;
   let found = await look(database, schema);
-  database.name = `PostgreSQL ${found.database}.${schema}`;
   if (found.encoding !== "UTF8") {
     const why = `its encoding is ${found.encoding}, and must be UTF8. Create a database with ENCODING 'UTF8'`;
     throw database.refusal("unreadable", why);
@@ -50,7 +49,7 @@ export async function prepareTables(
     checkShards(database, found, options);
     const before = found.format;
     // One transaction: after a failure, the release that wrote the store can still open it.
-    const text = stepsFrom(before, formats.slice(0, needed), options).join("\n");
+    const text = stepsFrom(before, before === 0 ? formats : formats.slice(0, needed), options).join("\n");
     const { fault } = await database.writeLong(found.hasSchema ? text : schemaFor(options) + text, []);
     found = await look(database, schema);
     // The statement may have failed because another node ran it first.
@@ -61,6 +60,34 @@ export async function prepareTables(
     const why = `it has format ${found.format}, but this version of Cinema only knows formats up to ${latest}`;
     throw database.refusal("version", why);
   }
+  checkShards(database, found, options);
+  return found.shards!;
+}
+
+/**
+ * Returns the number of shards per kind, for a program that only calls. It creates tables, but never migrates them.
+ *
+ * @throws {StoreError} When they cannot be used.
+ */
+export async function findTables(
+  database: Database,
+  options: PostgresTablesOptions & { readonly create?: boolean },
+): Promise<number> {
+  const { schema = SCHEMA, create = true } = options;
+  const [name, mayRead] = (await database.ask("look for the tables", MAY_READ, [`"${schema}".store`]))[0]!;
+  database.name = `PostgreSQL ${name}.${schema}`;
+  // A role that may only call the functions reads nothing, and so needs no shard.
+  if (mayRead !== null && Number(mayRead) === 0) return options.shards ?? SHARDS;
+  const found = await look(database, schema);
+  if (found.format === 0) {
+    if (create) return await prepareTables(database, options, {});
+    throw database.refusal("unreadable", "there is no store. Check the name of the database and of the schema");
+  }
+  if (found.format < FORMAT_NEEDED) {
+    const why = `it has format ${found.format}, and a Caller upgrades no tables. Update Cinema on its nodes first`;
+    throw database.refusal("version", why);
+  }
+  // Later formats are accepted: they keep the functions that nodes of this one call.
   checkShards(database, found, options);
   return found.shards!;
 }
@@ -96,7 +123,8 @@ async function look(database: Database, schema: string): Promise<Found> {
   const action = "look for the tables";
   const [row] = await database.ask(action, LOOK, [`"${schema}"`, `"${schema}".store`]);
   const [name, encoding, hasSchema, columns] = row!;
-  const found = { database: `${name}`, encoding: `${encoding}`, hasSchema: Number(hasSchema) > 0 };
+  database.name = `PostgreSQL ${name}.${schema}`;
+  const found = { encoding: `${encoding}`, hasSchema: Number(hasSchema) > 0 };
   if (Number(columns) === 0) return { ...found, format: 0, shards: undefined, hash: undefined };
   if (Number(columns) < 3) {
     throw new StoreError("foreign", `Cannot open PostgreSQL ${name}.${schema}: it has tables of another program`);
@@ -118,5 +146,8 @@ const LOOK = `select current_database(), current_setting('server_encoding'),
   (select count(*) from pg_namespace where oid = to_regnamespace($1)),
   (select count(*) filter (where attname in ('format', 'shards', 'hash')) from pg_attribute
     where attrelid = to_regclass($2) and attnum > 0)`;
+
+/** The database's name, and whether this role may read table $1, which is null if there is none. */
+const MAY_READ = "select current_database(), has_table_privilege(to_regclass($1), 'select')::int";
 
 const LATEST = "select format, shards, hash from cinema.store order by format desc limit 1";

@@ -152,6 +152,8 @@ export const MARK: string = statement(
 );
 /** Moves the lines of import $1 into the tables. Does nothing and returns no row if mark $2 is gone. */
 export const TAKE_IN = "select cinema.take_in_3($1) from cinema.incoming where import = $2";
+/** The same for an import with rows of the inbox, which needs format 5. */
+export const TAKE_IN_WITH_INBOX = "select cinema.take_in_5($1) from cinema.incoming where import = $2";
 /** Forgets the lines of an import, and counts them. */
 export const DROP_LINES: string = statement(
   "with gone as (delete from cinema.incoming where import = $1 returning 1) select count(*) from gone",

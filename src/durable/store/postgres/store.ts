@@ -3,24 +3,16 @@
  * @module
  */
 
-import { systemClock } from "../../../clock.ts";
 import { StoreError } from "../../common/errors.ts";
 import { type Compaction, compactionOf, type CompactOptions } from "../compaction.ts";
 import type { Backend, ProgressOptions, Store } from "../store.ts";
 import type { PgPool, PostgresJsClient } from "./client.ts";
-import { checkClient, clientFrom, warningsAbout } from "./client_check.ts";
-import { Database } from "./database.ts";
-import { PostgresEngine } from "./engine.ts";
+import type { PostgresEngine } from "./engine.ts";
 import { exportStream } from "./export.ts";
 import { compact } from "./housekeeping.ts";
 import { importLines } from "./import.ts";
-import { checkIntegrity } from "./integrity.ts";
-import { checkTables, type PostgresScriptOptions, type PostgresTablesOptions, scriptFor } from "./script.ts";
-import { prepareTables } from "./setup.ts";
-import { FORMAT_NEEDED, SCHEMA } from "./tables.ts";
-
-/** The default time-out: longer than a server takes to restart. */
-const TIMEOUT_MS = 10_000;
+import { openForActors } from "./open.ts";
+import { type PostgresScriptOptions, type PostgresTablesOptions, scriptFor } from "./script.ts";
 
 /** Options of {@linkcode PostgresStore.open}. */
 export interface PostgresStoreOptions extends PostgresTablesOptions {
@@ -93,28 +85,7 @@ export class PostgresStore implements Store {
    * ```
    */
   static async open(client: PostgresJsClient | PgPool, options: PostgresStoreOptions = {}): Promise<PostgresStore> {
-    const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
-    checkTables(options);
-    if (!(timeout > 0 && timeout < Infinity)) {
-      throw new RangeError(`Cannot wait ${timeout} ms for an answer: timeout must be finite and greater than 0`);
-    }
-    const clock = systemClock;
-    const wrapped = clientFrom(client);
-    const database = new Database({ client: wrapped, clock, timeoutMs: timeout });
-    try {
-      database.isOpening = true;
-      await checkClient(wrapped, database);
-      await database.readSettings();
-      const shards = await prepareTables(database, options, { needed: FORMAT_NEEDED });
-      const { warnings, defect } = await checkIntegrity({ database, schema, shards });
-      database.isOpening = false;
-      for (const warning of [...warningsAbout(wrapped), ...warnings]) console.warn(`${database.name}: ${warning}`);
-      return new PostgresStore(new PostgresEngine({ database, clock, schema, shards, defect }));
-    } catch (error) {
-      await database.stopRetrying();
-      database.leave();
-      throw error;
-    }
+    return new PostgresStore(await openForActors(client, options));
   }
 
   /**

@@ -72,6 +72,7 @@ const REASONS: Readonly<Record<string, readonly [reason: StoreErrorReason, text?
     "the server is read-only: it may be a replica, or the former primary after a failover, " +
     "or default_transaction_read_only may be on for this role, database or client",
   ],
+  "22023": ["invalid"],
   "42501": ["read-only"],
   "54000": ["unreadable", "a key, together with its kind and its idempotency key or timer name, exceeds 2,600 bytes"],
   "53100": ["full", "the server's disk is full"],

@@ -10,6 +10,7 @@ import { FORMAT_1 } from "./format_1.ts";
 import { FORMAT_2 } from "./format_2.ts";
 import { FORMAT_3 } from "./format_3.ts";
 import { FORMAT_4 } from "./format_4.ts";
+import { FORMAT_5 } from "./format_5.ts";
 
 /** The schema that statements name, unless {@linkcode inSchema} puts another one in its place. */
 export const SCHEMA = "cinema";
@@ -23,11 +24,11 @@ export function inSchema(text: string, schema: string): string {
  * The statements that make format 1 in an empty schema, then those that migrate each format to the next. A change of
  * the tables adds an entry; those before it stay as they are.
  */
-export const FORMATS: readonly string[] = [FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4];
+export const FORMATS: readonly string[] = [FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5];
 
 /**
- * The format that every store needs. Only replicas need more, so other programs are spared that migration, and the
- * previous release can still open their store.
+ * The format that every store needs. Only replicas and the inbox need more, so an existing store is not migrated further
+ * unasked, and the previous release can still open it. A new store gets the latest format.
  */
 export const FORMAT_NEEDED = 3;
 

@@ -178,6 +178,8 @@ export interface WorkflowStatus {
   readonly since?: number;
   /** The deadline of that wait, if it has one. */
   readonly until?: number;
+  /** Whether its start is in the inbox, and has yet to arrive. Only {@linkcode Caller.status} looks there. */
+  readonly isPending?: boolean;
   /** Whether it waits for {@linkcode WorkflowRef.resume}. */
   readonly isPaused?: boolean;
   /** Whether {@linkcode WorkflowRef.terminate} has ended it, and so its steps were not undone. */

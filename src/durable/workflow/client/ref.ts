@@ -151,7 +151,12 @@ const POLL_RESULT = {
 const IS_OVER = "The wait is over";
 
 /** Waits for a result or a reply, by default for ever. A step that does so lets other steps run meanwhile. */
-async function waitFor({ clock }: WorkflowClient, stream: string, options: WaitOptions, wait: Wait): Promise<unknown> {
+export async function waitFor(
+  { clock }: Pick<WorkflowClient, "clock">,
+  stream: string,
+  options: WaitOptions,
+  wait: Wait,
+): Promise<unknown> {
   const { timeout = Infinity, signal } = options;
   signal?.throwIfAborted();
   const waiting = timeout === Infinity && signal === undefined

@@ -1156,13 +1156,14 @@ return { END, NEXT, isCollectionName, encodeKey, encodePrefix, decodeKey };
 })();
 modules["src/durable/store/export_writer.ts"] = (() => {
 const { decodeKey } = modules["src/durable/store/row_keys.ts"];
-const EXPORT_VERSION = 3;
+const EXPORT_VERSION = 4;
 const UNICODE_SAMPLE = "é€😀";
 class ExportWriter {
 #lines = 0;
 #order = 0;
-start(hasRows) {
-return this.#line(\`"format":"cinema-durable","version":\${hasRows ? EXPORT_VERSION : 2},"unicode":"\${UNICODE_SAMPLE}"\`);
+start(hasRows, hasInbox = false) {
+const version = hasInbox ? 4 : hasRows ? 3 : 2;
+return this.#line(\`"format":"cinema-durable","version":\${version},"unicode":"\${UNICODE_SAMPLE}"\`);
 }
 release(kind, { id, version, text }) {
 const release = \`"release":\${JSON.stringify(id)},"version":\${version},"data":\${text}\`;
@@ -1190,12 +1191,16 @@ return this.#orderedLine(\`\${about(stream)},\${event},"data":\${text}\`);
 projection(name) {
 return this.#orderedLine(\`"projection":\${JSON.stringify(name)}\`);
 }
-tell({ target, text, version, tries, at }) {
+tell({ target, text, version, tries, at }, isViaInbox = false) {
+const via = isViaInbox ? ',"via":"inbox"' : "";
 return this.#orderedLine(\`\${about(target)},"tell":\${text}\${optional({
 version,
 tries,
 at
-})}\`);
+})}\${via}\`);
+}
+inbox(stream, verb, text) {
+return this.#orderedLine(\`\${about(stream)},"inbox":\${JSON.stringify(verb)},"text":\${JSON.stringify(text)}\`);
 }
 row(stream, collection, { key, version, text }) {
 const place = \`"collection":\${JSON.stringify(collection)},"row":\${JSON.stringify(decodeKey(key))}\`;
@@ -1343,9 +1348,19 @@ yield writer.end();
 }
 return { exportChunks };
 })();
+modules["src/durable/store/inbox.ts"] = (() => {
+const INBOX_KIND = "cinema.inbox";
+const VERBS = [
+"start",
+"tell",
+"cancel"
+];
+return { INBOX_KIND, VERBS };
+})();
 modules["src/durable/store/exported_lines.ts"] = (() => {
 const { KEY_LENGTH_MAX, KIND_LENGTH_MAX, ROW_LENGTH_MAX, VALUE_LENGTH_MAX } = {"KEY_LENGTH_MAX":1000,"KIND_LENGTH_MAX":100,"ROW_LENGTH_MAX":1048576,"VALUE_LENGTH_MAX":16777216};
 const { EXPORT_VERSION, UNICODE_SAMPLE } = modules["src/durable/store/export_writer.ts"];
+const { VERBS } = modules["src/durable/store/inbox.ts"];
 const { encodeKey, isCollectionName } = modules["src/durable/store/row_keys.ts"];
 const LINE_BYTES_MAX = 67_108_864;
 const NAME_LENGTH_MAX = 10_000;
@@ -1629,6 +1644,7 @@ tries
 }
 if (fields.has("tell")) {
 const at = fields.optionalInteger("at");
+const via = fields.values["via"] === "inbox" ? "inbox" : null;
 return [
 line,
 "tell",
@@ -1639,9 +1655,27 @@ version,
 at,
 null,
 fields.message("tell"),
-null,
+via,
 tells++,
 tries
+];
+}
+if (fields.has("inbox")) {
+const verb = VERBS.find((verb)=>verb === fields.values["inbox"]);
+if (verb === undefined) throw fields.error("inbox", '"start", "tell" or "cancel"');
+return [
+line,
+"inbox",
+stream,
+verb,
+0,
+null,
+null,
+null,
+fields.string("text", VALUE_LENGTH_MAX),
+null,
+null,
+0
 ];
 }
 const known = '"state", "snapshot", "event", "answered", "timer", "tell" and "collection"';
@@ -1807,6 +1841,7 @@ const { hasCode, SQLITE_CONSTRAINT } = modules["src/durable/store/sqlite/result_
 const { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } = modules["src/durable/store/sqlite/worker/import_sql.ts"];
 const { prepareRows } = modules["src/durable/store/sqlite/worker/pages.ts"];
 const { textOfRows } = modules["src/durable/store/sqlite/worker/prepared.ts"];
+const NO_INBOX = "it is a row of the inbox, which only PostgreSQL has. Stop the programs that add rows, let the nodes " + "take those that wait, and export again";
 class Import {
 #connection;
 #reader;
@@ -1815,6 +1850,7 @@ constructor(connection){
 this.#connection = connection;
 connection.run(CREATE_STAGING);
 this.#reader = newLineReader((row)=>{
+if (row[1] === "inbox") throw lineError(row[0], NO_INBOX);
 try {
 this.#insert.run(...row);
 } catch (error) {

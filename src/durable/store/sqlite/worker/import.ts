@@ -13,6 +13,10 @@ import { CREATE_STAGING, EXISTING_ACTORS, INCONSISTENT_LINES, moveStaged } from 
 import { prepareRows, type Row } from "./pages.ts";
 import { textOfRows } from "./prepared.ts";
 
+const NO_INBOX =
+  "it is a row of the inbox, which only PostgreSQL has. Stop the programs that add rows, let the nodes " +
+  "take those that wait, and export again";
+
 /**
  * Stages lines in a table, and moves them into the store once all have arrived and are valid. Errors are named
  * "Invalid", or "Exists" if the store already has one of the actors.
@@ -27,6 +31,7 @@ export class Import {
     this.#connection = connection;
     connection.run(CREATE_STAGING);
     this.#reader = newLineReader((row) => {
+      if (row[1] === "inbox") throw lineError(row[0], NO_INBOX);
       try {
         this.#insert!.run(...(row as Row));
       } catch (error) {

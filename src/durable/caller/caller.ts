@@ -1,0 +1,319 @@
+/**
+ * Starts, tells, cancels and reads through nothing but the database.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import { systemClock } from "../../clock.ts";
+import { refuseUnknown } from "../../internal/check_options.ts";
+import type { AnyMessage } from "../../message.ts";
+import { StoreError } from "../common/errors.ts";
+import { checkKey, checkKindName, type Entity, isWorkflow, type Kind, typeIn, type Workflow } from "../common/kind.ts";
+import { OPTIONS } from "../common/known_options.ts";
+import { platform } from "../opening/platform.ts";
+import { whereOf } from "../opening/where.ts";
+import type { Posted } from "../store/inbox.ts";
+import type { PgPool, PostgresJsClient } from "../store/postgres/client.ts";
+import type { PostgresEngine } from "../store/postgres/engine.ts";
+import { exportStream } from "../store/postgres/export.ts";
+import { openForCalls } from "../store/postgres/open.ts";
+import type { PostgresStoreOptions } from "../store/postgres/store.ts";
+import type { Transaction } from "../store/postgres/transaction.ts";
+import { shardOf } from "../store/shard_of.ts";
+import type { Backend } from "../store/store.ts";
+import { keyOf, kindOf, streamOf } from "../store/turn.ts";
+import { encodeMessage } from "../value/storable.ts";
+import { checkSize, encodeValue, reasonOf } from "../value/values.ts";
+import type { WorkflowStatus } from "../workflow/api/kind.ts";
+import type { HistoryOptions, WorkflowHistory } from "../workflow/api/timeline.ts";
+import { type CountOptions, type ListedWorkflow, type ListOptions, WorkflowList } from "../workflow/index/list.ts";
+import { StoredWorkflows } from "./reads.ts";
+
+/** Options of the calls of a {@linkcode Caller} that write. */
+export interface CallerOptions {
+  /** The call commits or rolls back with this transaction. Without one, it commits by itself. */
+  readonly transaction?: Transaction | undefined;
+}
+
+const ONLY_POSTGRES = "it needs PostgreSQL, because only one process can use a SQLite file or a store in memory. " +
+  "Call entities.at() in the process that has opened the store";
+
+const NAMES = { open: ["schema", "shards", "timeout", "create"], write: ["transaction"] } as const;
+
+/**
+ * Starts, tells and cancels through a PostgreSQL store, optionally within a transaction of the program, and reads what
+ * is stored of workflows. It opens no port, takes no shard, and works while no node is running.
+ *
+ * Each call that has committed takes effect exactly once. Calls to one receiver arrive in the order in which they were
+ * made, if they share a transaction or the earlier one had committed before.
+ *
+ * @example
+ * ```ts ignore
+ * import postgres from "npm:postgres";
+ * import { Caller, workflow } from "@cinema/cinema/durable";
+ *
+ * const Orders = workflow<{ cents: number }, string>("order");
+ *
+ * await using sql = postgres("postgres://shop:secret@localhost/shop");
+ * await using caller = await Caller.open(sql);
+ * await sql.begin(async (transaction) => {
+ *   await transaction`insert into orders values ('17', 900)`;
+ *   await caller.start(Orders, "17", { cents: 900 }, { transaction });
+ * });
+ * console.log(await caller.result(Orders, "17"));
+ * ```
+ */
+export class Caller implements AsyncDisposable {
+  readonly #engine: PostgresEngine;
+  readonly #parts: AsyncDisposableStack;
+  readonly #workflows: StoredWorkflows;
+  readonly #closed: AbortController = new AbortController();
+  #closing: Promise<void> | undefined;
+
+  private constructor(engine: PostgresEngine, parts: AsyncDisposableStack) {
+    this.#engine = engine;
+    this.#parts = parts;
+    this.#workflows = new StoredWorkflows({
+      clock: systemClock,
+      shardOf: (stream) => engine.shard(kindOf(stream), shardOf(keyOf(stream), engine.shards)),
+      hasStart: (stream) => engine.inbox.hasStart(stream),
+    });
+  }
+
+  /**
+   * Connects by a `postgres://` URL, or uses a client of `npm:postgres` or a `Pool` of `npm:pg`, which stays open
+   * afterwards. It creates the tables if there are none, unless `create` is `false`. It never upgrades them, because
+   * nodes of an earlier version could then not start again.
+   *
+   * @throws {StoreError} When the store cannot be used; its `reason` says why.
+   * @throws {TypeError} For a SQLite file, or anything else that is not PostgreSQL.
+   *
+   * @example
+   * ```ts ignore
+   * await using caller = await Caller.open("postgres://shop:secret@localhost/shop");
+   * ```
+   */
+  static async open(
+    database: string | URL | PostgresJsClient | PgPool,
+    options: PostgresStoreOptions & { readonly create?: boolean } = {},
+  ): Promise<Caller> {
+    refuseUnknown({ call: "Caller.open()", names: NAMES.open }, options);
+    await using parts = new AsyncDisposableStack();
+    const { sql, schema } = await clientOf(database, parts);
+    const engine = await openForCalls(sql, { ...schema !== undefined && { schema }, ...options });
+    parts.defer(() => engine.close());
+    await engine.inbox.prepareToPost();
+    return new Caller(engine, parts.move());
+  }
+
+  /** For the command line. */
+  get "~engine"(): unknown {
+    return { name: this.#engine.name, shared: () => this.#engine } satisfies Backend;
+  }
+
+  /**
+   * Starts a workflow, unless its key has been started before. It resolves once the start is stored, which is before
+   * the workflow begins.
+   *
+   * @example
+   * ```ts ignore
+   * await caller.start(Orders, "17", { cents: 900 }, { transaction });
+   * ```
+   */
+  async start<I, R, M extends AnyMessage>(
+    kind: Workflow<I, R, M>,
+    key: string,
+    input: NoInfer<I>,
+    options: CallerOptions = {},
+  ): Promise<void> {
+    refuseUnknown({ call: "start() of a Caller", names: NAMES.write }, options);
+    await this.#post("start", workflowStream(kind, key), encodeValue(input, "the input"), options);
+  }
+
+  /**
+   * Sends a message to a durable actor or a workflow, without a reply. Of the messages of one type that are told to a
+   * receiver with the same `idempotencyKey` within a day, only the first is sent.
+   *
+   * @example
+   * ```ts ignore
+   * await caller.tell(Accounts, "ada", { type: "deposit", cents: 900 }, { idempotencyKey: webhook.id });
+   * ```
+   */
+  async tell<M extends AnyMessage, I = never, R = never>(
+    kind: Entity<M> | Workflow<I, R, M>,
+    key: string,
+    message: NoInfer<M>,
+    options: CallerOptions & { readonly idempotencyKey?: string | undefined } = {},
+  ): Promise<void> {
+    refuseUnknown({ call: "tell() of a Caller", names: [...NAMES.write, "idempotencyKey"] }, options);
+    const type = typeIn(message);
+    const text = checkSize(encodeMessage(message, `the message "${type}"`), "the message");
+    const { transaction, idempotencyKey: given } = options;
+    const idempotencyKey = given === undefined ? undefined : `${type} ${checkKey(given)}`;
+    await this.#post("tell", streamOf(checkKindName(kind?.name), checkKey(key)), text, { transaction, idempotencyKey });
+  }
+
+  /**
+   * Cancels a workflow. If it has not been started, the cancel applies to a start within the next day.
+   *
+   * @example
+   * ```ts ignore
+   * await caller.cancel(Orders, "17", "The customer has withdrawn it", { transaction });
+   * ```
+   */
+  async cancel<I, R, M extends AnyMessage>(
+    kind: Workflow<I, R, M>,
+    key: string,
+    reason?: string,
+    options: CallerOptions = {},
+  ): Promise<void> {
+    if (typeof reason === "object") {
+      throw new TypeError("Cannot cancel with an object as the reason: pass a text or undefined, and then the options");
+    }
+    refuseUnknown({ call: "cancel() of a Caller", names: NAMES.write }, options);
+    await this.#post("cancel", workflowStream(kind, key), JSON.stringify(reasonOf(reason, "cancelled")), options);
+  }
+
+  /**
+   * The stored status of a workflow. While its start is on its way, that is `"none"` with `isPending`.
+   *
+   * @example
+   * ```ts ignore
+   * const { kind, isPending } = await caller.status(Orders, "17");
+   * ```
+   */
+  async status<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string): Promise<WorkflowStatus> {
+    return await this.#workflows.status(workflowStream(kind, key));
+  }
+
+  /**
+   * Waits for the result of a workflow, by default for ever. It reads the store at intervals that grow to a second.
+   *
+   * @throws {Rejection} If the workflow was undone.
+   *
+   * @example
+   * ```ts ignore
+   * const receipt = await caller.result(Orders, "17", { timeout: 30_000 });
+   * ```
+   */
+  async result<I, R, M extends AnyMessage>(
+    kind: Workflow<I, R, M>,
+    key: string,
+    options: SendOptions = {},
+  ): Promise<R> {
+    refuseUnknown({ call: "result() of a Caller", names: ["timeout", "signal"] }, options);
+    return await this.#workflows.result(workflowStream(kind, key), { ...options, signal: this.#endedBy(options) }) as R;
+  }
+
+  /**
+   * What a workflow has done so far, as from {@linkcode WorkflowRef.history}.
+   *
+   * @example
+   * ```ts ignore
+   * console.table((await caller.history(Orders, "17"))?.entries);
+   * ```
+   */
+  async history<I, R, M extends AnyMessage>(
+    kind: Workflow<I, R, M>,
+    key: string,
+    options: HistoryOptions = {},
+  ): Promise<WorkflowHistory | undefined> {
+    refuseUnknown(OPTIONS.history, options);
+    return await this.#workflows.history(workflowStream(kind, key), options);
+  }
+
+  /**
+   * Lists the workflows of a kind that have begun, as {@linkcode Entities.list} does.
+   *
+   * @example
+   * ```ts ignore
+   * for await (const { key, error } of caller.list(Orders, { status: "held" })) console.log(key, error);
+   * ```
+   */
+  list(kind: Kind, options: ListOptions = {}): AsyncIterableIterator<ListedWorkflow> {
+    return this.#listOf(kind).list(options);
+  }
+
+  /**
+   * Counts the workflows of a kind that have begun, as {@linkcode Entities.count} does.
+   *
+   * @example
+   * ```ts ignore
+   * console.log(await caller.count(Orders, { status: "running" }));
+   * ```
+   */
+  async count(kind: Kind, options: CountOptions = {}): Promise<number> {
+    return await this.#listOf(kind).count(options);
+  }
+
+  /**
+   * Streams a consistent snapshot of the store, as {@linkcode PostgresStore.export} does.
+   *
+   * @example
+   * ```ts ignore
+   * await caller.export().pipeTo((await Deno.create("shop.jsonl")).writable);
+   * ```
+   */
+  export(): ReadableStream<Uint8Array<ArrayBuffer>> {
+    return exportStream(() => this.#engine.session("export the store"), this.#closed.signal);
+  }
+
+  /** Waits for pending writes, and ends waits for results. A client that the program has passed stays open. */
+  close(): Promise<void> {
+    this.#closed.abort(new StoreError("closed", `Cannot use ${this.#engine.name}: the caller is closed`));
+    return this.#closing ??= this.#parts.disposeAsync();
+  }
+
+  /** Closes. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  #post(
+    verb: Posted["verb"],
+    stream: string,
+    text: string | undefined,
+    { transaction, idempotencyKey }: CallerOptions & { readonly idempotencyKey?: string | undefined },
+  ): Promise<void> {
+    this.#closed.signal.throwIfAborted();
+    const posted = { verb, kind: kindOf(stream), key: keyOf(stream), text };
+    return this.#engine.inbox.post(posted, { transaction, idempotencyKey });
+  }
+
+  #listOf(kind: Kind): WorkflowList {
+    return new WorkflowList(workflowName(kind), systemClock, () => this.#engine);
+  }
+
+  #endedBy({ signal }: SendOptions): AbortSignal {
+    return signal === undefined ? this.#closed.signal : AbortSignal.any([this.#closed.signal, signal]);
+  }
+}
+
+/** A client that is made from a URL ends with the parts. */
+async function clientOf(
+  database: unknown,
+  parts: AsyncDisposableStack,
+): Promise<{ readonly sql: PostgresJsClient | PgPool; readonly schema?: string }> {
+  if (Object(database) === database && !(database instanceof URL)) {
+    if (!("~engine" in (database as object))) return { sql: database as PostgresJsClient | PgPool };
+    throw new TypeError(`Cannot open a Caller on a store: pass a URL or a client. Note that ${ONLY_POSTGRES}`);
+  }
+  if (!database) {
+    throw new TypeError(
+      `Cannot open a Caller on ${JSON.stringify(database)}: pass a postgres:// URL or a client. If it comes from an ` +
+        "environment variable, that is not set",
+    );
+  }
+  const where = whereOf(database);
+  if (where.is !== "postgres") throw new TypeError(`Cannot open a Caller on a file: ${ONLY_POSTGRES}`);
+  return (await platform().loadPostgres()).connectTo(where.url, parts);
+}
+
+function workflowName(kind: Kind): string {
+  if (typeof kind?.name === "string" && isWorkflow(kind)) return checkKindName(kind.name);
+  throw new TypeError(`Cannot use "${kind?.name ?? kind}" as a workflow: pass a kind that workflow() has returned`);
+}
+
+function workflowStream(kind: Kind, key: string): string {
+  return streamOf(workflowName(kind), checkKey(key));
+}

@@ -1,0 +1,102 @@
+/**
+ * Reads workflows and actors from a store, without their code, a lease or a shard.
+ * @module
+ */
+
+import type { SendOptions } from "../../addr.ts";
+import type { Clock } from "../../clock.ts";
+import { backoffMs } from "../../internal/backoff.ts";
+import { onAbort } from "../../internal/abort_listeners.ts";
+import { Delay } from "../../internal/delay.ts";
+import { ignore } from "../../internal/ignore.ts";
+import type { AnyDurable } from "../actor/durable_actor.ts";
+import { HostedKind } from "../actor/hosted_kind.ts";
+import { recover } from "../actor/recovery.ts";
+import { RESULT_POLL } from "../common/limits.ts";
+import type { ShardStore } from "../store/store.ts";
+import { readingTags } from "../store/tagged_rows.ts";
+import type { WorkflowStatus } from "../workflow/api/kind.ts";
+import type { HistoryOptions, WorkflowHistory } from "../workflow/api/timeline.ts";
+import { waitFor } from "../workflow/client/ref.ts";
+import { History } from "../workflow/history/history.ts";
+import { hasResult, type HistoryView, holdOf, outcomeOf, phaseOf } from "../workflow/history/lifecycle.ts";
+import { DELETED_ID, deletedError } from "../workflow/history/retention.ts";
+import { statusOf } from "../workflow/history/status.ts";
+import { summaryOf } from "../workflow/history/summary.ts";
+import { readTimeline, timelinePage } from "../workflow/index/timeline_pages.ts";
+import { Journal } from "../workflow/journal/journal.ts";
+
+/** Where workflows are read from. */
+export interface ReadSource {
+  readonly clock: Clock;
+  /** The shard that has a stream. It need not be claimed. */
+  shardOf(stream: string): ShardStore;
+  /** Whether a start of the stream has yet to arrive. */
+  hasStart(stream: string): Promise<boolean>;
+}
+
+/** The reads of a `WorkflowRef`, from what is stored. */
+export class StoredWorkflows {
+  readonly #source: ReadSource;
+  /** Its journals only replay events, and handle no message, so they need no host. */
+  readonly #journals: HostedKind = new HostedKind("workflow", () => new Journal({} as never) as unknown as AnyDurable, {
+    isBuiltIn: true,
+  });
+
+  constructor(source: ReadSource) {
+    this.#source = source;
+  }
+
+  /** See `WorkflowRef.status`. */
+  async status(stream: string): Promise<WorkflowStatus> {
+    const { history, isPending } = await this.#look(stream);
+    const summary = summaryOf(history);
+    return { ...statusOf(summary, holdOf(summary)), ...isPending && { isPending } };
+  }
+
+  /** See `WorkflowRef.result`. It reads the store at growing intervals. */
+  result(stream: string, options: SendOptions): Promise<unknown> {
+    const { clock } = this.#source;
+    return waitFor({ clock }, stream, { ...options, messageType: "result" }, async (signal) => {
+      for (let looks = 1;; looks++) {
+        const { history, isPending } = await this.#look(stream);
+        const summary = summaryOf(history);
+        if (hasResult(summary)) return outcomeOf(summary)!;
+        if (phaseOf(summary) === "unstarted" && !isPending) await this.#checkNotDeleted(stream);
+        signal?.throwIfAborted();
+        const pause = new Delay(clock, backoffMs(looks, RESULT_POLL));
+        const forget = signal && onAbort(signal, () => pause.end());
+        await pause.over;
+        forget?.();
+        signal?.throwIfAborted();
+      }
+    });
+  }
+
+  /** See `WorkflowRef.history`. */
+  async history(stream: string, options: HistoryOptions): Promise<WorkflowHistory | undefined> {
+    const history = await this.#load(stream);
+    return await readTimeline((range) => Promise.resolve(timelinePage(history, range)), options);
+  }
+
+  async #look(stream: string): Promise<{ readonly history: HistoryView; readonly isPending: boolean }> {
+    const history = await this.#load(stream);
+    if (phaseOf(history) !== "unstarted") return { history, isPending: false };
+    const hasStart = await this.#source.hasStart(stream);
+    // The start may have arrived between the two reads.
+    const latest = await this.#load(stream);
+    return { history: latest, isPending: hasStart && phaseOf(latest) === "unstarted" };
+  }
+
+  async #checkNotDeleted(stream: string): Promise<void> {
+    const mark = await this.#source.shardOf(stream).answered(stream, DELETED_ID);
+    if (mark !== undefined && mark.until > this.#source.clock.now()) throw deletedError(stream);
+  }
+
+  async #load(stream: string): Promise<HistoryView> {
+    const store = readingTags(this.#source.shardOf(stream));
+    const source = { store, unreadable: ignore("The node that loads the workflow reports it") };
+    const { stored } = await recover(this.#journals, stream, await store.load(stream), source);
+    return (stored?.state ?? new History()) as HistoryView;
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * Looks for rows in the inbox, and hands those of this node's kinds to their forwarders.
+ * @module
+ */
+
+import type { ClockTimer } from "../../clock.ts";
+import { backoffMs } from "../../internal/backoff.ts";
+import { Delay } from "../../internal/delay.ts";
+import { StoreError } from "../common/errors.ts";
+import { BEAT_MS, DELIVERIES_MAX, HOSTING_GRACE_MS, INBOX_PACE } from "../common/limits.ts";
+import type { Hosting } from "../host/features.ts";
+import type { HomeContext, StuckInInbox } from "../host/home.ts";
+import type { KeyedKind } from "../host/keyed_actors.ts";
+import { deliveryFailed } from "../host/retries.ts";
+import type { Routes } from "../host/routes.ts";
+import { type Inbox, INBOX_KIND, type InboxHead, type InboxRow } from "../store/inbox.ts";
+import { streamOf } from "../store/turn.ts";
+import type { Forward, Forwarded } from "./forwarder.ts";
+import { messageTypeOf, tellTextOf } from "./tells.ts";
+
+/** A forwarder takes at most half of what a shard delivers at a time. */
+const PAGE = { min: 16, max: DELIVERIES_MAX / 2 } as const;
+
+/** What an {@linkcode InboxReader} needs. */
+export interface InboxReaderOptions {
+  readonly context: HomeContext;
+  readonly inbox: Inbox;
+  readonly routes: Routes;
+  /** The time of the store. */
+  readonly now: () => number;
+  /** The kinds of this node. */
+  readonly hosted: ReadonlyMap<string, Hosting | KeyedKind>;
+  /** Whether this node is the one that normally reads the rows of a kind that it hosts. */
+  readonly isFirst: (kind: string) => boolean;
+  readonly isHostedElsewhere: (kind: string) => boolean;
+}
+
+/** The oldest row of a kind, and since when this node has seen it. */
+interface Waiting {
+  readonly head: InboxHead;
+  readonly since: number;
+  report?: StuckInInbox;
+}
+
+/**
+ * Any number of nodes may read the rows of one kind, because the round of its forwarder decides between them. One does
+ * so at once. The other hosts step in when the rows do not move, as when that one runs a release without the inbox.
+ */
+export class InboxReader {
+  readonly #options: InboxReaderOptions;
+  readonly #reading: Set<string> = new Set();
+  readonly #pauses: Set<Delay> = new Set();
+  #waiting: ReadonlyMap<string, Waiting> = new Map();
+  /** What has failed and was reported: a kind, or `""` for the look. */
+  readonly #failing: Set<string> = new Set();
+  #forwardedAt = -Infinity;
+  #timer: ClockTimer | undefined;
+  #isClosed = false;
+
+  /** Begins to look, after the program has had a moment to host its kinds. */
+  constructor(options: InboxReaderOptions) {
+    this.#options = options;
+    this.#lookIn(INBOX_PACE.busyLookMs);
+  }
+
+  /** The kinds whose rows nobody takes, as they were reported. */
+  get stuck(): readonly StuckInInbox[] {
+    return [...this.#waiting.values()].flatMap(({ report }) => report ?? []);
+  }
+
+  /** Reads no further rows. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    for (const pause of this.#pauses) pause.end();
+  }
+
+  #lookIn(ms: number): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#options.context;
+    this.#timer = clock.schedule(ms, async () => {
+      await this.#look().then(() => this.#failing.delete(""), (error) => this.#failed("", error));
+      const isBusy = this.#reading.size > 0 || clock.now() - this.#forwardedAt < INBOX_PACE.busyForMs;
+      this.#lookIn(isBusy && !this.#failing.has("") ? INBOX_PACE.busyLookMs : BEAT_MS);
+    });
+  }
+
+  async #look(): Promise<void> {
+    const { context: { clock }, inbox, hosted, isFirst } = this.#options;
+    const heads = await inbox.heads([...hosted.keys()]);
+    if (this.#isClosed) return;
+    const now = clock.now();
+    this.#waiting = new Map(heads.map((head) => {
+      const known = this.#waiting.get(head.kind);
+      return [head.kind, known?.head.mark === head.mark ? known : { head, since: now }];
+    }));
+    for (const [kind, waiting] of this.#waiting) {
+      const hosting = hosted.get(kind);
+      const waitedMs = now - waiting.since;
+      if (hosting === undefined) this.#reportIfStuck(waiting, waitedMs);
+      else if (!this.#reading.has(kind) && (isFirst(kind) || waitedMs >= INBOX_PACE.stepInMs)) {
+        this.#reading.add(kind);
+        this.#read(hosting).catch((error) => this.#recover(kind, error)).finally(() => this.#reading.delete(kind));
+      }
+    }
+  }
+
+  #reportIfStuck(waiting: Waiting, waitedMs: number): void {
+    const { context: { emit }, isHostedElsewhere } = this.#options;
+    const { kind, key, verb } = waiting.head;
+    const isHosted = isHostedElsewhere(kind);
+    if (waiting.report !== undefined || waitedMs < (isHosted ? INBOX_PACE.stuckMs : HOSTING_GRACE_MS)) return;
+    const error = new Error(
+      isHosted
+        ? `The nodes that host "${kind}" have taken none of its rows from the inbox for ${INBOX_PACE.stuckMs} ms. ` +
+          "Its handlers are slow, or those nodes need a version of Cinema that has the inbox"
+        : `"${kind}" is not hosted by this process or a node of its cluster, so its rows stay in the inbox until it is`,
+    );
+    const about = { source: "tell", messageType: verb, tries: 1, isRetried: true, error } as const;
+    emit(waiting.report = { ...deliveryFailed(streamOf(kind, key), about), ...about });
+  }
+
+  /** Forwards the rows of a kind until there are none, or another node takes them. */
+  async #read(hosting: Hosting | KeyedKind): Promise<void> {
+    const { context: { builtIns, clock }, inbox, routes } = this.#options;
+    const forwarder = streamOf(INBOX_KIND, hosting.name);
+    builtIns.found(INBOX_KIND);
+    if (!builtIns.has(INBOX_KIND)) {
+      throw new TypeError(`Cannot host the built-in kind "${INBOX_KIND}": give your own kind of that name another one`);
+    }
+    let refused: ReadonlySet<string> = new Set();
+    let limit: number = PAGE.max;
+    let waits = 0;
+    while (!this.#isClosed) {
+      const page = await inbox.page(hosting.name, limit);
+      if (page.rows.length === 0 || this.#isClosed) return;
+      const rows = page.rows.map((row) => this.#forwarded(row, hosting, refused));
+      refused = new Set(rows.filter(({ tell }) => tell === undefined).map(({ mark }) => mark));
+      const message: Forward = { type: "forward", round: page.round, rows };
+      const taken = await routes.to(forwarder).send(forwarder, message) as number | false;
+      this.#failing.delete(hosting.name);
+      this.#forwardedAt = clock.now();
+      if (taken === false) return;
+      limit = Math.min(PAGE.max, Math.max(PAGE.min, 2 * taken));
+      waits = taken === 0 ? waits + 1 : 0;
+      if (waits > 0) await this.#pause(backoffMs(waits, INBOX_PACE.waitForRoom));
+    }
+  }
+
+  /** A refusal is reported before its row is taken, so that a crash cannot drop the row in silence. */
+  #forwarded(row: InboxRow, hosting: Hosting | KeyedKind, reported: ReadonlySet<string>): Forwarded {
+    const { context: { emit, messageVersion }, now } = this.#options;
+    const { mark, kind, key } = row;
+    const target = streamOf(kind, key);
+    try {
+      return { mark, tell: { target, text: tellTextOf(row, hosting, now()), version: messageVersion(kind) } };
+    } catch (error) {
+      const about = { source: "tell", messageType: messageTypeOf(row), tries: 1, isRetried: false, error } as const;
+      if (!reported.has(mark)) emit(deliveryFailed(target, about));
+      return { mark };
+    }
+  }
+
+  async #recover(kind: string, error: unknown): Promise<void> {
+    this.#failed(kind, error);
+    await this.#pause(BEAT_MS);
+  }
+
+  /** A store that does not answer is reported by the heartbeat. */
+  #failed(what: string, error: unknown): void {
+    const isReported = this.#failing.has(what) || (error instanceof StoreError && error.reason === "unreachable");
+    if (isReported || this.#isClosed) return;
+    this.#failing.add(what);
+    this.#options.context.emit({ kind: "scan-failed", what: "tells", error });
+  }
+
+  async #pause(ms: number): Promise<void> {
+    if (this.#isClosed) return;
+    const pause = new Delay(this.#options.context.clock, ms);
+    this.#pauses.add(pause);
+    await pause.over;
+    this.#pauses.delete(pause);
+  }
+}

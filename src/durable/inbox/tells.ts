@@ -1,0 +1,63 @@
+/**
+ * The message that a row of the inbox becomes. Only a node that hosts a kind knows whether it is one of workflows, and
+ * a message to a workflow must be wrapped: otherwise `{"type":"terminate"}` would command its journal.
+ * @module
+ */
+
+import { within } from "../../values/encode.ts";
+import { OLDER_FORM } from "../../values/older_form.ts";
+import type { StartByActor } from "../actor/turn_context.ts";
+import { checkKey, shown, typeIn } from "../common/kind.ts";
+import { type Hosting, isHostedWorkflow } from "../host/features.ts";
+import { KeyedKind } from "../host/keyed_actors.ts";
+import { INBOX_KIND, type Posted } from "../store/inbox.ts";
+import { streamOf } from "../store/turn.ts";
+import { decode, encodeMessage, hasTags, typeOfMessage } from "../value/storable.ts";
+import { encodeValue, reasonOf } from "../value/values.ts";
+
+/**
+ * The text of the tell for a row. Values with tags are passed on unread, so that a class which this node lacks holds
+ * the receiver, as for any tell, and loses no row.
+ *
+ * @throws If the row is refused.
+ */
+export function tellTextOf({ verb, kind, key, text }: Posted, hosting: Hosting | KeyedKind, now: number): string {
+  checkKey(key);
+  if (hosting instanceof KeyedKind) {
+    throw new TypeError(`"${kind}" is hosted in memory, and only durable actors and workflows can be reached by SQL`);
+  }
+  if (!isHostedWorkflow(hosting)) {
+    if (hosting.isBuiltIn) throw new TypeError(`"${kind}" is a built-in kind, which takes no messages from outside`);
+    if (verb === "tell") return messageOf(text);
+    throw new TypeError(`Cannot ${verb} "${kind}": it is a kind of actor, not of workflow. Use tell instead`);
+  }
+  switch (verb) {
+    case "tell":
+      return within(messageOf(text), (json) => `{"type":"deliverByTell","message":${json}}`);
+    case "cancel":
+      return JSON.stringify({ type: "cancelByTell", reason: reasonOf(text && JSON.parse(text), "cancelled") });
+    case "start": {
+      const isEncoded = text === undefined || hasTags(text) || text[0] === OLDER_FORM;
+      const input = isEncoded ? text : encodeValue(JSON.parse(text), "the input");
+      const start: StartByActor = { type: "start", "~from": streamOf(INBOX_KIND, kind), sentAt: now, input };
+      return JSON.stringify(start);
+    }
+    default:
+      throw new TypeError(`The verb must be start, tell or cancel, but is ${shown(verb)}`);
+  }
+}
+
+/** What a report calls a row: the type of its message, or else its verb. */
+export function messageTypeOf({ verb, text }: Posted): string {
+  try {
+    return verb === "tell" ? typeIn({ type: typeOfMessage(text!) }) : verb;
+  } catch {
+    return verb;
+  }
+}
+
+function messageOf(text = "{}"): string {
+  typeIn({ type: typeOfMessage(text) });
+  // A stored text has no line breaks, and JSON from outside may.
+  return hasTags(text) ? text.replaceAll(/[\n\r]/g, "") : encodeMessage(decode(text), "the message");
+}

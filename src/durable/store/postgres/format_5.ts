@@ -1,0 +1,229 @@
+/**
+ * The migration from format 4 to format 5, which adds the inbox. Its numbers are written out, because a format must
+ * not change along with a limit.
+ * @module
+ */
+
+import { FIXED_PLANS } from "./sql.ts";
+
+/** Identifies the row `i`; see `InboxRow.mark`. */
+export const INBOX_MARK = "i.id || '@' || (extract(epoch from i.at) * 1000000)::bigint";
+
+/** What the index of starts has in place of a stream, which may be too long for it. */
+export function startHash(stream: string): string {
+  return `hashtextextended((${stream}) collate "C", 0)`;
+}
+
+/** The length of a text as JavaScript counts it. */
+function lengthOf(text: string): string {
+  return String.raw`length(regexp_replace(${text} collate "C", e'[\\U00010000-\\U0010FFFF]', 'xx', 'g'))`;
+}
+
+/** The role that calls such a function needs no rights on the tables, and cannot put its own objects in their place. */
+const AS_OWNER = "security definer set search_path = pg_catalog, pg_temp";
+
+const INVALID = "using errcode = 'invalid_parameter_value'";
+
+/** Rows come and go quickly. Truncating the table after a vacuum would lock out the program's transactions. */
+const TABLE = `-- Starts, messages and cancels from outside the cluster, until a node that hosts their kind takes them.
+create table if not exists cinema.inbox(kind text collate "C" not null, id bigint generated always as identity,
+  at timestamptz not null default clock_timestamp(), verb text not null, key text collate "C" not null, text text,
+  primary key (kind, id))
+  with (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000, vacuum_truncate = false);
+create index if not exists inbox_start on cinema.inbox(${startHash("kind || '/' || key")}) where verb = 'start';`;
+
+/** It reads no row unless it has an idempotency key, so it makes no serializable transaction fail. */
+const POST = `-- Adds a row. The class Caller calls it with an encoded value; other programs use the functions below.
+create or replace function cinema.post(verb text, kind text, key text, value text, idempotency_key text) returns text
+language plpgsql ${AS_OWNER} as $post$
+declare
+  now_ms bigint := extract(epoch from clock_timestamp()) * 1000;
+  answer_id text := 'inbox ' || encode(sha256(convert_to(idempotency_key, 'UTF8')), 'hex');
+  hash text;
+begin
+  if verb is null or verb not in ('start', 'tell', 'cancel') then
+    raise exception 'The verb must be start, tell or cancel, but is %', quote_nullable(left(verb, 100)) ${INVALID};
+  end if;
+  if kind is null or strpos(kind collate "C", '/') > 0 or ${lengthOf("kind")} not between 1 and 100 then
+    raise exception 'Cannot use % as a kind: the name must have 1 to 100 characters, and no slash',
+      quote_nullable(left(kind, 100)) ${INVALID};
+  end if;
+  if key is null then
+    raise exception 'Cannot % a key that is null', verb ${INVALID};
+  end if;
+  if ${lengthOf("key")} > 1000 then
+    raise exception 'Cannot use a key of % characters: the limit is 1000', ${lengthOf("key")} ${INVALID};
+  end if;
+  if octet_length(kind || key) > 2500 then
+    raise exception 'Cannot use a kind and a key of % bytes together: the limit is 2500', octet_length(kind || key)
+      ${INVALID};
+  end if;
+  if octet_length(value) > 1048576 and ${lengthOf("value")} > 1048576 then
+    raise exception 'Cannot store a value of % characters: the limit is 1048576', ${lengthOf("value")} ${INVALID};
+  end if;
+  perform ltrim(value, '$~')::json;
+  if answer_id is not null then
+    -- Spaces and the order of fields do not count. The type jsonb cannot read every escape, though.
+    hash := encode(sha256(convert_to(case when value collate "C" ~ e'^[$~]|\\\\\\\\u' then value
+      else value::jsonb::text end, 'UTF8')), 'hex');
+    insert into cinema.answered as a values (kind || '/' || key, answer_id, hash, '{}', now_ms, now_ms + 86400000)
+      on conflict (stream, id) do update set content = excluded.content, at = excluded.at, until = excluded.until
+      where a.until <= excluded.at;
+    if not found then
+      perform from cinema.answered where stream = (kind || '/' || key) collate "C" and id = answer_id collate "C"
+        and content <> hash collate "C";
+      if not found then
+        return 'repeated';
+      end if;
+      raise exception 'The idempotency key was used before for a message with other content' ${INVALID};
+    end if;
+  end if;
+  insert into cinema.inbox(kind, verb, key, text) values (kind, verb, key, value);
+  return 'added';
+end $post$;`;
+
+/** The text of a `jsonb` never begins with the sign of an encoded value, so it is only ever read as plain data. */
+const PLAIN_SQL = `-- The text of a value, if JavaScript reads it unchanged.
+create or replace function cinema.checked_json_5(value jsonb) returns text language plpgsql
+set extra_float_digits = 1 as $json$
+declare
+  rounded numeric;
+begin
+  if jsonb_path_exists(value, 'strict $.**{991}') then
+    raise exception 'Cannot store a value that is nested more than 990 levels deep' ${INVALID};
+  end if;
+  select n into rounded from (select part::numeric from jsonb_path_query(value, 'strict $.**') as part
+      where jsonb_typeof(part) = 'number' offset 0) as t(n)
+    where case when abs(n) > 9007199254740991 then true when n = trunc(n) then false when abs(n) < 1e-307 then true
+      else n <> n::float8::text::numeric end limit 1;
+  if found then
+    raise exception 'JavaScript would round the number %: cast it to text, or round it', left(rounded::text, 100)
+      ${INVALID};
+  end if;
+  return value::text;
+end $json$;
+
+-- Starts a workflow when the transaction commits, unless its key has been started before.
+create or replace function cinema.start(kind text, key text, input jsonb default null) returns void
+language plpgsql ${AS_OWNER} as $start$
+begin
+  perform cinema.post('start', kind, key, cinema.checked_json_5(input), null);
+end $start$;
+
+-- Sends a message to a durable actor or a workflow when the transaction commits.
+create or replace function cinema.tell(kind text, key text, message jsonb, idempotency_key text default null)
+returns void language plpgsql ${AS_OWNER} as $tell$
+begin
+  if jsonb_typeof(message -> 'type') is distinct from 'string' then
+    raise exception 'A message must be a JSON object whose type is a string, but is %',
+      coalesce(left(message::text, 100), 'null') ${INVALID};
+  end if;
+  perform cinema.post('tell', kind, key, cinema.checked_json_5(message), (message ->> 'type') || ' ' || idempotency_key);
+end $tell$;
+
+-- Cancels a workflow when the transaction commits.
+create or replace function cinema.cancel(kind text, key text, reason text default null) returns void
+language plpgsql ${AS_OWNER} as $cancel$
+begin
+  perform cinema.post('cancel', kind, key, to_jsonb(reason)::text, null);
+end $cancel$;`;
+
+const READING = `-- The oldest row of each hosted kind, and of some other kinds.
+create or replace function cinema.inbox_heads_5(hosted text[], others_max int)
+returns table(kind text, mark text, verb text, key text) language plpgsql ${FIXED_PLANS} as $heads$
+declare
+  previous text := '';
+  wanted text;
+begin
+  for n in 0 .. others_max + cardinality(hosted) loop
+    select i.kind, ${INBOX_MARK}, i.verb, i.key into kind, mark, verb, key from cinema.inbox as i
+      where i.kind > previous order by i.kind, i.id limit 1;
+    if not found then
+      return;
+    end if;
+    return next;
+    previous := kind;
+  end loop;
+  foreach wanted in array hosted loop
+    return query select i.kind collate "default", ${INBOX_MARK}, i.verb, i.key collate "default" from cinema.inbox as i
+      where i.kind = wanted and i.kind > previous order by i.id limit 1;
+  end loop;
+end $heads$;
+
+-- Deletes the rows that the stored state of a forwarder has taken, and reads the next ones.
+create or replace function cinema.inbox_page_5(of_kind text, forwarder text, rows_max int, bytes_max int)
+returns table(round text, mark text, verb text, key text, value text) language plpgsql ${FIXED_PLANS} as $page$
+declare
+  stored jsonb := (select nullif(s.text, '')::jsonb from cinema.state as s where s.stream = forwarder);
+  bytes bigint := 0;
+begin
+  for mark in select jsonb_array_elements_text(stored -> 'taken') loop
+    delete from cinema.inbox as i
+      where i.kind = of_kind and i.id = split_part(mark, '@', 1)::bigint and ${INBOX_MARK} = mark;
+  end loop;
+  round := coalesce(stored ->> 'round', '0');
+  for mark, verb, key, value in select ${INBOX_MARK}, i.verb, i.key, i.text from cinema.inbox as i
+    where i.kind = of_kind order by i.id limit rows_max
+  loop
+    return next;
+    bytes := bytes + coalesce(octet_length(value), 0);
+    exit when bytes >= bytes_max;
+  end loop;
+end $page$;
+
+-- Moves the sequence past the waiting rows. Logical replication copies rows, but no sequence.
+create or replace function cinema.inbox_sequence_5() returns void language plpgsql ${AS_OWNER} as $sequence$
+declare
+  ids regclass := pg_get_serial_sequence('cinema.inbox', 'id');
+  highest bigint := (select max(id) from cinema.inbox);
+begin
+  if highest > coalesce(pg_sequence_last_value(ids), 0) then
+    perform setval(ids, highest);
+  end if;
+end $sequence$;`;
+
+const IMPORT = `-- Puts the lines of an import into their places, including those of the inbox.
+create or replace function cinema.take_in_5(this_import text) returns void language plpgsql as $take_in$
+begin
+  -- Who gives the import up waits here, and finds no line where this has succeeded.
+  perform from cinema.incoming where import = this_import order by line limit 1 for update;
+  with lines as (delete from cinema.incoming where import = this_import and part = 'inbox' returning *)
+  insert into cinema.inbox(kind, verb, key, text)
+    select split_part(stream, '/', 1), name, substr(stream, strpos(stream, '/') + 1), nullif(text, '')
+    from lines order by line;
+  perform cinema.take_in_3(this_import);
+end $take_in$;`;
+
+/** The functions that run with the rights of their owner. PostgreSQL would let everybody call them. */
+const PRIVILEGED = ["post", "start", "tell", "cancel", "inbox_sequence_5"];
+
+/** The names of the functions of this format. */
+export const FUNCTIONS_5: readonly string[] = [
+  ...PRIVILEGED,
+  ...["checked_json_5", "inbox_heads_5", "inbox_page_5", "take_in_5"],
+];
+
+function listOf(functions: readonly string[]): string {
+  return functions.map((name) => `cinema.${name}`).join(", ");
+}
+
+const GRANTS = `revoke all on function ${listOf(PRIVILEGED)} from public;
+
+-- Whoever could write to the store can use what is new.
+do $grants$
+declare
+  writer text;
+begin
+  for writer in select distinct case grantee when 0 then 'public' else grantee::regrole::text end
+    from pg_class, aclexplode(relacl) where oid = 'cinema.shard'::regclass and privilege_type = 'UPDATE'
+  loop
+    execute 'grant select, insert, update, delete on cinema.inbox to ' || writer;
+    execute 'grant execute on function ${listOf(FUNCTIONS_5)} to ' || writer;
+  end loop;
+end $grants$;`;
+
+/**
+ * It locks no table that nodes use, and changes nothing that they call. Its objects may exist already, if the rows of a
+ * store of an earlier format were copied into the tables of a later script.
+ */
+export const FORMAT_5: string = [TABLE, POST, PLAIN_SQL, READING, IMPORT, GRANTS].join("\n\n") + "\n";

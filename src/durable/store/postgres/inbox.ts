@@ -1,0 +1,120 @@
+/**
+ * The inbox of a PostgreSQL store, for those who add rows and for the nodes that read them.
+ * @module
+ */
+
+import { StoreError } from "../../common/errors.ts";
+import { INBOX_OTHER_KINDS_MAX, PAGE_LENGTH } from "../../common/limits.ts";
+import { type Inbox, INBOX_KIND, type InboxHead, type InboxPage, type InboxRow, type Posted } from "../inbox.ts";
+import { kindOf, streamOf } from "../turn.ts";
+import { arrayOf } from "./arrays.ts";
+import type { Row } from "./client.ts";
+import type { PostgresEngine } from "./engine.ts";
+import { startHash } from "./format_5.ts";
+import { DURABLY } from "./sql.ts";
+import { shardIdOf } from "./tables.ts";
+import { literal, ProgramTransaction, type Transaction } from "./transaction.ts";
+
+/** Finds a row if the store has an inbox. It needs no right on a table. */
+export const HAS_INBOX = "select 1 where to_regclass('cinema.inbox') is not null";
+
+const HEADS = "select * from cinema.inbox_heads_5($1::text::text[], $2::text::int)";
+const PAGE = "select * from cinema.inbox_page_5($1, $2, $3::text::int, $4::text::int)";
+/** A role that was granted only the tables has never needed a function that is withheld from everybody else. */
+const ADVANCE_SEQUENCE = `do $$ begin perform cinema.inbox_sequence_5();
+  exception when insufficient_privilege or read_only_sql_transaction then end $$`;
+const POST = `select cinema.post($1, $2, $3, $4, $5) where ${DURABLY} is not null`;
+
+/** Finds a row if a start of the stream $1 is in the inbox, or among the tells of the shard $2. */
+const PENDING_START = `select 1 where exists (select from cinema.inbox
+    where verb = 'start' and ${startHash("kind || '/' || key")} = ${startHash("$1::text")} and kind || '/' || key = $1)
+  or exists (select from cinema.tell where shard = $2 and target = $1 and starts_with(text, '{"type":"start"'))`;
+
+/** How a row is added. */
+export interface PostOptions {
+  readonly transaction: Transaction | undefined;
+  /** Together with the type of the message. */
+  readonly idempotencyKey: string | undefined;
+}
+
+/** Adds and reads the rows of the inbox. A store of an earlier format has none, but may get one at any time. */
+export class PostgresInbox implements Inbox {
+  readonly #engine: PostgresEngine;
+  readonly #schema: string;
+  #exists = false;
+  #isSequenceChecked = false;
+  #database: string | undefined;
+
+  constructor(engine: PostgresEngine, schema: string) {
+    this.#engine = engine;
+    this.#schema = schema;
+  }
+
+  async heads(kinds: readonly string[]): Promise<readonly InboxHead[]> {
+    if (!await this.exists()) return [];
+    if (!this.#isSequenceChecked) await this.#read(ADVANCE_SEQUENCE);
+    this.#isSequenceChecked = true;
+    const rows = await this.#read(HEADS, arrayOf(kinds), INBOX_OTHER_KINDS_MAX);
+    return rows.map(([kind, mark, verb, key]) => ({ kind, mark, verb, key }) as InboxHead);
+  }
+
+  async page(kind: string, limit: number): Promise<InboxPage> {
+    const found = await this.#read(PAGE, kind, streamOf(INBOX_KIND, kind), limit, PAGE_LENGTH);
+    const rows = found.map(([, mark, verb, key, text]) => ({ kind, mark, verb, key, text: text ?? undefined }));
+    return { round: Number(found[0]?.[0] ?? 0), rows: rows as InboxRow[] };
+  }
+
+  /** Whether the tables have an inbox. */
+  async exists(): Promise<boolean> {
+    return this.#exists ||= (await this.#read(HAS_INBOX)).length > 0;
+  }
+
+  /**
+   * @param action What needs the inbox, as in "start /order/17".
+   * @throws {StoreError} If the tables have none.
+   */
+  async require(action: string): Promise<void> {
+    if (await this.exists()) return;
+    const [row] = await this.#read("select max(format) from cinema.store");
+    const schema = this.#schema === "cinema" ? "" : `, schema: "${this.#schema}"`;
+    throw new StoreError(
+      "version",
+      `Cannot ${action} in ${this.#engine.name}: its tables have format ${row?.[0]}, which has no inbox. Update ` +
+        `Cinema on all nodes, and then run the SQL that PostgresStore.script({ from: ${
+          row?.[0]
+        }${schema} }) returns. ` +
+        "The nodes can keep running",
+    );
+  }
+
+  /** Adds a row, by itself or within a transaction of the program. */
+  async post({ verb, kind, key, text }: Posted, { transaction, idempotencyKey }: PostOptions): Promise<void> {
+    const action = `${verb} /${streamOf(kind, key)}`;
+    const values = [verb, kind, key, text, idempotencyKey];
+    const tx = transaction === undefined ? undefined : new ProgramTransaction(transaction, this.#schema);
+    if (!this.#exists) await this.require(action);
+    if (tx === undefined) return await this.#engine.write(action, POST, values.map((value) => value ?? null));
+    const database = await tx.enter("current_database()::text");
+    if (database !== this.#database) {
+      throw new TypeError(`Cannot ${action} in ${this.#engine.name}: the transaction is in the database "${database}"`);
+    }
+    await tx.call(`cinema.post(${values.map(literal).join(", ")})`);
+  }
+
+  /** Reads what {@linkcode PostgresInbox.post} needs. Later, the program's transactions may have all connections. */
+  async prepareToPost(): Promise<void> {
+    this.#database = `${(await this.#read("select current_database()::text"))[0]![0]}`;
+    await this.exists();
+  }
+
+  /** Whether a start that was added to the inbox has yet to reach its workflow. */
+  async hasStart(stream: string): Promise<boolean> {
+    if (!await this.exists()) return false;
+    const shard = shardIdOf(streamOf(INBOX_KIND, kindOf(stream)), this.#engine.shards);
+    return (await this.#engine.ask("read the inbox", PENDING_START, stream, shard)).length > 0;
+  }
+
+  #read(text: string, ...values: readonly (string | number)[]): Promise<readonly Row[]> {
+    return this.#engine.askInLane("inbox", "read the inbox", text, ...values);
+  }
+}

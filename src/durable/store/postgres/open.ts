@@ -1,0 +1,65 @@
+/**
+ * The two ways to open a PostgreSQL store: to run actors on it, or only to call and read.
+ * @module
+ */
+
+import { systemClock } from "../../../clock.ts";
+import type { PgPool, PostgresJsClient } from "./client.ts";
+import { checkClient, clientFrom, warningsAbout } from "./client_check.ts";
+import { Database } from "./database.ts";
+import { PostgresEngine } from "./engine.ts";
+import { checkIntegrity, type Findings } from "./integrity.ts";
+import { checkTables, type PostgresTablesOptions } from "./script.ts";
+import { findTables, prepareTables } from "./setup.ts";
+import { FORMAT_NEEDED, SCHEMA } from "./tables.ts";
+
+/** The default time-out: longer than a server takes to restart. */
+const TIMEOUT_MS = 10_000;
+
+type Options = PostgresTablesOptions & { readonly timeout?: number };
+
+/** Creates, upgrades, checks and repairs the tables as necessary. */
+export function openForActors(client: PostgresJsClient | PgPool, options: Options): Promise<PostgresEngine> {
+  return open(client, options, async (database, schema) => {
+    const shards = await prepareTables(database, options, { needed: FORMAT_NEEDED });
+    return { shards, ...await checkIntegrity({ database, schema, shards }) };
+  });
+}
+
+/** Changes no tables that exist. */
+export function openForCalls(
+  client: PostgresJsClient | PgPool,
+  options: Options & { readonly create?: boolean },
+): Promise<PostgresEngine> {
+  return open(client, options, async (database) => {
+    return { shards: await findTables(database, options), warnings: [], defect: undefined };
+  });
+}
+
+async function open(
+  client: PostgresJsClient | PgPool,
+  options: Options,
+  prepare: (database: Database, schema: string) => Promise<Findings & { readonly shards: number }>,
+): Promise<PostgresEngine> {
+  const { schema = SCHEMA, timeout = TIMEOUT_MS } = options;
+  checkTables(options);
+  if (!(timeout > 0 && timeout < Infinity)) {
+    throw new RangeError(`Cannot wait ${timeout} ms for an answer: timeout must be finite and greater than 0`);
+  }
+  const clock = systemClock;
+  const wrapped = clientFrom(client);
+  const database = new Database({ client: wrapped, clock, timeoutMs: timeout });
+  try {
+    database.isOpening = true;
+    await checkClient(wrapped, database);
+    await database.readSettings();
+    const { shards, warnings, defect } = await prepare(database, schema);
+    database.isOpening = false;
+    for (const warning of [...warningsAbout(wrapped), ...warnings]) console.warn(`${database.name}: ${warning}`);
+    return new PostgresEngine({ database, clock, schema, shards, defect });
+  } catch (error) {
+    await database.stopRetrying();
+    database.leave();
+    throw error;
+  }
+}
