@@ -5,7 +5,8 @@
  */
 
 import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
-import { entity, excerptOf, textOf, unixMs, workflow } from "../../../src/spi.ts";
+import { entity, excerptOf, workflow } from "../../../src/durable/spi.ts";
+import { textOf, unixMs } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
 import type { Census, ReachedKind } from "./census.ts";
