@@ -106,9 +106,12 @@ export type {
   StepOptions,
   StrictContext,
   Tell,
+  TransactionContext,
+  TransactionOptions,
   WorkflowCode,
   WorkflowContext,
 } from "./workflow/api/code.ts";
+export type { Database } from "./workflow/api/database.ts";
 export type { WorkflowFilter } from "./workflow/index/filter.ts";
 export type { CountOptions, ListedWorkflow, ListOptions } from "./workflow/index/list.ts";
 export type {

@@ -16,6 +16,14 @@ export interface VirtualTime {
 /** The clocks that have these abilities. A map keeps them out of the clocks' public types. */
 export const virtualTimes: WeakMap<Clock, VirtualTime> = new WeakMap();
 
+/** The clocks of simulated processes, each with the clock that drives it. */
+export const drivingClocks: WeakMap<Clock, Clock> = new WeakMap();
+
+/** The abilities of a clock, or of the one that drives it. */
+export function virtualTimeUnder(clock: Clock): VirtualTime | undefined {
+  return virtualTimes.get(drivingClocks.get(clock) ?? clock);
+}
+
 /**
  * How often actors in virtual time have used up all turns of a macrotask. It is not kept for each clock, because tests
  * wrap their clocks.

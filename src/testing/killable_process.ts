@@ -5,6 +5,7 @@
 
 import type { Clock, ClockTimer } from "../clock.ts";
 import type { Store } from "../durable/store/store.ts";
+import { drivingClocks } from "../internal/virtual_time.ts";
 import { interceptedStore } from "./intercepted_store.ts";
 
 /** On which side of a commit a kill point is. */
@@ -25,6 +26,7 @@ export class KillableProcess implements Clock {
   constructor(clock: Clock, store: Store, diesHere: (side: Side) => boolean) {
     this.#clock = clock;
     this.#diesHere = diesHere;
+    drivingClocks.set(this, clock);
     this.store = interceptedStore(store, {
       commit: async (commit) => {
         await this.#passKillPoint("before");

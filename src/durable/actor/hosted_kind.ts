@@ -51,7 +51,7 @@ interface KindOptions extends HostOptions {
 /**
  * The versions of snapshots that older nodes must not read. A node of format 1 skips a snapshot of version 1, replays
  * the events instead, and holds the actor at the first one that it does not know. Version 2 is for the rules of strict
- * workflows, and holds the actor on every node that does not know those.
+ * workflows and for `transaction` steps, and holds the actor on every node that does not know those.
  */
 export type Extension = 1 | 2;
 

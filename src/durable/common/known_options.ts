@@ -8,6 +8,7 @@ import type { KnownOptions } from "../../internal/check_options.ts";
 type Call =
   | ("open" | "actor" | "workflow" | "step" | "receive" | "map" | "call" | "start" | "startByRef" | "tell")
   | (
+    | "transaction"
     | "skip"
     | "history"
     | "fork"
@@ -23,6 +24,16 @@ type Call =
   | ("state" | "events" | "rows" | "pending");
 
 const SEND = ["timeout", "signal"];
+
+const STEP: KnownOptions = {
+  call: "step()",
+  names: ["input", "undo", "tries", "timeout", "backoff", "abortOnCancel"],
+  instead: {
+    ...each(["retries", "retry", "maxRetries", "attempts", "maxAttempts"], () => "tries, which counts the first too"),
+    ...each(["args", "arguments"], () => "input"),
+    ...each(["compensate", "rollback"], () => "undo"),
+  },
+};
 
 /** By call. */
 export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
@@ -45,13 +56,13 @@ export const OPTIONS: Readonly<Record<Call, KnownOptions>> = {
       concurrency: "{ queue: { limit } }",
     },
   },
-  step: {
-    call: "step()",
-    names: ["input", "undo", "tries", "timeout", "backoff", "abortOnCancel"],
+  step: STEP,
+  transaction: {
+    call: "transaction()",
+    names: STEP.names,
     instead: {
-      ...each(["retries", "retry", "maxRetries", "attempts", "maxAttempts"], () => "tries, which counts the first too"),
-      ...each(["args", "arguments"], () => "input"),
-      ...each(["compensate", "rollback"], () => "undo"),
+      ...STEP.instead,
+      ...each(["isolation", "isolationLevel"], () => "a function as the database, which begins the transaction"),
     },
   },
   map: { call: "map()", names: ["concurrency"], instead: each(["limit", "parallel"], () => "concurrency") },

@@ -263,6 +263,21 @@ export const RESULT_LENGTH_MAX = 1_048_576;
 /** Ms after which a try of a step is given up: a service that never answers must not hold a workflow up for ever. */
 export const STEP_TIMEOUT_MS = 3_600_000;
 
+/** The same for a `transaction` step, which holds a connection and locks meanwhile. */
+export const TRANSACTION_TIMEOUT_MS = 60_000;
+
+/** Ms beyond that timeout after which the server ends a transaction. A process that still runs aborts it first. */
+export const FROZEN_TRANSACTION_MS = 5_000;
+
+/** How often the mark of a `transaction` step is tried while an aborted attempt still has it. */
+export const MARK_RETRY: Backoff = { minMs: 20, maxMs: 1_000 };
+
+/** Ms for which `terminate` waits until open transactions are closed, and after which the journal asks again. */
+export const CLOSING_AWAITED_MS = 2_000;
+
+/** Real ms for which a test's clock stands still for a transaction. Its function may be waiting for the test. */
+export const TRANSACTION_IO_MS = 5_000;
+
 /** Ms of a step's own back-off beyond which it is stored, so that it outlasts a restart and needs no memory. */
 export const BACKOFF_UNSTORED_MS = 60_000;
 

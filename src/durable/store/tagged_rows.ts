@@ -59,6 +59,7 @@ export function readingTags(store: ShardStore): ShardStore {
     ...historyReadingTags(store),
     forgets: store.forgets,
     name: store.name,
+    marks: store.marks,
     get isContested(): boolean {
       return store.isContested ?? false;
     },

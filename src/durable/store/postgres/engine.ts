@@ -52,6 +52,7 @@ export class PostgresEngine implements SharedStore {
   readonly #underWay: Set<Promise<unknown>> = new Set();
   readonly #sessions: Set<Session> = new Set();
   #closed: StoreError | undefined;
+  #databaseName: string | undefined;
   readonly #requests: Requests;
   readonly #commits: Commits;
   /** Projections that start together share one answer. */
@@ -199,6 +200,16 @@ export class PostgresEngine implements SharedStore {
 
   async unfinishedKinds(): Promise<readonly string[]> {
     return (await this.ask("list the kinds of workflows", sql.UNFINISHED_KINDS)).map(([kind]) => `${kind}`);
+  }
+
+  /** The schema of its tables. */
+  get schema(): string {
+    return this.#schema;
+  }
+
+  /** The name of its database on the server. A pooler may offer that under another name. */
+  async databaseName(): Promise<string> {
+    return this.#databaseName ??= `${(await this.ask("name the database", "select current_database()::text"))[0]![0]}`;
   }
 
   /** Stores a shard's batch. For an empty batch, only checks that the claim still holds. */

@@ -29,6 +29,7 @@ import {
   type TimerRow,
 } from "../turn.ts";
 import type { PostgresEngine } from "./engine.ts";
+import { PostgresMarks } from "./marks.ts";
 import type { EventFields, ItemFields, ReadFields, ReadName, ReadRequests, TimerFields } from "./reads.ts";
 import type { Found } from "./requests.ts";
 import { CLAIM_MARK, IN_MEMORY_MARK } from "./sql.ts";
@@ -57,6 +58,7 @@ export class PostgresShard implements SharedShard {
   readonly forgets = false;
   readonly name: string;
   readonly id: string;
+  readonly marks: PostgresMarks;
   readonly #engine: PostgresEngine;
   /** The timeline on which the shard was last taken through this handle. */
   #timeline: string | undefined;
@@ -68,6 +70,7 @@ export class PostgresShard implements SharedShard {
     this.#engine = engine;
     this.name = engine.name;
     this.id = id;
+    this.marks = new PostgresMarks(engine, () => this.#timeline);
   }
 
   async take(node: string, given: TakeTerms = {}): Promise<Taken> {

@@ -17,6 +17,8 @@ export type Transaction =
 /** A setting that ends with its transaction, so a later statement sees it only if it runs in the same one. */
 const ENTERED = "'cinema_store.entered'";
 
+const IS_INSIDE = `current_setting(${ENTERED}, true) = 'on'`;
+
 /** What a statement returns in place of its value if it runs outside of the transaction. */
 const OUTSIDE = "~outside";
 
@@ -42,13 +44,20 @@ export class ProgramTransaction {
    * @throws {TypeError} For a pool, or a transaction that has ended.
    */
   async call(expression: string): Promise<string> {
-    const isInside = `current_setting(${ENTERED}, true) = 'on'`;
-    const value = await this.#valueOf(`select case when ${isInside} then ${expression} else '${OUTSIDE}' end as value`);
-    if (value !== OUTSIDE) return value;
-    throw new TypeError(
-      "No transaction is open on this connection. Pass the transaction instead of the pool, and await the call " +
-        "before the transaction ends",
+    const value = await this.#valueOf(onlyInside(expression));
+    if (value === OUTSIDE) throw noTransactionError();
+    return value;
+  }
+
+  /**
+   * Runs the queries of a `with` clause, which must write only if the condition holds that they are given. Returns the
+   * number of rows of the query named `written`, or nothing outside of the transaction that was entered.
+   */
+  async write(queries: (isInside: string) => string): Promise<number | undefined> {
+    const value = await this.#valueOf(
+      `with ${queries(IS_INSIDE)} ${onlyInside("(select count(*) from written)::text")}`,
     );
+    return value === OUTSIDE ? undefined : Number(value);
   }
 
   /** Runs any statement, in which `cinema.` stands for the schema of the store. */
@@ -62,6 +71,18 @@ export class ProgramTransaction {
     if (typeof value === "string") return value;
     throw new TypeError("The function for the transaction returned no rows. It must run the SQL and return the result");
   }
+}
+
+function onlyInside(expression: string): string {
+  return `select case when ${IS_INSIDE} then ${expression} else '${OUTSIDE}' end as value`;
+}
+
+/** The error for a pool in place of a transaction, or for a transaction that has ended. */
+export function noTransactionError(): TypeError {
+  return new TypeError(
+    "No transaction is open on this connection. Pass the transaction instead of the pool, and await the call " +
+      "before the transaction ends",
+  );
 }
 
 function runnerOf(given: Transaction): (sql: string) => PromiseLike<unknown> {

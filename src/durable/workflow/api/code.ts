@@ -7,6 +7,7 @@ import type { Rejection } from "../../../errors.ts";
 import type { AnyMessage, MessageOfType, Reply } from "../../../message.ts";
 import type { Entity, JsonSafe, Workflow } from "../../common/kind.ts";
 import type { EntityRef } from "../../host/entity_ref.ts";
+import type { Database } from "./database.ts";
 
 /**
  * The code of a workflow: an async function that works in steps. After a crash it is replayed from the start, with the
@@ -62,6 +63,32 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
     name: string,
     run: ((ctx: StepContext & { readonly input: NoInfer<S> }) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
     options?: StepOptions<NoInfer<R> | U, T, A, S>,
+  ) => Promise<R>;
+  /**
+   * A step that runs in one transaction of `database`, which must be the PostgreSQL database of the store. Its result
+   * commits with its writes, so it has a result if and only if they have committed, once. Its `undo` is such a
+   * transaction too. On a `MemoryStore`, the database can be any other, or a fake.
+   *
+   * Errors roll the transaction back, and are then treated as in a {@linkcode WorkflowContext.step}. Write only through
+   * `tx`, and do not commit or roll it back yourself.
+   *
+   * @example
+   * ```ts
+   * import { type Database, workflow } from "@cinema/cinema/durable";
+   *
+   * const payments = (pool: Database<{ query(text: string, values: unknown[]): Promise<unknown> }>) =>
+   *   workflow("payment", async (cents: number, { key, transaction }) => {
+   *     await transaction("book", pool, async (tx) => {
+   *       await tx.query("insert into ledger values ($1, $2)", [key, cents]);
+   *     }, { undo: (_, tx) => tx.query("delete from ledger where id = $1", [key]) });
+   *   });
+   * ```
+   */
+  readonly transaction: <Tx, R, S = undefined>(
+    name: string,
+    database: Database<Tx>,
+    run: ((tx: NoInfer<Tx>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
+    options?: TransactionOptions<NoInfer<Tx>, NoInfer<R>, S>,
   ) => Promise<R>;
   /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
   readonly sleep: (ms: number) => Promise<void>;
@@ -317,6 +344,51 @@ export interface StepOptions<R, T extends number = never, A extends boolean = fa
    * @default {false}
    */
   readonly abortOnCancel?: A;
+}
+
+/**
+ * Options of {@linkcode WorkflowContext.transaction}.
+ *
+ * @typeParam Tx The transaction.
+ * @typeParam R The result of the step.
+ * @typeParam S The `input`.
+ */
+export interface TransactionOptions<Tx, R, S = undefined>
+  extends Pick<StepOptions<R, never, false, S>, "input" | "backoff"> {
+  /**
+   * Compensates for the step, in a transaction that commits once. It runs only if the step has committed, so it always
+   * gets the result.
+   */
+  readonly undo?: (result: R, tx: Tx, ctx: TransactionContext<NoInfer<S>>) => unknown;
+  /**
+   * The maximum number of attempts. If none commits, the step throws a {@linkcode StepGivenUpError}, and has had no
+   * effect.
+   *
+   * @default {Infinity}
+   */
+  readonly tries?: number;
+  /**
+   * The timeout of each attempt, in ms, including the wait for a connection. When it expires, the transaction fails.
+   *
+   * @default {60_000}
+   */
+  readonly timeout?: number;
+  /**
+   * Whether an open transaction fails when the step is no longer needed. By default it may commit, and is then undone.
+   *
+   * @default {false}
+   */
+  readonly abortOnCancel?: boolean;
+}
+
+/**
+ * The context of one attempt of a `transaction` step or of its `undo`. It has nothing that would outlast a rollback.
+ *
+ * @typeParam S The `input`.
+ */
+export interface TransactionContext<S = undefined> extends Pick<StepContext, "idempotencyKey" | "signal" | "attempt"> {
+  /** A fresh copy of the option `input`. */
+  readonly input: S;
 }
 
 /** The context of one try of a step or of its `undo`. */

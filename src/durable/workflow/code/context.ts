@@ -10,10 +10,11 @@ import type { AnyMessage } from "../../../message.ts";
 import { randomUuid } from "../../../random.ts";
 import type { Kind } from "../../common/kind.ts";
 import { OPTIONS } from "../../common/known_options.ts";
-import { STEP_TIMEOUT_MS } from "../../common/limits.ts";
+import { STEP_TIMEOUT_MS, TRANSACTION_TIMEOUT_MS } from "../../common/limits.ts";
 import { decode, encode } from "../../value/storable.ts";
 import { checkSize, encodeValue } from "../../value/values.ts";
-import type { MapOptions, StepContext, StepOptions, WorkflowContext } from "../api/code.ts";
+import type { MapOptions, StepContext, StepOptions, TransactionContext, WorkflowContext } from "../api/code.ts";
+import { type Database, isDatabase } from "../api/database.ts";
 import type { Command, Deadline, Selector, StepResult } from "../history/commands.ts";
 import { type LabelChanges, showing, tagging } from "../history/labels.ts";
 import { waitLabel } from "../history/names.ts";
@@ -29,6 +30,8 @@ export interface StepBody {
   readonly timeout: number;
   readonly backoff?: StepOptions<unknown>["backoff"];
   readonly abortOnCancel?: boolean | undefined;
+  /** Of a `transaction` step. Its functions then find the transaction in their context, as `tx`. */
+  readonly database?: Database<unknown> | undefined;
 }
 
 /** What carries out the calls of the code. */
@@ -65,14 +68,28 @@ export function contextFor(
       if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {
         throw new TypeError(`Cannot run the step "${name}": its second argument and its undo must be functions`);
       }
-      if (backoff !== undefined && typeof backoff !== "function") {
-        throw new TypeError(`Cannot run the step "${name}": its backoff must be a function that returns ms`);
-      }
-      if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
-      refuseText("timeout", timeout);
-      if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
-      const body = { run, undo, tries, timeout, backoff, abortOnCancel } as StepBody;
+      const body = checkPolicy(name, { run, undo, tries, timeout, backoff, abortOnCancel } as StepBody);
       const make = undo === undefined ? newStep : newUndoableStep;
+      return sink.issue("step", `${name}`, make, input === undefined ? body : withInput(body, input, name));
+    },
+    transaction: (name, database, run, options) => {
+      refuseUnknown(OPTIONS.transaction, options);
+      const { input, undo, tries = Infinity, timeout = TRANSACTION_TIMEOUT_MS, backoff, abortOnCancel } = options ?? {};
+      if (!isDatabase(database)) {
+        throw new TypeError(
+          `Cannot run the transaction "${name}": its second argument must be a client of postgres, a Pool of pg, or a ` +
+            "function such as (run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))",
+        );
+      }
+      if (typeof run !== "function" || (undo !== undefined && typeof undo !== "function")) {
+        throw new TypeError(`Cannot run the transaction "${name}": its third argument and its undo must be functions`);
+      }
+      const body = checkPolicy(name, {
+        run: (ctx) => run(...transactionArguments(ctx)),
+        undo: undo && ((result, ctx) => undo(result as never, ...transactionArguments(ctx))),
+        ...{ tries, timeout, backoff, abortOnCancel, database },
+      });
+      const make = undo === undefined ? newTransaction : newUndoableTransaction;
       return sink.issue("step", `${name}`, make, input === undefined ? body : withInput(body, input, name));
     },
     sleep: (delay) => {
@@ -126,6 +143,23 @@ export function contextFor(
   };
 }
 
+function checkPolicy(name: string, body: StepBody): StepBody {
+  const { tries, timeout, backoff } = body;
+  if (backoff !== undefined && typeof backoff !== "function") {
+    throw new TypeError(`Cannot run the step "${name}": its backoff must be a function that returns ms`);
+  }
+  if (!(tries >= 1)) throw new RangeError(`Cannot try "${name}" ${tries} times: tries must be >= 1`);
+  refuseText("timeout", timeout);
+  if (!(timeout > 0)) throw new RangeError(`Cannot wait ${timeout} ms for "${name}": timeout must be > 0`);
+  return body;
+}
+
+/** What the functions of a `transaction` step get. */
+function transactionArguments(ctx: StepContext): [tx: never, ctx: TransactionContext<never>] {
+  const { tx, input, idempotencyKey, signal, attempt } = ctx as StepContext & Record<"tx" | "input", never>;
+  return [tx, { input, idempotencyKey, signal, attempt }];
+}
+
 /** Copies the input now, and gives each try of the step and of its undo a copy of that. */
 function withInput(body: StepBody, input: unknown, name: string): StepBody {
   const { run, undo } = body;
@@ -164,6 +198,14 @@ function newStep(name: string): Command {
 
 function newUndoableStep(name: string): Command {
   return { kind: "step", name, id: randomUuid() };
+}
+
+function newTransaction(name: string): Command {
+  return { ...newStep(name), isTransaction: true };
+}
+
+function newUndoableTransaction(name: string): Command {
+  return { ...newUndoableStep(name), isTransaction: true };
 }
 
 function checkTime(what: string, ms: number): number {

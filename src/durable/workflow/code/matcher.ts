@@ -82,6 +82,14 @@ export class Matcher {
     return known;
   }
 
+  /** Why the workflow is held, if a step has become a transaction or the reverse. Either could repeat a write. */
+  changeOfStep(name: string, isTransaction: boolean): string | undefined {
+    const known = this.expected;
+    if (known?.kind !== "step" || known.name !== name || (known.isTransaction ?? false) === isTransaction) return;
+    const [now, before] = isTransaction ? ["transaction()", "step()"] : ["step()", "transaction()"];
+    return `its code runs "${name}" with ${now}, where it used ${before} before: give the new code a new version`;
+  }
+
   /** Frees the memory of the names. The code can ask for nothing more. */
   releaseNames(): void {
     this.#counts.clear();

@@ -80,7 +80,7 @@ function isPending(step: Step | undefined): step is PendingStep {
 
 function isSamePolicy(a: Policy, b: Policy): boolean {
   return a.tries === b.tries && a.timeout === b.timeout && a.backoff === b.backoff &&
-    a.abortOnCancel === b.abortOnCancel;
+    a.abortOnCancel === b.abortOnCancel && a.database === b.database;
 }
 
 /** The commands that the code waits for. */
@@ -134,9 +134,9 @@ export class PendingCommands {
   }
 
   addStep(pending: Pending, command: Step["command"], body: StepBody): void {
-    const { run, undo, tries, timeout, backoff, abortOnCancel } = body;
+    const { run, undo, tries, timeout, backoff, abortOnCancel, database } = body;
     const isSame = this.#policy !== undefined && isSamePolicy(this.#policy, body);
-    const policy = this.#policy = isSame ? this.#policy! : { tries, timeout, backoff, abortOnCancel };
+    const policy = this.#policy = isSame ? this.#policy! : { tries, timeout, backoff, abortOnCancel, database };
     const step = new PendingStep({ command, order: this.#steps.size, run, undo, policy }, pending);
     this.#steps.set(command.name, step);
     this.#stepCount++;

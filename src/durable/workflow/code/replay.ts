@@ -346,7 +346,8 @@ export class Replay implements CommandSink {
   /** Lets the code wait for a command. Returns `false` if it has failed by asking for that. */
   #add(pending: Pending, make: MakeCommand, body: StepBody | undefined): boolean {
     const { kind, name } = pending;
-    const command = this.#match(kind, name, make);
+    const change = kind === "step" ? this.#matcher.changeOfStep(name, body!.database !== undefined) : undefined;
+    const command = change === undefined ? this.#match(kind, name, make) : this.#fail(change);
     if (command === undefined) return false;
     if ("id" in command) {
       this.#pending.addStep(pending, command, body!);

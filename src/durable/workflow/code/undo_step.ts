@@ -4,6 +4,7 @@
  */
 
 import { codeOf } from "../../common/error_codes.ts";
+import { optional } from "../../common/optional.ts";
 import { decodeValue } from "../../value/values.ts";
 import { HeldError } from "../api/errors.ts";
 import { type Command, undoIdOf } from "../history/commands.ts";
@@ -13,7 +14,8 @@ import type { Step } from "./pending.ts";
 
 /** The command that undoes a step. It has the idempotency key that the undo always has. */
 export function undoCommand({ command }: Step, name: string): Command {
-  return { kind: "step", name, id: undoIdOf(command.id), noUndo: true, undoes: command.name };
+  const { id, name: undoes, isTransaction } = command;
+  return { kind: "step", name, id: undoIdOf(id), noUndo: true, undoes, ...optional("isTransaction", isTransaction) };
 }
 
 /** Runs the undo of a step whose result was `value`. */
@@ -28,7 +30,8 @@ export function undoBody({ command: { name }, undo, policy }: Step, value: strin
       throw new HeldError(`"${name}" cannot be undone`, rejection);
     }
   };
-  return { run, undo: undefined, tries: Infinity, timeout: policy.timeout, backoff: policy.backoff };
+  const { timeout, backoff, database } = policy;
+  return { run, undo: undefined, tries: Infinity, timeout, backoff, database };
 }
 
 /** Why a workflow is held whose undo has begun, and is no longer in the code. */

@@ -67,6 +67,8 @@ export type Command =
     readonly copiedFrom?: string | undefined;
     /** Marks the step that runs the undo of the named one, whose branch `race` or `map` has cancelled. */
     readonly undoes?: string | undefined;
+    /** Marks a `transaction` step. */
+    readonly isTransaction?: true | undefined;
   };
 
 /** Whether a command is complete once it is stored. It has no undo, so no step runner needs its outcome. */

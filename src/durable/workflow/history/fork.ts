@@ -70,6 +70,7 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
   if (isUnderWay(history)) {
     refuseFork("it has not ended, so both could run the same steps. Wait for its end, or terminate() it");
   }
+  if (history.closing !== undefined) refuseFork("one of its transactions is still open. Try again later");
   const copied = from === undefined ? NOTHING : copiedBefore(history, from);
   const { all, position, heard, repeated } = copied;
   const to = pageEnd<Entry>(all, after, (entry) => lengthOfEntry(entry) + key.length);

@@ -165,6 +165,10 @@ export class History {
   /** Whether its code was dropped at a second timeout, or by a cancel while it was held after its return. */
   declare areShieldsCut: true | undefined;
   declare lateCalls: LateCall[] | undefined;
+  /** Whether it has a `transaction` step, which earlier releases would take for an ordinary one. */
+  declare hasTransactions: true | undefined;
+  /** Set from `terminate` until no transaction can commit any more. It names the steps whose undo may have begun. */
+  declare closing: { readonly undos: readonly string[] } | undefined;
   /** The last fencing token for its output. It outlasts `again`. */
   declare output: WriteToken | undefined;
 
@@ -241,7 +245,7 @@ export class History {
     const inbox = this.inbox.map((item) => item.type === undefined ? { ...item, behind: undefined } : item);
     Object.assign(this, new History(), { isStarted: true, input, version, trace, round: round + 1, inbox });
     unset(this, "held", "tries", "failure", "log", "admitted", "unanswered", "calls", "arrivals");
-    unset(this, "isStrict", "isShielded", "lateCalls");
+    unset(this, "isStrict", "isShielded", "lateCalls", "hasTransactions");
   }
 
   /** Precedes an event of format 1 whose new fields must not be ignored. */
@@ -261,6 +265,19 @@ export class History {
   }
   ruled({ isStrict, isShielded }: Partial<Pick<History, "isStrict" | "isShielded">>): void {
     Object.assign(this, { isExtended: true, isStrict, isShielded });
+  }
+  transacted(): void {
+    this.isExtended = this.hasTransactions = true;
+  }
+  closingBegan({ undos }: { undos: string[] }): void {
+    this.closing = { undos };
+  }
+  /** A transaction turns out to have committed before its workflow was terminated. */
+  committed({ outcome, now }: { outcome: Settlement; now: number }): void {
+    addEntries(this, [{ settled: outcome }], now);
+  }
+  closingEnded(): void {
+    unset(this, "closing");
   }
   lateCallsNoted({ calls }: { calls: LateCall[] }): void {
     this.isExtended = true;

@@ -24,6 +24,7 @@ import type { StepResult } from "./commands.ts";
 import type { EarlyCancel, History, Hold, QueueState, Source } from "./history.ts";
 import { overdue } from "./inbox.ts";
 import { hasWork, withWaits } from "./open.ts";
+import { openTransactionsOf, undosInDoubt } from "./transactions.ts";
 
 /** The flags that a summary has too. There, `end` also stands for `result`. */
 type SharedFlag =
@@ -217,7 +218,7 @@ export function ruleOf(life: Life): Rule {
 /** The version for a snapshot of a history, which keeps nodes from it that would misread its flags. */
 export function extensionOf(history: HistoryView): Extension | undefined {
   const { isStrict, isShielded, areShieldsCut } = flagsOf(history);
-  if (isStrict || isShielded || areShieldsCut) return 2;
+  if (isStrict || isShielded || areShieldsCut || history.hasTransactions) return 2;
   return history.isExtended ? 1 : undefined;
 }
 
@@ -320,7 +321,8 @@ export function decideStop(history: HistoryView, request: StopRequest, now: numb
         undoing: request.undoing,
       } as const;
       if (!isUnderWay(history)) return [];
-      return hasFinalResult(history) ? [[finished]] : [[{ type: "cancelled", reason: request.reason }, finished]];
+      const cancelled = hasFinalResult(history) ? [] : [{ type: "cancelled", reason: request.reason } as const];
+      return [[...closingOf(history, request.undoing), ...cancelled, finished]];
     }
     case "dropCode":
       return phaseOf(history) === "cancelling" ? [[{ type: "cancelled", reason: flags.cancel! }]] : [];
@@ -328,6 +330,13 @@ export function decideStop(history: HistoryView, request: StopRequest, now: numb
       if (!isShieldOverdue(history)) return [];
       return [[{ type: "shieldsCut", reason: flags.cancel ?? flags.timedOut!, now: Math.floor(now) }]];
   }
+}
+
+/** The event that makes a workflow close its transactions after `terminate`, if any of them may still commit. */
+function closingOf(history: HistoryView, undoing: readonly string[] | undefined): HistoryEvent[] {
+  if (!history.hasTransactions) return [];
+  const undos = phaseOf(history) === "undoing" ? undosInDoubt(history, undoing) : [];
+  return openTransactionsOf(history, undos).length === 0 ? [] : [{ type: "closingBegan", undos }];
 }
 
 /** Whether it has given out a result that nothing can take back. Only the strict rule promises that. */
@@ -552,7 +561,7 @@ export function givesUpWaiting(history: HistoryView): boolean {
 
 /** The events that give a run nothing to do. Any other event wakes it, so that none can be forgotten. */
 const QUIET_EVENTS: ReadonlySet<HistoryEvent["type"]> = new Set<HistoryEvent["type"]>([
-  ...["cancelledEarly", "copied", "forked", "tagged", "timed"] as const,
+  ...["cancelledEarly", "copied", "forked", "transacted", "tagged", "timed"] as const,
   ...["arrived", "enqueued", "filed", "settled"] as const,
   ...["watched", "unwatched", "undoClaimed", "searched", "forkNoted", "forgotten"] as const,
 ]);

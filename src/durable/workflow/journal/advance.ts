@@ -7,6 +7,7 @@ import { hasTags, uncheckedText } from "../../value/storable.ts";
 import { type Entry, isExtension, type LateCall, type Settlement } from "../history/commands.ts";
 import type { Labels } from "../history/labels.ts";
 import { isClosed, ruleOf } from "../history/lifecycle.ts";
+import { asksForTransaction } from "../history/transactions.ts";
 import { isOutgoing, sendCommands, withdrawCalls } from "./calls.ts";
 import { giveMessage, pauseReceives, sendReplies } from "./messages.ts";
 import type { Advance } from "./requests.ts";
@@ -72,8 +73,9 @@ export function storeLabels(turn: JournalTurn, { shown, tags }: Labels): void {
   });
 }
 
-/** Keeps nodes of format 1 from the history if they would misread one of these entries. */
-function extendFor(turn: JournalTurn, entries: readonly Entry[]): void {
+/** Keeps nodes of earlier releases from the history if they would misread one of these entries. */
+export function extendFor(turn: JournalTurn, entries: readonly Entry[]): void {
+  if (!turn.history.hasTransactions && entries.some(asksForTransaction)) turn.persist({ type: "transacted" });
   if (!turn.history.isExtended && entries.some(isExtension)) turn.persist({ type: "extended" });
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { Rejection } from "../../../errors.ts";
-import { HISTORY_KEPT_MS } from "../../common/limits.ts";
+import { HISTORY_KEPT_MS, RETRY } from "../../common/limits.ts";
 import { isUnderWay, phaseOf } from "../history/lifecycle.ts";
 import { deletionMark } from "../history/retention.ts";
 import { deleteOutput } from "./output_tokens.ts";
@@ -23,6 +23,9 @@ export function deleteWorkflow({ ctx, host, history }: JournalTurn): boolean {
   if (phaseOf(history) === "unstarted") return false;
   if (isUnderWay(history)) {
     throw new Rejection("Cannot delete the workflow: it has not ended. Cancel or terminate it first");
+  }
+  if (history.closing !== undefined) {
+    throw new Rejection("Cannot delete the workflow: one of its transactions is still open. Try again later");
   }
   ctx.delete();
   deleteOutput(ctx, host.name, history);
@@ -45,6 +48,7 @@ export function forget(turn: JournalTurn, request: Forget): void {
   const endedAt = history.endedAt ?? request.endedAt ?? ctx.now - HISTORY_KEPT_MS;
   // A deployment may have changed `keep` since the timer was set.
   if (endedAt + (keep ?? HISTORY_KEPT_MS) > ctx.now) return forgetLater(turn, endedAt);
+  if (history.closing !== undefined) return ctx.runLater(RETRY.maxMs, request);
   if (keep !== undefined) return void deleteWorkflow(turn);
   turn.persist({ type: "forgotten" });
   ctx.compact();

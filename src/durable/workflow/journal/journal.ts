@@ -6,7 +6,7 @@
 import { systemRandom } from "../../../random.ts";
 import { type AnyDurable, DurableActor } from "../../actor/durable_actor.ts";
 import type { TurnContext } from "../../actor/turn_context.ts";
-import { INBOX_MAX } from "../../common/limits.ts";
+import { CLOSING_AWAITED_MS, INBOX_MAX } from "../../common/limits.ts";
 import type { Dismiss, TakeSlot } from "../../queue/messages.ts";
 import { checkBegin, type ForkPage, forkPage } from "../history/fork.ts";
 import { History, type WriteToken } from "../history/history.ts";
@@ -26,6 +26,7 @@ import {
 import { isOpen } from "../history/open.ts";
 import { statusKindOf } from "../history/status.ts";
 import { type Summary, summaryOf } from "../history/summary.ts";
+import { type OpenTransaction, openTransactionsOf } from "../history/transactions.ts";
 import { taskKey } from "../history/tries.ts";
 import type { WorkflowEnded } from "../history/watcher.ts";
 import type { Index } from "../index/backfill.ts";
@@ -127,6 +128,34 @@ export class Journal extends DurableActor<JournalMessage, History> {
 
   dropCode(_: Request.DropCode, ctx: TurnContext): void {
     this.#turn(ctx, "run").stop({ type: "dropCode" });
+  }
+
+  // ---------------------------------------------------------------------------------- transactions after a terminate
+
+  closeTransactions(request: Request.CloseTransactions, ctx: TurnContext): void {
+    ctx.runLater(CLOSING_AWAITED_MS, request);
+    this.#owner.host.closeTransactions(ctx.key);
+  }
+
+  readOpenTransactions(): OpenTransaction[] | undefined {
+    const { closing } = this.#history;
+    return closing && openTransactionsOf(this.#history, closing.undos);
+  }
+
+  noteClosed({ outcome, isUndo, spent }: Request.NoteClosed, ctx: TurnContext): void {
+    const turn = this.#turn(ctx, "run");
+    const { history, now } = turn;
+    const { name, refusal, isSkipped } = outcome;
+    ctx.forgetAnswers(spent);
+    if (refusal !== undefined || history.closing === undefined) return;
+    if (isUndo && !history.undone.includes(name)) turn.persist({ type: "wasUndone", name, isSkipped, now });
+    if (!isUndo && isOpen(history.open, name)) turn.persist({ type: "committed", outcome, now });
+  }
+
+  endClosing(_: Request.EndClosing, ctx: TurnContext): void {
+    if (this.#history.closing === undefined) return;
+    this.#turn(ctx, "run").persist({ type: "closingEnded" });
+    ctx.cancelLater("closeTransactions");
   }
 
   // -------------------------------------------------------------------------------------------- messages and replies

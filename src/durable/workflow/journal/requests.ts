@@ -14,6 +14,7 @@ import type { Labels } from "../history/labels.ts";
 import type { SeenByReaction } from "../history/seen.ts";
 import type { Rule } from "../history/lifecycle.ts";
 import type { Summary } from "../history/summary.ts";
+import type { OpenTransaction } from "../history/transactions.ts";
 import type { StepFailure, Tries } from "../history/tries.ts";
 import type { Version } from "../history/versions.ts";
 import type { Address, Watcher, WorkflowEnded } from "../history/watcher.ts";
@@ -331,6 +332,26 @@ export interface Forget extends Message {
   readonly endedAt?: number | undefined;
 }
 
+/** A terminated workflow has transactions that may still commit. */
+export interface CloseTransactions extends Message {
+  readonly type: "closeTransactions";
+}
+/** Asks for them. The reply is undefined if there is nothing to close. */
+export interface ReadOpenTransactions extends Message<OpenTransaction[] | undefined> {
+  readonly type: "readOpenTransactions";
+}
+/** One of them is closed. Its outcome is a refusal unless it has committed. */
+export interface NoteClosed extends Message {
+  readonly type: "noteClosed";
+  readonly outcome: Settlement;
+  readonly isUndo: boolean;
+  readonly spent: readonly AnsweredId[];
+}
+/** All of them are closed. */
+export interface EndClosing extends Message {
+  readonly type: "endClosing";
+}
+
 /** Everything that a journal is sent: by clients, by other durable actors, by its `Run`, and by itself. */
 export type JournalMessage =
   | (Start | Look | Deliver | Ask | IsPending | Cancel | Retry | Terminate)
@@ -339,6 +360,7 @@ export type JournalMessage =
   | (Watch | DeliverByTell | CancelByTell | Call | Withdraw | FindCycle | SkipCall | WorkflowEnded)
   | (TakeSlot | Dismiss | EnterQueue | TimeOut | CutShields)
   | (IssueToken | FindOutput)
+  | (CloseTransactions | ReadOpenTransactions | NoteClosed | EndClosing)
   | (FileReply | Wake | Resume | Index | Forget);
 
 /** The id under which the reply to a ticket is kept in the table of answers. */

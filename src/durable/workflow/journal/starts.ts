@@ -9,6 +9,7 @@ import { earlyCancelOf, outcomeOf, phaseOf, placeOf } from "../history/lifecycle
 import type { Watcher } from "../history/watcher.ts";
 import type { StartFields, StartReply, WriteFork } from "./requests.ts";
 import { reportReuse, reuseOf } from "./reuse.ts";
+import { extendFor } from "./advance.ts";
 import type { JournalTurn } from "./turn.ts";
 import { tellEnd } from "./watchers.ts";
 
@@ -54,6 +55,7 @@ export function writeFork(turn: JournalTurn, { origin, page }: WriteFork): boole
   if (phaseOf(history) !== "unstarted") return history.origin?.id === origin.id;
   if (isNextPage(history.copy, origin, page)) turn.persist({ type: "copied", id: origin.id, entries: [...entries] });
   else turn.postponeExpiry();
+  extendFor(turn, entries);
   if (after + entries.length < total) return true;
   turn.persist({ type: "forked", origin, heard, now: turn.now });
   if (page.isStrict) turn.persist({ type: "ruled", isStrict: true });

@@ -56,6 +56,8 @@ export interface JournalHost {
   warn(key: string, warning: Warning): void;
   /** The steps of a workflow whose undo this process has begun, and may yet complete; undefined if there are none. */
   undoing(key: string): readonly string[] | undefined;
+  /** Begins to close the transactions of a workflow that was terminated. */
+  closeTransactions(key: string): void;
   /** Reports that a workflow is being deleted. */
   deleted(key: string): void;
   /**
@@ -198,6 +200,7 @@ export class JournalTurn {
     const { ctx, history, host } = this;
     reportUnreceived(this, inbox);
     forgetLater(this, ctx.now);
+    if (history.closing !== undefined) ctx.runLater(0, { type: "closeTransactions" });
     for (const watcher of Object.values(history.watchers ?? {})) release(ctx, host.name, watcher, outcomeOf(history)!);
   }
 }

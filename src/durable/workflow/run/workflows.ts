@@ -6,7 +6,9 @@
 import type { Clock } from "../../../clock.ts";
 import type { Deadlines } from "../../../internal/deadlines.ts";
 import { ignore } from "../../../internal/ignore.ts";
+import { queueInRootContext } from "../../../internal/root_context.ts";
 import type { Runtime } from "../../../internal/runtime.ts";
+import { type VirtualTime, virtualTimeUnder } from "../../../internal/virtual_time.ts";
 import { HostedKind } from "../../actor/hosted_kind.ts";
 import type { DurableEvent } from "../../common/events.ts";
 import { KEPT_ENTRIES_MIN } from "../../common/limits.ts";
@@ -39,6 +41,7 @@ import { type JournalMessage, type Progress, replyIdOf } from "../journal/reques
 import type { JournalHost } from "../journal/turn.ts";
 import { awaitOutputDeleted } from "../output/deletion.ts";
 import type { OutputStatus } from "../output/status.ts";
+import { Closer } from "./closer.ts";
 import type { WorkflowOperation } from "./operations.ts";
 import { Overview } from "./overview.ts";
 import type { WorkflowPlan } from "./plan.ts";
@@ -59,6 +62,7 @@ export class Workflows implements RunHost, ShardWorkflows {
   readonly plan: WorkflowPlan;
   readonly shard: Shard;
   readonly clock: Clock;
+  readonly virtualTime: VirtualTime | undefined;
   readonly deadlines: Deadlines;
   readonly emit: (event: DurableEvent) => void;
   /** The kind of their journals. */
@@ -74,19 +78,21 @@ export class Workflows implements RunHost, ShardWorkflows {
   readonly #kept: WeakMap<HistoryView, Run> = new WeakMap();
   readonly #results: Waiters<Summary>;
   readonly #replies: Waiters<StepResult>;
+  readonly #closer: Closer;
   #isClosed = false;
 
   /** Runs are created later, when a workflow is started or resumed. */
   constructor(
     plan: WorkflowPlan,
     shard: Shard,
-    { timers: clock, deadlines }: Runtime,
+    { timers: clock, clock: systemTime, deadlines }: Runtime,
     emit: (event: DurableEvent) => void,
   ) {
     const { name, codes, idleTimeout } = plan;
     this.plan = plan;
     this.shard = shard;
     this.clock = clock;
+    this.virtualTime = virtualTimeUnder(systemTime);
     this.deadlines = deadlines;
     this.emit = emit;
     this.index = new RunIndex(name, shard, plan.backfill);
@@ -94,6 +100,7 @@ export class Workflows implements RunHost, ShardWorkflows {
     this.overview = new Overview({ name, shard, clock, index: this.index, runs: this.#runs, look });
     this.#results = new Waiters(clock);
     this.#replies = new Waiters(clock);
+    this.#closer = new Closer(this, name, (key, message) => this.#send(key, message));
     const host: JournalHost = {
       name,
       version: codes.current,
@@ -105,6 +112,7 @@ export class Workflows implements RunHost, ShardWorkflows {
       emit,
       warn: (key, warning) => this.warn(key, warning),
       undoing: (key) => this.#runs.get(key)?.undoing,
+      closeTransactions: (key) => queueInRootContext(() => this.#closer.close(key)),
       deleted: (key) => this.#deleted(key),
       answered: (key, ticket) => this.#replies.wake(streamOf(name, key), { ticket }),
       began: (key, starter, parent) => shard.probe?.began(name, key, starter, parent),
@@ -143,6 +151,7 @@ export class Workflows implements RunHost, ShardWorkflows {
     this.#isClosed = true;
     for (const run of this.#runs.values()) run.stop();
     this.#runs.clear();
+    this.#closer.stop();
     this.index.close();
     this.#results.close();
     this.#replies.close();
@@ -206,7 +215,9 @@ export class Workflows implements RunHost, ShardWorkflows {
         return await this.#send(key, { type: "noteFork", note: operation.note, endedAt: operation.endedAt });
       case "terminate": {
         const undoing = this.#runs.get(key)?.undoing;
-        return await this.#restart(key, { type: "terminate", reason: operation.reason, undoing });
+        const isTerminated = await this.#restart(key, { type: "terminate", reason: operation.reason, undoing });
+        if (isTerminated) await this.#closer.closeBriefly(key);
+        return isTerminated;
       }
       case "skipOnly":
       case "skip": {

@@ -20,9 +20,9 @@ export class PendingSkips {
     return stored.promise;
   }
 
-  /** The outcome of a step is stored. */
-  resolve(step: string): void {
-    this.#byStep.get(step)?.resolve(true);
+  /** The outcome of a step is stored, or the skip has come too late. */
+  resolve(step: string, isSkipped = true): void {
+    this.#byStep.get(step)?.resolve(isSkipped);
     this.#byStep.delete(step);
   }
 

@@ -29,6 +29,7 @@ import {
   pageEnd,
   type Settlement,
   type StepResult,
+  undoIdOf,
 } from "../history/commands.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { storedName } from "../history/names.ts";
@@ -39,6 +40,7 @@ import { Pauses } from "./pauses.ts";
 import type { WorkflowProcess } from "./process.ts";
 import { PendingSkips, refuseAmbiguous } from "./skips.ts";
 import { Task, type TaskHost } from "./task.ts";
+import { type Outcome, Transactions, type TransactionsHost } from "./transactions.ts";
 
 /** What the steps of all workflows of a kind share in this process. */
 export interface StepPlan {
@@ -53,7 +55,7 @@ export interface StepPlan {
 }
 
 /** What the steps of a kind of workflow share. */
-export interface StepRunnerHost {
+export interface StepRunnerHost extends TransactionsHost {
   readonly plan: StepPlan;
   readonly shard: Shard;
   readonly clock: Clock;
@@ -157,6 +159,7 @@ export class StepRunner implements TaskHost {
   #heldSteps: Map<string, HeldError> | undefined;
   #pauses: Pauses | undefined;
   #skips: PendingSkips | undefined;
+  #transactions: Transactions | undefined;
   /** What tasks wait for while they are blocked. */
   #unblocked: PromiseWithResolvers<void> | undefined;
 
@@ -275,6 +278,7 @@ export class StepRunner implements TaskHost {
       task.stop(reason);
     }
     this.#pauses?.clear();
+    this.#transactions?.stop();
     this.#skips?.reject(streamOf(this.#host.plan.name, this.#key), reason);
   }
 
@@ -363,6 +367,10 @@ export class StepRunner implements TaskHost {
 
   get pauses(): Pauses {
     return this.#pauses ??= new Pauses(this.clock, this.#host.plan.maxSteps + AWAKE_RETRIES_MAX);
+  }
+
+  get transactions(): Transactions {
+    return this.#transactions ??= new Transactions(this.#host, streamOf(this.#host.plan.name, this.#key));
   }
 
   get outputHome(): OutputHome {
@@ -468,7 +476,7 @@ export class StepRunner implements TaskHost {
     }
     for (const [name, { message }] of this.#heldSteps ?? []) {
       const step = this.#steps!.get(name)!;
-      if (this.#isCancelled(name) && !this.#hasUndo(step)) this.#settle(name, { refusal: { text: message } });
+      if (this.#isCancelled(name) && !this.#undoesFailure(step)) this.#settle(name, { refusal: { text: message } });
     }
     for (const name of this.#abortable ?? []) {
       const task = this.#tasks.get(name);
@@ -499,7 +507,7 @@ export class StepRunner implements TaskHost {
     const retries = this.#retriesOf(task.step);
     if (retries === "all" || task.isUndo || task.isOver) return;
     const step = this.#steps!.get(task.step);
-    if (step === undefined || (retries === "undoable" && this.#hasUndo(step))) return;
+    if (step === undefined || (retries === "undoable" && this.#undoesFailure(step))) return;
     task.endRetries();
     if (task.isOver) (this.#abortable ??= new Set()).add(task.step);
   }
@@ -542,10 +550,11 @@ export class StepRunner implements TaskHost {
       result = undefined;
       await this.#owner.note({ type: "noteTries", name, isUndo: false, tries, spent: [] });
     }
+    const isTransaction = step.policy.database !== undefined;
     if (result === undefined) {
-      if (!isGivenUp) await this.#owner.record({ type: "giveUp", name });
+      if (!isGivenUp && !isTransaction) await this.#owner.record({ type: "giveUp", name });
       // The step's effect is unknown, so it is undone before the code gets the error.
-      const isUndoSkipped = this.#hasUndo(step)
+      const isUndoSkipped = this.#undoesFailure(step)
         ? await this.#runUndo(step, { saved: tries?.saved, hasNoResult: true }, isGivenUp, kept)
         : undefined;
       const count = Math.min(step.policy.tries, this.#retriesOf(name) === "all" ? Infinity : tries?.failures ?? 1);
@@ -553,10 +562,40 @@ export class StepRunner implements TaskHost {
       const givenUp = { text, cause: tries?.error, thrown: tries?.thrown, isGivenUp: true };
       result = { refusal: tries?.refusal ?? givenUp, isUndoSkipped };
     }
+    if (isTransaction) result = await this.#endTransaction(step, result, kept);
     this.#abortable?.delete(name);
     this.#pauses?.endTurn(name);
     this.#ended.push({ outcome: { name, ...result }, kept });
     this.#owner.stepChanged();
+  }
+
+  /** The outcome of a `transaction` step whose tries have led to `result`. One of them may have committed after all. */
+  async #endTransaction(
+    { command: { name, id, undoes } }: Step,
+    result: Outcome,
+    kept: AnsweredId[],
+  ): Promise<Outcome> {
+    const task = this.#tasks.get(name);
+    if (task?.isUntried && !result.isSkipped) return result;
+    const isCutShort = result.refusal?.isGivenUp || result.isSkipped;
+    if (isCutShort || !task?.isOnFirstTry || undoes !== undefined) return await this.#decide(name, id, result, kept);
+    // Its only try has ended, and no frozen process has another, so the mark can go too.
+    const { mark, outcome } = this.transactions.rowsOf(id);
+    kept.push(mark, outcome);
+    return result;
+  }
+
+  async #decide(name: string, id: string, proposed: Outcome, kept: AnsweredId[]): Promise<Outcome> {
+    if (this.#isStopped) return await never();
+    // Without an outcome, another run has stored it, and this one is about to be stopped.
+    const outcome = await this.transactions.decide(id, proposed, kept) ?? await never<Outcome>();
+    if (!outcome.isSkipped) this.#skips?.resolve(name, false);
+    return outcome;
+  }
+
+  /** Whether a step that is given up needs its undo. A transaction then has had no effect. */
+  #undoesFailure(step: Step): boolean {
+    return step.policy.database === undefined && this.#hasUndo(step);
   }
 
   /** An undo that has begun must end, even if a deployment has removed its code. */
@@ -602,7 +641,8 @@ export class StepRunner implements TaskHost {
     this.#tasks.set(name, task);
     const result = await promise;
     for (const one of task.kept) kept.push(one);
-    return result?.isSkipped;
+    if (step.policy.database === undefined) return result?.isSkipped;
+    return (await this.#decide(name, undoIdOf(step.command.id), result ?? {}, kept)).isSkipped;
   }
 
   #storedTries(name: string, isUndo: boolean): Tries | undefined {

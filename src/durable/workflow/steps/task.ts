@@ -31,6 +31,7 @@ import type { Tries } from "../history/tries.ts";
 import type { Pauses, Pausing } from "./pauses.ts";
 import type { TryEnd } from "./sends.ts";
 import { Stragglers } from "./stragglers.ts";
+import type { Transactions } from "./transactions.ts";
 import { Try, type TryHost, type TryOwner } from "./try.ts";
 import { backoffAfter, judgeError, resultOf, type TryResult } from "./try_result.ts";
 
@@ -50,6 +51,8 @@ export interface TaskHost extends TryHost {
   blocked(): Promise<unknown> | undefined;
   /** Stores what is known of the tries of a task. Resolves with what the history keeps of that, and never rejects. */
   note(task: Task, tries: Tries, spent: readonly AnsweredId[]): Promise<Tries | undefined>;
+  /** Runs the attempts of `transaction` steps. */
+  readonly transactions: Transactions;
   /** Reports the start of a try to telemetry. */
   trying(task: Task, attempt: number): Handling | undefined;
   /** Times how long an error may stay unhandled. */
@@ -182,6 +185,11 @@ export class Task implements TryOwner, Pausing {
   /** Whether it certainly has had no effect. */
   get isUntried(): boolean {
     return !this.#hasBegun && this.#resumed === undefined;
+  }
+
+  /** Whether no try has failed, and no earlier run can have made one. */
+  get isOnFirstTry(): boolean {
+    return this.#resumed === undefined && this.#failures === 0;
   }
 
   /** Resolves when the current try has ended; undefined if there is none. */
@@ -515,7 +523,9 @@ export class Task implements TryOwner, Pausing {
   }
 
   async #attempt(attempt: Try): Promise<TryResult> {
-    const { run } = this.#undo ?? this.work;
+    const { run: own } = this.#undo ?? this.work;
+    const isTransaction = this.work.policy.database !== undefined;
+    const run: Step["run"] = isTransaction ? (ctx) => this.#host.transactions.attempt(this, own, ctx) : own;
     this.#hasBegun = true;
     const handling = this.#host.trying(this, this.#failures + 1);
     let end: TryEnd = "other";

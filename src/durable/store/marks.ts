@@ -1,0 +1,65 @@
+/**
+ * How a store makes the outcome of a `transaction` step commit with the step's writes.
+ *
+ * A step has two rows in the table of answers. Whoever commits its *mark* first decides the step: an attempt, together
+ * with its writes, or the runner, when it gives the step up. The same commit adds the *outcome*, which is deleted as
+ * soon as the history has it. The mark holds no data, and stays if another attempt may still wake up.
+ * @module
+ */
+
+import type { Transaction } from "./postgres/transaction.ts";
+import type { AnsweredId } from "./turn.ts";
+
+/** The rows of one `transaction` step, or of its undo. */
+export interface MarkRows {
+  readonly mark: AnsweredId;
+  readonly outcome: AnsweredId;
+}
+
+/** The rows for the step of the workflow `stream` that has this idempotency key. */
+export function markRowsOf(stream: string, id: string): MarkRows {
+  return { mark: { stream, id: `transaction ${id}` }, outcome: { stream, id: `transaction outcome ${id}` } };
+}
+
+/** The `content` of a mark without an outcome. Others see it only if a step has committed its transaction itself. */
+export const UNDECIDED = "undecided";
+
+/** The `content` of any other mark. */
+export const DECIDED = "decided";
+
+/** The marks of the workflows in one shard. */
+export interface Marks {
+  /**
+   * Adds the mark within the transaction of an attempt, after any other attempt has ended. Returns nothing if the mark
+   * exists already.
+   *
+   * @throws {ForeignDatabaseError} If the transaction certainly is not in the database of the store.
+   */
+  open(rows: MarkRows, attempt: MarkedAttempt): Promise<OpenMark | undefined>;
+  /** Commits the mark with this outcome, unless the step is decided. Returns `false` while an attempt has it open. */
+  close(rows: MarkRows, outcome: string): Promise<boolean>;
+}
+
+/** One attempt of a step. */
+export interface MarkedAttempt {
+  /** Runs SQL in its transaction. A fake database has none. */
+  readonly transaction: Transaction | undefined;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** A mark that has not committed yet. */
+export interface OpenMark {
+  /** Adds the outcome. Returns `false` if the code of the step has ended the transaction. */
+  write(outcome: string): Promise<boolean>;
+  /** Makes the transaction fail, and releases its locks. A rollback would let later statements commit one by one. */
+  fail(): Promise<void>;
+  /** Tells a store that is not part of the transaction how that has ended. */
+  ended?(hasCommitted: boolean): void;
+}
+
+/** A transaction is in another database than the store. */
+export class ForeignDatabaseError extends Error {
+  /** The name of the class. */
+  override name = "ForeignDatabaseError";
+}

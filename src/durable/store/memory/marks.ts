@@ -1,0 +1,85 @@
+/**
+ * The marks of `transaction` steps in a `MemoryStore`. They run no SQL, so a test can use any database, or a fake.
+ * @module
+ */
+
+import { onAbort } from "../../../internal/abort_listeners.ts";
+import { DECIDED, type MarkedAttempt, type MarkRows, type Marks, type OpenMark } from "../marks.ts";
+import type { AnsweredRow } from "../turn.ts";
+
+/** The attempt that has a mark open. */
+interface Holder {
+  /** Whether its commit is under way. Until then the mark can be taken from it, and it rolls back. */
+  isCommitting: boolean;
+  readonly released: PromiseWithResolvers<void>;
+}
+
+/** Adds a mark when the database reports the commit. A simulated kill never comes between the two. */
+export class MemoryMarks implements Marks {
+  readonly #answersOf: (stream: string) => Map<string, AnsweredRow>;
+  readonly #holders: Map<string, Holder> = new Map();
+
+  constructor(answersOf: (stream: string) => Map<string, AnsweredRow>) {
+    this.#answersOf = answersOf;
+  }
+
+  async open(rows: MarkRows, { signal }: MarkedAttempt): Promise<OpenMark | undefined> {
+    const key = keyOf(rows);
+    for (let other; (other = this.#holders.get(key)) !== undefined;) {
+      // A server would by now have ended the transaction of a process that no longer answers.
+      const forget = onAbort(signal, () => this.#evict(key));
+      await other.released.promise;
+      forget();
+      signal.throwIfAborted();
+    }
+    if (this.#isDecided(rows)) return undefined;
+    const holder: Holder = { isCommitting: false, released: Promise.withResolvers() };
+    this.#holders.set(key, holder);
+    let written = "";
+    return {
+      write: (outcome) => {
+        if (this.#holders.get(key) !== holder) return Promise.reject(new Error("The transaction was aborted"));
+        written = outcome;
+        return Promise.resolve(holder.isCommitting = true);
+      },
+      fail: () => Promise.resolve(this.#release(key, holder)),
+      ended: (hasCommitted) => {
+        if (hasCommitted) this.#decide(rows, written);
+        this.#release(key, holder);
+      },
+    };
+  }
+
+  close(rows: MarkRows, outcome: string): Promise<boolean> {
+    const isFree = this.#evict(keyOf(rows));
+    if (isFree && !this.#isDecided(rows)) this.#decide(rows, outcome);
+    return Promise.resolve(isFree);
+  }
+
+  #isDecided({ mark }: MarkRows): boolean {
+    return this.#answersOf(mark.stream).has(mark.id);
+  }
+
+  #decide({ mark, outcome }: MarkRows, answer: string): void {
+    const row = { content: DECIDED, at: 0, until: Infinity };
+    this.#answersOf(mark.stream)
+      .set(mark.id, { ...row, id: mark.id, answer: "{}" })
+      .set(outcome.id, { ...row, id: outcome.id, answer });
+  }
+
+  /** Takes the mark from its holder if that is possible, and returns whether it is free. */
+  #evict(key: string): boolean {
+    const holder = this.#holders.get(key);
+    if (holder?.isCommitting === false) this.#release(key, holder);
+    return !this.#holders.has(key);
+  }
+
+  #release(key: string, holder: Holder): void {
+    if (this.#holders.get(key) === holder) this.#holders.delete(key);
+    holder.released.resolve();
+  }
+}
+
+function keyOf({ mark }: MarkRows): string {
+  return `${mark.id} ${mark.stream}`;
+}

@@ -1,0 +1,111 @@
+/**
+ * The marks of `transaction` steps in PostgreSQL. An attempt holds an advisory lock until its transaction ends, so that
+ * the store can tell without waiting whether one is open.
+ * @module
+ */
+
+import { ignore } from "../../../internal/ignore.ts";
+import { FROZEN_TRANSACTION_MS, STEP_ANSWER_KEPT_MS } from "../../common/limits.ts";
+import {
+  DECIDED,
+  ForeignDatabaseError,
+  type MarkedAttempt,
+  type MarkRows,
+  type Marks,
+  type OpenMark,
+  UNDECIDED,
+} from "../marks.ts";
+import type { PostgresEngine } from "./engine.ts";
+import { DURABLY, TIMELINE } from "./sql.ts";
+import { inSchema } from "./tables.ts";
+import { literal, noTransactionError, ProgramTransaction } from "./transaction.ts";
+
+const NOW = "(extract(epoch from clock_timestamp()) * 1000)::bigint";
+
+/** The last two columns of a row. */
+const TIMES = `${NOW}, ${NOW} + ${STEP_ANSWER_KEPT_MS}`;
+
+const INSERT = "insert into cinema.answered as t (stream, id, content, answer, at, until)";
+
+/** The longest time-out that the server accepts. */
+const TIMEOUT_MAX_MS = 2 ** 31 - 1;
+
+const CLOSE = `with attempts as (select pg_try_advisory_xact_lock(${lockOf("$1::text", "$2::text")}) as have_ended
+    where ${DURABLY} is not null),
+  marked as (${INSERT} select $1::text, $2::text, '${DECIDED}', '{}', ${TIMES} from attempts where have_ended
+    on conflict (stream, id) do update set content = '${DECIDED}' where t.content = '${UNDECIDED}' returning 1),
+  outcome as (${INSERT} select $1::text, $3::text, '', $4::text, ${TIMES} from marked)
+  select have_ended::text from attempts`;
+
+const FAIL = "do $$ begin raise exception 'The workflow has aborted this transaction'; end $$";
+
+/** Writes the marks of one shard. */
+export class PostgresMarks implements Marks {
+  readonly #engine: PostgresEngine;
+  readonly #timeline: () => string | undefined;
+
+  /** `timeline` returns that of the server on which the shard was taken. */
+  constructor(engine: PostgresEngine, timeline: () => string | undefined) {
+    this.#engine = engine;
+    this.#timeline = timeline;
+  }
+
+  async open(rows: MarkRows, { transaction, timeoutMs }: MarkedAttempt): Promise<OpenMark | undefined> {
+    const tx = new ProgramTransaction(transaction!, this.#engine.schema);
+    await this.#enter(tx, Math.min(Math.ceil(timeoutMs) + FROZEN_TRANSACTION_MS, TIMEOUT_MAX_MS));
+    const [stream, mark] = [literal(rows.mark.stream), literal(rows.mark.id)];
+    const added = await tx.write((isInside) =>
+      `written as (${INSERT} select ${stream}, ${mark}, '${UNDECIDED}', '{}', ${TIMES}
+        where case when ${isInside} then pg_advisory_xact_lock(${lockOf(stream, mark)})::text is not null end
+        on conflict do nothing returning 1)`
+    );
+    if (added === undefined) throw noTransactionError();
+    if (added === 0) return undefined;
+    return {
+      // An `update` would read the index, and so make serializable transactions conflict with each other.
+      write: async (outcome) =>
+        undefined !==
+          await tx.write((isInside) =>
+            `marked as (${INSERT} select ${stream}, ${mark}, '${DECIDED}', '{}', ${TIMES}
+            where ${isInside} and ${DURABLY} is not null
+            on conflict (stream, id) do update set content = '${DECIDED}' returning 1),
+          written as (${INSERT} select ${stream}, ${literal(rows.outcome.id)}, '', ${literal(outcome)}, ${TIMES}
+            from marked returning 1)`
+          ),
+      fail: async () => void await Promise.try(() => tx.run(FAIL)).catch(ignore("It is meant to fail")),
+    };
+  }
+
+  async close({ mark, outcome }: MarkRows, answer: string): Promise<boolean> {
+    const [row] = await this.#engine.ask("end a transaction step", CLOSE, mark.stream, mark.id, outcome.id, answer);
+    return row![0] === "true";
+  }
+
+  /** Checks where the transaction is, and has the server end it if its process stops answering for `limitMs`. */
+  async #enter(tx: ProgramTransaction, limitMs: number): Promise<void> {
+    const { schema } = this.#engine;
+    const hasTables = `to_regclass(${literal(inSchema("cinema.answered", schema))}) is not null`;
+    const limits = ["statement_timeout", "idle_in_transaction_session_timeout"].map((name) => atMost(name, limitMs));
+    const found = await tx.enter(`json_build_array(current_database(), ${hasTables}, ${TIMELINE}, ${limits})::text`);
+    const [database, isStore, timeline] = JSON.parse(found) as [string, boolean, string];
+    if (!isStore || database !== await this.#engine.databaseName()) {
+      throw new ForeignDatabaseError(`its database "${database}" is not that of the store, ${this.#engine.name}`);
+    }
+    // After a failover the program's pool and the store may reach the new server at different times, so this is retried.
+    if (timeline === this.#timeline()) return;
+    throw new Error(
+      `The database of the transaction is not that of the store, ${this.#engine.name}: it is on another server, or ` +
+        "the server has just restarted. Connect both to the same primary",
+    );
+  }
+}
+
+function lockOf(stream: string, id: string): string {
+  return `hashtextextended(${id} || ${stream}, 0)`;
+}
+
+/** Lowers a time-out for the rest of the transaction. One that is 0 is turned off. */
+function atMost(setting: string, ms: number): string {
+  const current = `nullif(extract(epoch from current_setting('${setting}')::interval) * 1000, 0)`;
+  return `set_config('${setting}', least(${current}, ${ms})::bigint::text, true)`;
+}

@@ -1,0 +1,81 @@
+/**
+ * The database of a `transaction` step, and how a transaction is begun in it.
+ * @module
+ */
+
+import { ignore } from "../../../internal/ignore.ts";
+import type { Transaction } from "../../store/postgres/transaction.ts";
+
+/**
+ * Where a `transaction` step runs: a client of `npm:postgres`, a `Pool` of `npm:pg`, or a function. The function begins
+ * a transaction, calls `run` with it and with a way to run SQL in it, and commits unless `run` throws.
+ *
+ * - Drizzle: `(run) => db.transaction((tx) => run(tx, (text) => tx.execute(text)))`
+ * - Kysely: `(run) => db.transaction().execute((tx) => run(tx, (text) => sql.raw(text).execute(tx)))`
+ *
+ * @typeParam Tx What the step gets as its transaction.
+ *
+ * @example A fake for tests on a `MemoryStore`, which runs no SQL
+ * ```ts
+ * import type { Database } from "@cinema/cinema/durable";
+ *
+ * const ledger: number[] = [];
+ * const fake: Database<number[]> = async (run) => {
+ *   const added: number[] = [];
+ *   await run(added);
+ *   ledger.push(...added);
+ * };
+ * ```
+ */
+export type Database<Tx> =
+  | { begin(options: string, run: (tx: Tx) => never): unknown }
+  | { readonly totalCount: number; connect(done: (error: never, client: Tx | undefined, release: never) => void): void }
+  | ((run: (tx: Tx, transaction?: Transaction) => Promise<void>) => PromiseLike<unknown>);
+
+type Run = (tx: unknown, transaction?: Transaction) => Promise<void>;
+
+interface PostgresJs {
+  begin(run: (tx: Transaction) => Promise<void>): PromiseLike<unknown>;
+}
+
+interface PgPool {
+  readonly totalCount: number;
+  connect(): Promise<{
+    query(sql: string): Promise<unknown>;
+    on(event: "error", listener: (error: unknown) => void): unknown;
+    off(event: "error", listener: (error: unknown) => void): unknown;
+    release(isBroken: boolean): void;
+  }>;
+}
+
+/** Whether a value has the shape of a {@linkcode Database}. */
+export function isDatabase(value: unknown): value is Database<unknown> {
+  const { begin, totalCount } = (value ?? {}) as Partial<PostgresJs & PgPool>;
+  return typeof value === "function" || typeof begin === "function" || typeof totalCount === "number";
+}
+
+/** Calls `run` within a new transaction, and commits that unless `run` throws. */
+export function inTransaction(database: Database<unknown>, run: Run): PromiseLike<unknown> {
+  // A client of `npm:postgres` is a function too.
+  if ("begin" in database) return (database as unknown as PostgresJs).begin((tx) => run(tx, tx));
+  return typeof database === "function" ? database(run) : inPgTransaction(database as unknown as PgPool, run);
+}
+
+async function inPgTransaction(pool: PgPool, run: Run): Promise<void> {
+  const client = await pool.connect();
+  // Without a listener, a connection that the server closes would end the process.
+  const onError = ignore("The next statement fails");
+  client.on("error", onError);
+  let isBroken = false;
+  try {
+    await client.query("begin");
+    await run(client, client);
+    await client.query("commit");
+  } catch (error) {
+    isBroken = await client.query("rollback").then(() => false, () => true);
+    throw error;
+  } finally {
+    if (!isBroken) client.off("error", onError);
+    client.release(isBroken);
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Closes the `transaction` steps of terminated workflows, so that none commits without a result in the history.
+ * @module
+ */
+
+import { waitAtMost } from "../../../internal/delay.ts";
+import { ignore } from "../../../internal/ignore.ts";
+import { CLOSING_AWAITED_MS } from "../../common/limits.ts";
+import { type AnsweredId, streamOf } from "../../store/turn.ts";
+import type { OpenTransaction } from "../history/transactions.ts";
+import type { JournalMessage } from "../journal/requests.ts";
+import { type Outcome, Transactions, type TransactionsHost } from "../steps/transactions.ts";
+
+const TERMINATED: Outcome = { refusal: { text: "The workflow was terminated" } };
+
+type Send = (key: string, message: JournalMessage) => Promise<unknown>;
+
+/** Works for the workflows of one kind in one shard. A timer of their journals calls it until it has succeeded. */
+export class Closer {
+  readonly #host: TransactionsHost;
+  readonly #kind: string;
+  readonly #send: Send;
+  readonly #underWay: Map<string, { readonly transactions: Transactions; readonly done: Promise<void> }> = new Map();
+
+  constructor(host: TransactionsHost, kind: string, send: Send) {
+    this.#host = host;
+    this.#kind = kind;
+    this.#send = send;
+  }
+
+  /** Closes what a workflow has left open, if anything. Never rejects. */
+  close(key: string): Promise<void> {
+    const known = this.#underWay.get(key);
+    if (known !== undefined) return known.done;
+    const transactions = new Transactions(this.#host, streamOf(this.#kind, key));
+    const done = this.#closeAll(key, transactions)
+      .catch(ignore("The timer of the journal tries again"))
+      .finally(() => this.#underWay.delete(key));
+    this.#underWay.set(key, { transactions, done });
+    return done;
+  }
+
+  /** Like `close`, but does not wait for the transaction of a process that no longer answers. */
+  closeBriefly(key: string): Promise<void> {
+    return waitAtMost(this.#host.clock, CLOSING_AWAITED_MS, this.close(key));
+  }
+
+  /** Stops all work. */
+  stop(): void {
+    for (const { transactions } of this.#underWay.values()) transactions.stop();
+  }
+
+  async #closeAll(key: string, transactions: Transactions): Promise<void> {
+    const open = await this.#send(key, { type: "readOpenTransactions" }) as OpenTransaction[] | undefined;
+    if (open === undefined) return;
+    for (const { name, id, isUndo } of open) {
+      const spent: AnsweredId[] = [];
+      const outcome = await transactions.decide(id, TERMINATED, spent);
+      if (outcome !== undefined) {
+        await this.#send(key, { type: "noteClosed", outcome: { name, ...outcome }, isUndo, spent });
+      }
+    }
+    await this.#send(key, { type: "endClosing" });
+  }
+}

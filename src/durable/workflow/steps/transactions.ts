@@ -1,0 +1,183 @@
+/**
+ * Runs the attempts of `transaction` steps, and finds out whether one has committed. The outcome of such a step is
+ * always what the store has beside its mark; see `store/marks.ts`.
+ * @module
+ */
+
+import { type Clock, systemClock } from "../../../clock.ts";
+import { onAbort } from "../../../internal/abort_listeners.ts";
+import { backoffMs } from "../../../internal/backoff.ts";
+import { Delay, waitAtMost } from "../../../internal/delay.ts";
+import { ignore } from "../../../internal/ignore.ts";
+import type { VirtualTime } from "../../../internal/virtual_time.ts";
+import { MARK_RETRY, TRANSACTION_IO_MS } from "../../common/limits.ts";
+import { ForeignDatabaseError, type MarkRows, markRowsOf, type OpenMark, UNDECIDED } from "../../store/marks.ts";
+import type { Transaction } from "../../store/postgres/transaction.ts";
+import type { ShardStore } from "../../store/store.ts";
+import type { AnsweredId } from "../../store/turn.ts";
+import { decodeValue } from "../../value/values.ts";
+import type { StepContext } from "../api/code.ts";
+import { inTransaction } from "../api/database.ts";
+import { HeldError } from "../api/errors.ts";
+import type { Step } from "../code/pending.ts";
+import { never } from "../code/replay.ts";
+import type { Settlement } from "../history/commands.ts";
+import { rejectionFrom } from "../history/refusal.ts";
+import { resultOf } from "./try_result.ts";
+
+/** The outcome of a step or of an undo. */
+export type Outcome = Omit<Settlement, "name">;
+
+/** What the transactions of a kind of workflow need. */
+export interface TransactionsHost {
+  readonly shard: { readonly store: ShardStore };
+  readonly clock: Clock;
+  /** Only in a test. */
+  readonly virtualTime: VirtualTime | undefined;
+}
+
+/** A step or an undo. */
+interface Work {
+  readonly step: string;
+  readonly isUndo: boolean;
+  readonly idempotencyKey: string;
+  readonly work: Pick<Step, "policy">;
+}
+
+/** The `transaction` steps of one workflow. */
+export class Transactions {
+  readonly #host: TransactionsHost;
+  readonly #stream: string;
+  readonly #delays: Set<Delay> = new Set();
+  #isStopped = false;
+
+  constructor(host: TransactionsHost, stream: string) {
+    this.#host = host;
+    this.#stream = stream;
+  }
+
+  /** Makes one attempt: calls `run` in a transaction, unless the step has an outcome already. */
+  async attempt(work: Work, run: Step["run"], ctx: StepContext): Promise<unknown> {
+    const { store } = this.#host.shard;
+    const rows = markRowsOf(this.#stream, work.idempotencyKey);
+    const failure = await this.#transact(work, run, ctx).then(() => undefined, (error) => ({ error }));
+    // A commit can succeed although its answer is lost, and a function of the user can hide that it has failed.
+    const outcome = await this.#outcomeIn(rows);
+    // Whoever has aborted the attempt reads the outcome too.
+    ctx.signal.throwIfAborted();
+    if (outcome?.refusal !== undefined) throw rejectionFrom(outcome.refusal);
+    if (outcome !== undefined) return decodeValue(outcome.value);
+    if ((await store.answered(this.#stream, rows.mark.id))?.content === UNDECIDED) throw endedEarlyError(work.step);
+    if (failure?.error instanceof ForeignDatabaseError) {
+      throw new HeldError(
+        `"${work.step}" cannot run, because ${failure.error.message}: use step() for other databases`,
+      );
+    }
+    if (failure !== undefined) throw failure.error;
+    throw new Error(
+      `The transaction of "${work.step}" has not committed. A function that is given as its database must call its ` +
+        "argument in a transaction, and return the promise of the commit",
+    );
+  }
+
+  /** The rows of a step, which can be deleted with its stored outcome if no attempt can follow. */
+  rowsOf(id: string): MarkRows {
+    return markRowsOf(this.#stream, id);
+  }
+
+  /**
+   * Ends a step with `proposed`, unless it has an outcome already, and returns the one that counts. No attempt can
+   * commit afterwards. Adds the row to `spent` that must be deleted when the history gets the outcome.
+   *
+   * Returns nothing if the history has got an outcome before. Never resolves after `stop`.
+   */
+  async decide(id: string, proposed: Outcome, spent: AnsweredId[]): Promise<Outcome | undefined> {
+    const { shard: { store: { marks } }, clock } = this.#host;
+    if (marks === undefined) return proposed;
+    const rows = this.rowsOf(id);
+    for (let failures = 1; !this.#isStopped; failures++) {
+      const decided = await marks.close(rows, JSON.stringify(proposed))
+        .then(async (isClosed) => isClosed && { outcome: await this.#outcomeIn(rows) })
+        .catch(ignore("The store reports its own trouble"));
+      if (this.#isStopped) break;
+      if (decided) {
+        spent.push(rows.outcome);
+        return decided.outcome;
+      }
+      const delay = new Delay(clock, backoffMs(failures, MARK_RETRY));
+      this.#delays.add(delay);
+      await delay.over;
+      this.#delays.delete(delay);
+    }
+    return await never();
+  }
+
+  /** Stops deciding. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const delay of this.#delays) delay.end();
+  }
+
+  async #outcomeIn({ outcome: { stream, id } }: MarkRows): Promise<Outcome | undefined> {
+    const row = await this.#host.shard.store.answered(stream, id);
+    return row && JSON.parse(row.answer);
+  }
+
+  async #transact(work: Work, run: Step["run"], ctx: StepContext): Promise<void> {
+    const { marks } = this.#host.shard.store;
+    if (marks === undefined) {
+      throw new HeldError(`the transaction "${work.step}" needs a PostgresStore. With SQLite, use step()`);
+    }
+    const { signal } = ctx;
+    const { database, timeout: timeoutMs } = work.work.policy;
+    const releaseClock = this.#holdClock(signal);
+    let mark: OpenMark | undefined;
+    let isWritten = false;
+    /** A client may replace it with an error of its rollback. */
+    let failure: { readonly error: unknown } | undefined;
+    const body = async (tx: unknown, transaction: Transaction | undefined): Promise<void> => {
+      // A database may repeat a transaction by itself.
+      mark?.ended?.(false);
+      [mark, isWritten, failure] = [undefined, false, undefined];
+      if (transaction === undefined) releaseClock();
+      signal.throwIfAborted();
+      const opened = mark = await marks.open(this.rowsOf(work.idempotencyKey), { transaction, timeoutMs, signal });
+      if (opened === undefined) return;
+      signal.throwIfAborted();
+      let failing: Promise<void> | undefined;
+      const forget = onAbort(signal, () => failing = opened.fail());
+      const value = await Promise.try(run, Object.assign(ctx, { tx })).finally(() => (forget(), failing));
+      signal.throwIfAborted();
+      isWritten = await opened.write(JSON.stringify(resultOf(work, value)));
+      if (!isWritten) throw endedEarlyError(work.step);
+    };
+    try {
+      await inTransaction(database!, (tx, transaction) =>
+        body(tx, transaction).catch((error) => {
+          failure = { error };
+          throw error;
+        }));
+    } catch (error) {
+      failure ??= { error };
+    }
+    mark?.ended?.(isWritten && failure === undefined);
+    releaseClock();
+    if (failure !== undefined) throw failure.error;
+  }
+
+  /** Keeps the clock of a test from running into the timeout while a real database works. Returns the release. */
+  #holdClock(signal: AbortSignal): () => void {
+    const { virtualTime } = this.#host;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    if (virtualTime === undefined) return resolve;
+    virtualTime.waitFor(waitAtMost(systemClock, TRANSACTION_IO_MS, promise).then(onAbort(signal, resolve)));
+    return resolve;
+  }
+}
+
+function endedEarlyError(step: string): HeldError {
+  return new HeldError(
+    `the transaction "${step}" was committed or rolled back before its function had returned, so only some of its ` +
+      "writes may have happened: check them, and skip() the step",
+  );
+}
