@@ -1,0 +1,229 @@
+// The `transaction` step on a real server. `chaos/count.ts` counts its rows through real kills.
+
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { delay } from "@std/async";
+import { ActorSystem, Rejection } from "@cinema/cinema";
+import { type Database, Entities, SqliteStore, type Store } from "@cinema/cinema/durable";
+import { killEverywhere } from "../../src/testing/mod.ts";
+import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
+import { inStore, isLong, newDatabase, serverUrl, type Trial } from "./clients.ts";
+import { type Driver, type Drivers, driversFor } from "./databases.ts";
+import { bookings } from "./fixtures/transactions.ts";
+import { PostgresServer } from "./server.ts";
+
+interface Books extends Drivers, Pick<Trial, "store" | "schema"> {
+  /** The statement that adds a row to the ledger. */
+  insert(what: string): string;
+  rows(): Promise<string[]>;
+  /** The ids of the store's marks and outcomes, without their UUIDs. */
+  marks(): Promise<string[]>;
+}
+
+function withBooks(act: (books: Books) => Promise<unknown>): Promise<void> {
+  return inStore(async ({ store, schema, run }) => {
+    await run(`create table "${schema}".ledger(what text)`);
+    await using drivers = driversFor(serverUrl());
+    const column = async (text: string) => (await drivers.sql.unsafe(`${text} order by 1`).values()).flat();
+    await act({
+      ...{ ...drivers, store, schema },
+      insert: (what) => `insert into "${schema}".ledger values ('${what}')`,
+      rows: () => column(`select what from "${schema}".ledger`),
+      marks: () => column(`select left(id, -37) from "${schema}".answered where id like 'transaction %'`),
+    });
+  }, { shards: 1 });
+}
+
+async function hosting(store: Store, code: Code, act: (at: (key: string) => Job) => Promise<unknown>): Promise<void> {
+  await using system = new ActorSystem({ onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store });
+  entities.host(Jobs, code, { strict: true });
+  await act((key) => entities.at(Jobs, key));
+}
+
+async function resultOf(job: Job): Promise<unknown> {
+  await job.start(1);
+  return await job.result();
+}
+
+async function until<T>(read: () => Promise<T>): Promise<NonNullable<T>> {
+  for (const end = performance.now() + 30_000; performance.now() < end; await delay(10)) {
+    const value = await read();
+    if (value) return value;
+  }
+  throw new Error(`Still false: ${read}`);
+}
+
+const errorOf = (job: Job) => job.start(1).then(() => until(async () => (await job.status()).error));
+
+for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
+  Deno.test(`Through ${name}, a transaction has a result if and only if it has committed`, () =>
+    withBooks(async ({ store, all, insert, rows }) => {
+      const { database, run } = all[name];
+      const value = { at: new Date(7), text: "cinema.answered '; $1 ? \\ \0 \ud800 🎬" };
+      const code: Code = async (_, { key, transaction }) => {
+        const result = await transaction("t", database, async (tx, { signal }) => {
+          await run(tx, insert(key));
+          if (key === "fails") throw new Error("A bug");
+          if (key === "refuses") throw new Rejection("No");
+          if (key === "swallows") await run(tx, "select 1 / 0").then(undefined, () => {});
+          if (key === "slow") await until(() => Promise.resolve(signal.aborted)).then(() => run(tx, insert("late")));
+          return value;
+        }, {
+          ...{ tries: 1, timeout: key === "slow" ? 100 : 60_000 },
+          undo: ({ at }, tx) => run(tx, insert(`undo at ${at.getTime()}`)),
+        }).catch((error) => error.name);
+        if (key === "undone") throw new Rejection("Undo it");
+        return result;
+      };
+      await hosting(store, code, async (at) => {
+        assertEquals(await resultOf(at("fine")), value);
+        assertEquals(await resultOf(at("refuses")), "Rejection");
+        for (const key of ["fails", "swallows", "slow"]) assertEquals(await resultOf(at(key)), "StepGivenUpError", key);
+        await assertRejects(() => resultOf(at("undone")), Rejection);
+      });
+      assertEquals(await rows(), ["fine", "undo at 7", "undone"]);
+    }));
+}
+
+type Begin = Extract<Database<unknown>, (run: never) => unknown>;
+
+Deno.test("A commit whose answer is lost counts, and a rollback that is hidden does not", () =>
+  withBooks(async ({ store, all: { drizzle: { database, run } }, insert, rows, marks }) => {
+    const begin = database as Begin;
+    const databases: Record<string, Begin> = {
+      "lost '🎬": (body) => begin(body).then(() => Promise.reject(new Error("The connection was lost"))),
+      hidden: (body) => begin((...args) => body(...args).then(() => Promise.reject())).then(undefined, () => {}),
+    };
+    const code: Code = (_, { key, transaction }) =>
+      transaction("t", databases[key]!, async (tx) => (await run(tx, insert(key.slice(0, 4))), "done"), { tries: 1 })
+        .catch((error) => `${error.cause}`);
+    await hosting(store, code, async (at) => {
+      assertEquals(await resultOf(at("lost '🎬")), "done");
+      assertEquals(await marks(), []);
+      assertMatch(`${await resultOf(at("hidden"))}`, /has not committed/);
+    });
+    assertEquals([await rows(), await marks()], [["lost"], ["transaction"]]);
+  }));
+
+Deno.test("A pool passed for a transaction is refused before it writes", () =>
+  withBooks(async ({ store, sql, pool, insert, rows, marks }) => {
+    const databases: Database<unknown>[] = [
+      (run) => run(sql, sql),
+      (run) => run(pool, pool),
+      (run) => sql.begin((tx) => run(tx, (text) => pool.query(text))),
+    ];
+    const code: Code = (_, { key, transaction }) =>
+      transaction("t", databases[Number(key)]!, async () => void await sql.unsafe(insert(key)));
+    await hosting(store, code, async (at) => {
+      for (const key of databases.keys()) assertMatch(await errorOf(at(`${key}`)), /No transaction is open/);
+    });
+    assertEquals([await rows(), await marks()], [[], []]);
+  }));
+
+Deno.test("A database that is not the store's is refused, also if it has the same tables", () =>
+  withBooks(async ({ store, schema }) => {
+    await using stack = new AsyncDisposableStack();
+    const urls = [stack.use(await newDatabase()).url];
+    if (isLong) urls.push(stack.use(await PostgresServer.start()).url);
+    for (const [n, url] of urls.entries()) {
+      await using other = driversFor(url);
+      let calls = 0;
+      await hosting(store, (_, { transaction }) => transaction("t", other.sql, () => calls++), async (at) => {
+        assertMatch(await errorOf(at(`empty ${n}`)), /is not that of the store/);
+        assertEquals((await at(`empty ${n}`).status()).kind, "held");
+        await inStore(() => Promise.resolve(), { url, schema });
+        assertMatch(await errorOf(at(`twin ${n}`)), /is not that of the store/);
+      });
+      assertEquals(calls, 0);
+    }
+  }));
+
+Deno.test("A step that ends its transaction itself is held, and can be skipped", () =>
+  withBooks(async ({ store, pool, insert, rows }) => {
+    const code: Code = (_, { key, transaction }) =>
+      transaction("t", pool, async (tx) => void await tx.query(`${insert(key)}; ${key}`));
+    await hosting(store, code, async (at) => {
+      for (const job of [at("commit"), at("rollback")]) {
+        assertMatch(await errorOf(job), /before its function had returned/);
+        await job.retry();
+        await until(async () => (await job.status()).kind === "held");
+        await until(() => job.skip("t", "by hand"));
+        assertEquals(await job.result(), "by hand");
+      }
+    });
+    assertEquals(await rows(), ["commit"]);
+  }));
+
+Deno.test("skip and terminate bar a transaction that is open, and keep one that has committed", () =>
+  withBooks(async ({ store, all: { kysely: { database, run } }, insert, rows, marks }) => {
+    const [gate, arrived] = [Promise.withResolvers<void>(), new Set<string>()];
+    const wait = (key: string) => (arrived.add(key), gate.promise);
+    const code: Code = (_, { key, transaction }) => {
+      const isOpen = key.endsWith("open");
+      const late: Begin = (body) => (database as Begin)(body).then(() => wait(key));
+      return transaction("t", isOpen ? database : late, async (tx) => {
+        await run(tx, insert(key));
+        if (isOpen) await wait(key);
+        return "done";
+      });
+    };
+    await hosting(store, code, async (at) => {
+      const keys = ["skip open", "skip late", "end open", "end late"];
+      for (const key of keys) await at(key).start(1);
+      await until(() => Promise.resolve(arrived.size === keys.length));
+      assertEquals([await at("skip open").skip("t", "by hand"), await at("skip late").skip("t", "no")], [true, false]);
+      for (const key of ["end open", "end late"]) assert(await at(key).terminate());
+      await until(async () => (await marks()).join() === Array(4).fill("transaction").join());
+      const results = await Promise.all(keys.map(async (key) => (await at(key).history())!.entries[0]!.result));
+      assertEquals(results, ["by hand", "done", undefined, "done"]);
+      gate.resolve();
+    });
+    assertEquals(await rows(), ["end late", "skip late"]);
+  }));
+
+Deno.test("killEverywhere waits for a real database, which needs no tables of the store", () =>
+  withBooks(async ({ sql, schema, insert, rows }) => {
+    await killEverywhere({
+      run: async (entities) => {
+        entities.host(Jobs, async (_, { transaction }) => {
+          const undo = (_: unknown, tx: Pick<typeof sql, "unsafe">) => tx.unsafe(insert("undo"));
+          await transaction("t", sql, async (tx) => void await tx.unsafe(insert("book")), { tries: 1, undo });
+          throw new Rejection("No");
+        });
+        await assertRejects(() => resultOf(entities.at(Jobs, "a")), Rejection, "No");
+      },
+      after: async () => {
+        assertEquals(await rows(), ["book", "undo"]);
+        await sql.unsafe(`delete from "${schema}".ledger`);
+      },
+    });
+  }));
+
+const fixture = async () => (await Deno.open(new URL("fixtures/transactions.jsonl", import.meta.url))).readable;
+
+Deno.test("Stored transactions continue, and none that has committed is repeated", () =>
+  withBooks(async ({ store, all: { pg: { database, run } }, insert, rows, marks }) => {
+    await store.import(await fixture());
+    const driver: Driver = { database, run: (tx, what) => run(tx, insert(what)) };
+    await hosting(store, bookings(() => driver), async (at) => {
+      for (const key of ["committed", "open", "waiting"]) {
+        await at(key).send({ type: "note", text: "" });
+        await assertRejects(() => at(key).result(), Rejection, "Booked at 7");
+      }
+      await until(() => at("terminated").delete().catch(() => false));
+    });
+    assertEquals(await rows(), ["book open", "undo committed", "undo open", "undo waiting"]);
+    assert(!(await marks()).includes("transaction outcome"));
+  }));
+
+Deno.test("On SQLite a transaction holds its workflow, and says why", async () => {
+  const folder = await Deno.makeTempDir();
+  {
+    await using store = await SqliteStore.open(`${folder}/store.db`);
+    await hosting(store, (_, { transaction }) => transaction("t", (run) => run(0), () => 1), async (at) => {
+      assertMatch(await errorOf(at("a")), /needs a PostgresStore/);
+      assertEquals((await at("a").status()).kind, "held");
+    });
+  }
+  await Deno.remove(folder, { recursive: true });
+});
