@@ -4,6 +4,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem, Rejection } from "@cinema/cinema";
 import { type Database, Entities, SqliteStore, type Store } from "@cinema/cinema/durable";
+import { ignore } from "../../src/internal/ignore.ts";
 import { killEverywhere } from "../../src/testing/mod.ts";
 import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
 import { inStore, isLong, newDatabase, serverUrl, type Trial } from "./clients.ts";
@@ -65,7 +66,7 @@ for (const name of ["postgres", "pg", "drizzle", "kysely"] as const) {
           await run(tx, insert(key));
           if (key === "fails") throw new Error("A bug");
           if (key === "refuses") throw new Rejection("No");
-          if (key === "swallows") await run(tx, "select 1 / 0").then(undefined, () => {});
+          if (key === "swallows") await run(tx, "select 1 / 0").then(undefined, ignore("The step goes on"));
           if (key === "slow") await until(() => Promise.resolve(signal.aborted)).then(() => run(tx, insert("late")));
           return value;
         }, {
@@ -92,7 +93,8 @@ Deno.test("A commit whose answer is lost counts, and a rollback that is hidden d
     const begin = database as Begin;
     const databases: Record<string, Begin> = {
       "lost '🎬": (body) => begin(body).then(() => Promise.reject(new Error("The connection was lost"))),
-      hidden: (body) => begin((...args) => body(...args).then(() => Promise.reject())).then(undefined, () => {}),
+      hidden: (body) =>
+        begin((...args) => body(...args).then(() => Promise.reject())).then(undefined, ignore("It hides that")),
     };
     const code: Code = (_, { key, transaction }) =>
       transaction("t", databases[key]!, async (tx) => (await run(tx, insert(key.slice(0, 4))), "done"), { tries: 1 })

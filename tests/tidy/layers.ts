@@ -230,7 +230,7 @@ export const LAYERS: readonly Layer[] = [
   {
     path: "tests/postgres/",
     files: ANYTHING,
-    packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "pg", "postgres", "postgres-3"],
+    packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "drizzle-orm/", "kysely", "pg", "postgres", "postgres-3"],
   },
   { path: "tests/properties/", files: ANYTHING, packages: ["@std/", "fast-check", "node:"] },
   { path: ".ci/std/", files: [".ci/std/"], packages: ["node:"] },

@@ -91,7 +91,7 @@ export class PostgresMarks implements Marks {
     if (!isStore || database !== await this.#engine.databaseName()) {
       throw new ForeignDatabaseError(`its database "${database}" is not that of the store, ${this.#engine.name}`);
     }
-    // After a failover the program's pool and the store may reach the new server at different times, so this is retried.
+    // After a failover, the store may reach the new server before or after the program does, so this is retried.
     if (timeline === this.#timeline()) return;
     throw new Error(
       `The database of the transaction is not that of the store, ${this.#engine.name}: it is on another server, or ` +
