@@ -38,8 +38,6 @@ export interface CallerOptions {
 const ONLY_POSTGRES = "it needs PostgreSQL, because only one process can use a SQLite file or a store in memory. " +
   "Call entities.at() in the process that has opened the store";
 
-const NAMES = { open: ["schema", "shards", "timeout", "create"], write: ["transaction"] } as const;
-
 /**
  * Starts, tells and cancels through a PostgreSQL store, optionally within a transaction of the program, and reads what
  * is stored of workflows. It opens no port, takes no shard, and works while no node is running.
@@ -97,7 +95,7 @@ export class Caller implements AsyncDisposable {
     database: string | URL | PostgresJsClient | PgPool,
     options: PostgresStoreOptions & { readonly create?: boolean } = {},
   ): Promise<Caller> {
-    refuseUnknown({ call: "Caller.open()", names: NAMES.open }, options);
+    refuseUnknown({ call: "Caller.open()", names: ["schema", "shards", "timeout", "create"] }, options);
     await using parts = new AsyncDisposableStack();
     const { sql, schema } = await clientOf(database, parts);
     const engine = await openForCalls(sql, { ...schema !== undefined && { schema }, ...options });
@@ -126,7 +124,7 @@ export class Caller implements AsyncDisposable {
     input: NoInfer<I>,
     options: CallerOptions = {},
   ): Promise<void> {
-    refuseUnknown({ call: "start() of a Caller", names: NAMES.write }, options);
+    checkOptions("start", options);
     await this.#post("start", workflowStream(kind, key), encodeValue(input, "the input"), options);
   }
 
@@ -145,7 +143,7 @@ export class Caller implements AsyncDisposable {
     message: NoInfer<M>,
     options: CallerOptions & { readonly idempotencyKey?: string | undefined } = {},
   ): Promise<void> {
-    refuseUnknown({ call: "tell() of a Caller", names: [...NAMES.write, "idempotencyKey"] }, options);
+    checkOptions("tell", options);
     const type = typeIn(message);
     const text = checkSize(encodeMessage(message, `the message "${type}"`), "the message");
     const { transaction, idempotencyKey: given } = options;
@@ -167,10 +165,10 @@ export class Caller implements AsyncDisposable {
     reason?: string,
     options: CallerOptions = {},
   ): Promise<void> {
-    if (typeof reason === "object") {
-      throw new TypeError("Cannot cancel with an object as the reason: pass a text or undefined, and then the options");
+    if (reason !== undefined && typeof reason !== "string") {
+      throw new TypeError("Cannot cancel: the reason must be a string or undefined, and the options come after it");
     }
-    refuseUnknown({ call: "cancel() of a Caller", names: NAMES.write }, options);
+    checkOptions("cancel", options);
     await this.#post("cancel", workflowStream(kind, key), JSON.stringify(reasonOf(reason, "cancelled")), options);
   }
 
@@ -307,6 +305,19 @@ async function clientOf(
   const where = whereOf(database);
   if (where.is !== "postgres") throw new TypeError(`Cannot open a Caller on a file: ${ONLY_POSTGRES}`);
   return (await platform().loadPostgres()).connectTo(where.url, parts);
+}
+
+/** A transaction in place of the options would otherwise be ignored, and the call would commit by itself. */
+function checkOptions(verb: Posted["verb"], options: CallerOptions): void {
+  if (typeof options !== "object" || options === null || !isPlain(options)) {
+    throw new TypeError(`Cannot ${verb} with these options: pass a transaction as { transaction }`);
+  }
+  const names = verb === "tell" ? ["transaction", "idempotencyKey"] : ["transaction"];
+  refuseUnknown({ call: `${verb}() of a Caller`, names }, options);
+}
+
+function isPlain(value: object): boolean {
+  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
 }
 
 function workflowName(kind: Kind): string {
