@@ -1,0 +1,297 @@
+// Starts, tells and cancels through nothing but the database: from a `Caller`, and from plain SQL.
+
+import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects } from "@std/assert";
+import postgres from "postgres";
+import { AskTimeoutError, Rejection } from "@cinema/cinema";
+import {
+  Caller,
+  type Entity,
+  entity,
+  MemoryStore,
+  PostgresStore,
+  SqliteStore,
+  StoreError,
+  workflow,
+} from "@cinema/cinema/durable";
+import type { Forward } from "../../src/durable/inbox/forwarder.ts";
+import { inSchema } from "../../src/durable/store/postgres/tables.ts";
+import { sharedStoreOf } from "../src/durable/engines.ts";
+import { isLong, newDatabase, newSchema, postgresJs, serverUrl } from "./clients.ts";
+import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
+
+const HOSTILE = "cinema.inbox '; $1 ? \\ 🎬 \n";
+
+Deno.test("A caller writes while no node runs, and reads after the last has gone", async () => {
+  await using shop = await Shop.open();
+  const { caller } = shop;
+  const input = { at: new Date(5), sizes: new Map([["a", 1n]]), text: `${HOSTILE}\0\ud800`, zero: -0 };
+  await caller.tell(Echoes, HOSTILE, { type: "go", value: new Set([1]) });
+  await caller.start(Echoes, HOSTILE, input);
+  await caller.start(Echoes, HOSTILE, "a second start");
+  await caller.start(Echoes, "cancelled", NaN);
+  await caller.cancel(Echoes, "cancelled", "No longer wanted");
+  await caller.start(Echoes, "waiting", undefined);
+  await caller.tell(Logs, "typed", { type: "note", value: input });
+  for (const _ of [1, 2]) await caller.tell(Logs, "once", { type: "note", value: 1 }, { idempotencyKey: "hook" });
+  await shop.run(`select cinema.tell('log', 'once', '{"value": 1, "type": "note"}', 'hook')`);
+  const other = () => caller.tell(Logs, "once", { type: "note", value: 2 }, { idempotencyKey: "hook" });
+  await assertRejects(other, StoreError, "other content");
+  await shop.run("update cinema.answered set until = 0");
+  await other();
+
+  assertEquals(await caller.status(Echoes, "waiting"), { kind: "none", done: 0, isPending: true });
+  assertEquals(await caller.status(Echoes, "unknown"), { kind: "none", done: 0 });
+  await assertRejects(() => caller.result(Echoes, "waiting", { timeout: 30 }), AskTimeoutError);
+  assertEquals(await shop.count("cinema.node") + await shop.count("cinema.shard"), 0);
+  {
+    await using node = await shop.node();
+    assertEquals(await caller.result(Echoes, HOSTILE), [input, new Set([1])]);
+    await shop.drained();
+    await until(async () => await caller.count(Echoes, { status: "undone" }) === 1);
+    await until(async () => (await caller.status(Echoes, "waiting")).waits === "receive go");
+    assertEquals([await node.log("typed"), await node.log("once")], [[input], [1, 2]]);
+    for (const key of [HOSTILE, "cancelled", "waiting"]) {
+      assertEquals(await caller.status(Echoes, key), await node.entities.at(Echoes, key).status());
+      assertEquals(await caller.history(Echoes, key), await node.entities.at(Echoes, key).history());
+    }
+    assertEquals(node.failures, []);
+  }
+  await assertRejects(() => caller.result(Echoes, "cancelled"), Rejection, "No longer wanted");
+  assertEquals((await Array.fromAsync(caller.list(Echoes, { status: "running" }))).map(({ key }) => key), ["waiting"]);
+  const waiting = assertRejects(() => caller.result(Echoes, "waiting"), StoreError, "closed");
+  await caller.close();
+  await waiting;
+});
+
+Deno.test("A trigger commits with its row, needs only the functions, and its JSON is plain data", async () => {
+  await using shop = await Shop.open();
+  const role = newSchema();
+  await shop.run(`create role "${role}" login password 'secret'; grant usage on schema "${shop.schema}" to "${role}";
+    create table cinema.orders(id text, data jsonb); grant insert on cinema.orders to "${role}";
+    create function cinema.ordered() returns trigger language plpgsql as $$ begin
+      perform cinema.start('echo', new.id, new.data);
+      perform cinema.tell('echo', new.id, jsonb_build_object('type', 'go', 'value', new.data));
+      return null;
+    end $$;
+    create trigger ordered after insert on cinema.orders for each row execute function cinema.ordered()`);
+  try {
+    const { href } = Object.assign(new URL(serverUrl()), { username: role, password: "secret" });
+    await using application = postgresJs(href, { max: 1 });
+    const run = (text: string) => application.run(inSchema(text, shop.schema));
+    const data = { $Date: 5, nested: { $Map: [] }, "~from": "x" };
+    const insert = (id: string) => run(`insert into cinema.orders values ('${id}', '${JSON.stringify(data)}')`);
+    for (const call of ["start('a', 'b')", "cancel('a', 'b')", "tell('a', 'b', '{}')", "post('a', 'b', 'c', '', '')"]) {
+      await assertRejects(() => run(`select cinema.${call}`), Error, "permission denied for function");
+    }
+    await shop.run(`grant execute on function cinema.start, cinema.tell, cinema.cancel to "${role}"`);
+    // The functions use none of the caller's objects.
+    await run(`create function pg_temp.clock_timestamp() returns timestamptz language sql as 'select null::timestamptz';
+      create domain pg_temp.json as int`);
+    await run("begin");
+    await insert("rolled back");
+    await run("rollback");
+    await insert("kept");
+    await run(`select cinema.start('echo', 'safe'), cinema.tell('echo', 'safe', '{"type":"terminate"}')`);
+    await assertRejects(() => run("select from cinema.inbox"), Error, "permission denied");
+
+    await shop.run(`grant execute on function cinema.post to "${role}"`);
+    await using caller = await Caller.open(application.client, { schema: shop.schema });
+    await caller.tell(Echoes, "safe", { type: "go", value: 1 });
+    await assertRejects(() => caller.status(Echoes, "safe"), StoreError, "permission denied");
+
+    await using _node = await shop.node();
+    assertEquals(await shop.caller.result(Echoes, "kept"), [data, data]);
+    assertEquals(await shop.caller.result(Echoes, "safe"), [undefined, 1]);
+    assertEquals(await shop.caller.status(Echoes, "rolled back"), { kind: "none", done: 0 });
+  } finally {
+    await shop.run(`drop owned by "${role}"; drop role "${role}"`);
+  }
+});
+
+Deno.test("Bad input fails the caller's own statement, with the reason", async () => {
+  await using shop = await Shop.open();
+  const refusals = {
+    "start('echo', 'a', '{oops')": "invalid input syntax for type json",
+    "post('start', 'echo', 'a', '${oops', null)": "invalid input syntax for type json",
+    "post('stop', 'echo', 'a', null, null)": "must be start, tell or cancel, but is 'stop'",
+    "start('echo', 'a', to_jsonb(repeat('x', 1048575)))": "1048577 characters: the limit is 1048576",
+    "start('echo', 'a', to_jsonb(repeat('🎬', 524288)))": "1048578 characters",
+    "start('echo', 'a', (repeat('[', 992) || repeat(']', 992))::jsonb)": "nested more than 990",
+    "start('echo', 'a', '{\"id\": [9007199254740992]}')": "would round the number 9007199254740992",
+    "start('echo', 'a', to_jsonb(1 / 3.0))": "would round the number 0.33333333333333333333",
+    "start('echo', null)": "a key that is null",
+    "start('echo', repeat('🎬', 501))": "a key of 1002 characters",
+    "start('echo', repeat('€', 900))": "2704 bytes together",
+    "start('a/b', 'a')": "Cannot use 'a/b' as a kind",
+    "cancel('', 'a')": "Cannot use '' as a kind",
+    "tell('log', 'a', '{\"type\": 1}')": "whose type is a string",
+    "tell('log', 'a', null)": "whose type is a string",
+  };
+  for (const [call, reason] of Object.entries(refusals)) {
+    await assertRejects(() => shop.run(`select cinema.${call}`), Error, reason);
+  }
+  const { caller } = shop;
+  await assertRejects(() => caller.start(Echoes, "a\0", 1), TypeError, "well-formed");
+  await assertRejects(() => caller.start(Echoes, "a", "x".repeat(1_048_576)), RangeError, "limit is 1048576");
+  await assertRejects(() => caller.start(Echoes, "€".repeat(900), 1), StoreError, "2704 bytes");
+  await assertRejects(() => caller.start(Logs as never, "a", 1), TypeError, "as a workflow");
+  await assertRejects(() => caller.start(Echoes, "a", 1, { tx: 1 } as never), TypeError, "tx");
+  await assertRejects(() => caller.start(Echoes, "a", 1, shop.sql as never), TypeError, "as { transaction }");
+  await assertRejects(
+    () => caller.start(Echoes, "a", 1, { transaction: null as never }),
+    TypeError,
+    "as a transaction",
+  );
+  await assertRejects(() => caller.cancel(Echoes, "a", { transaction: shop.sql } as never), TypeError, "the reason");
+  // @ts-expect-error: the class has no such method.
+  await assertRejects(() => caller.tell(Logs, "a", { kind: "note" }), TypeError, "A message must be");
+  {
+    await using elsewhere = await newDatabase();
+    await using sql = postgres(elsewhere.url);
+    const start = () => sql.begin((transaction) => caller.start(Echoes, "a", 1, { transaction }));
+    await assertRejects(start, TypeError, "the transaction is in the database");
+    await assertRejects(() => Caller.open(elsewhere.url, { create: false }), StoreError, "there is no store");
+  }
+  assertEquals(await shop.count("cinema.inbox"), 0);
+  for (const database of ["data/shop.db", new MemoryStore() as never]) {
+    await assertRejects(() => Caller.open(database), TypeError, "needs PostgreSQL");
+  }
+  await assertRejects(() => Caller.open(undefined as never), TypeError, "environment variable");
+
+  // What is just within the limits arrives.
+  await shop.run(`select cinema.tell('log', repeat('🎬', 500), jsonb_build_object('type', 'note', 'value',
+    (repeat('[', 989) || '0.10, -9007199254740991, 1e-7' || repeat(']', 989))::jsonb))`);
+  await using node = await shop.node();
+  await shop.drained();
+  assertEquals((await node.log("🎬".repeat(500))).flat(Infinity), [0.1, -9007199254740991, 1e-7]);
+});
+
+Deno.test("A refused row, a failing handler and unknown kinds hold up nothing else", async () => {
+  await using shop = await Shop.open({ shards: 1 });
+  await shop.run(`select cinema.start('log', 'a'), cinema.tell('log', 'a', '{"type":"fail"}'),
+    cinema.post('tell', 'log', 'a', '[]', null), cinema.post('tell', 'log', 'a', e'$\\n{"type":"note","value":1}', null);
+    select cinema.start('invented ' || n, 'a') from generate_series(1, 300) as n`);
+  await using node = await shop.node();
+  await until(async () => (await node.log("a")).length === 1 && node.failures.length >= 3);
+  const dropped = node.failures.filter(({ isRetried }) => !isRetried);
+  assertEquals(dropped.map(({ entity, key, messageType }) => `${entity} ${key} ${messageType}`), [
+    "log a start",
+    "log a tell",
+  ]);
+  assertMatch(`${dropped[0]!.error}`, /a kind of actor, not of workflow/);
+  assertEquals([...node.entities.troubles()].map(({ messageType }) => messageType), ["fail"]);
+  await until(async () => await shop.count("cinema.inbox") === 300);
+});
+
+Deno.test("A backlog waits in the inbox, and another kind passes it within the same shard", async () => {
+  await using shop = await Shop.open({ shards: 1 });
+  await shop.run(`select cinema.tell('log', 'a', jsonb_build_object('type', case n when 1 then 'block' else 'note' end,
+    'value', n)) from generate_series(1, 1500) as n`);
+  await using node = await shop.node();
+  await until(async () => await shop.count("cinema.tell") > 0);
+  await shop.caller.start(Echoes, "a", 1);
+  await shop.caller.tell(Echoes, "a", { type: "go", value: 2 });
+  assertEquals(await shop.caller.result(Echoes, "a", { timeout: 20_000 }), [1, 2]);
+  assert(await shop.count("cinema.inbox") >= 1_000);
+  node.unblock();
+  await shop.drained();
+  assertEquals(await node.log("a"), Array.from({ length: 1_499 }, (_, at) => at + 2));
+});
+
+Deno.test("A second reader of the same rows is refused", async () => {
+  await using shop = await Shop.open();
+  await shop.caller.tell(Logs, "a", { type: "note", value: 1 });
+  await using second = await PostgresStore.open(shop.sql, { schema: shop.schema });
+  const { round, rows: [row] } = await sharedStoreOf(second).inbox!.page("log", 10);
+  await using node = await shop.node();
+  await shop.drained();
+  const rows = [{ mark: row!.mark, tell: { target: "log/a", text: row!.text! } }];
+  const forwarder = node.entities.at({ name: "cinema.inbox" } as Entity<Forward>, "log");
+  assertEquals(await forwarder.send({ type: "forward", round, rows }), false);
+  await shop.drained();
+  assertEquals(await node.log("a"), [1]);
+});
+
+Deno.test("An export has each waiting row once, and in order; SQLite refuses it", async () => {
+  await using shop = await Shop.open();
+  const note = (value: unknown) => shop.caller.tell(Logs, "a", { type: "note", value });
+  await shop.caller.tell(Logs, "a", { type: "block" });
+  await note(1);
+  // The rows that have become tells stay in the table, as after a crash.
+  await shop.run(
+    `create function cinema.keep() returns trigger language plpgsql as 'begin raise exception ''kept''; end';
+    create trigger keep before delete on cinema.inbox for each row execute function cinema.keep()`,
+  );
+  await using node = await shop.node();
+  await until(async () => await shop.count("cinema.tell") === 2);
+  assertMatch(await new Response(shop.caller.export()).text(), /"version":2/);
+  await note(new Date(2));
+  await note("x".repeat(5_000));
+  await shop.caller.start(Echoes, HOSTILE, undefined);
+  const lines = await new Response(shop.caller.export()).text();
+  node.unblock();
+
+  await using copy = await Shop.open({ shards: 5 });
+  await using store = await PostgresStore.open(copy.sql, { schema: copy.schema });
+  await store.import(new Response(lines).body!);
+  assertEquals(await copy.count("cinema.tell where starts_with(shard, 'cinema' || '.inbox/')"), 2);
+  assertEquals((await copy.caller.status(Echoes, HOSTILE)).isPending, true);
+  await using next = await copy.node();
+  next.unblock();
+  await copy.drained();
+  assertEquals(await next.log("a"), [1, new Date(2), "x".repeat(5_000)]);
+  assertEquals((await copy.caller.status(Echoes, HOSTILE)).kind, "running");
+
+  const folder = await Deno.makeTempDir();
+  try {
+    await using file = await SqliteStore.open(`${folder}/shop.db`);
+    await assertRejects(() => file.import(new Response(lines).body!), StoreError, "which only PostgreSQL has");
+  } finally {
+    await Deno.remove(folder, { recursive: true });
+  }
+});
+
+Deno.test("A caller never upgrades a store, and running nodes notice when a script has", async () => {
+  const schema = newSchema();
+  await using owner = postgresJs(serverUrl(), { max: 1 });
+  const fixture = await Deno.readTextFile(new URL("fixtures/format_3.sql", import.meta.url));
+  await owner.run(inSchema(fixture, schema).replaceAll('"cinema"', `"${schema}"`));
+  await using shop = await Shop.open({ schema });
+  await using node = await shop.node();
+  const note = () => shop.caller.tell(Logs, "a", { type: "note", value: 1 });
+  const { reason } = await assertRejects(note, StoreError, `script({ from: 3, schema: "${schema}" })`);
+  assertEquals([reason, await shop.count("cinema.store")], ["version", 3]);
+  assertEquals((await shop.caller.status(Echoes, "a")).kind, "none");
+  assertMatch(await new Response(shop.caller.export()).text(), /"end":true/);
+  await owner.run(PostgresStore.script({ from: 3, schema }));
+  await note();
+  await until(async () => (await node.log("a")).length === 1);
+});
+
+Deno.test("The inbox works after a rename of its schema, and with a sequence that is behind", async () => {
+  await using before = await Shop.open();
+  await before.run("select cinema.start('nobody', 'a') from generate_series(1, 3)");
+  const schema = newSchema();
+  await before.run(`alter table cinema.inbox alter id restart; alter schema "${before.schema}" rename to "${schema}"`);
+  await using shop = await Shop.open({ schema });
+  await using _node = await shop.node();
+  await until(async () => await shop.count("cinema.inbox_id_seq where last_value = 3") === 1);
+  await shop.caller.start(workflow<void>("nobody"), "b", undefined);
+  assertEquals(await shop.count("cinema.inbox where key = 'b' and id = 4"), 1);
+});
+
+Deno.test({ name: "A kind that nobody hosts is reported once, and waits for a host", ignore: !isLong }, async () => {
+  await using shop = await Shop.open();
+  const Late = entity<{ type: "note"; value: number }>("late");
+  await shop.caller.tell(Late, "a", { type: "note", value: 1 });
+  await using node = await shop.node();
+  await until(() => node.failures.length > 0);
+  assertInstanceOf(node.failures[0]!.error, Error);
+  const [trouble] = node.entities.troubles();
+  assertEquals([trouble!.entity, trouble!.key], ["late", "a"]);
+  assertMatch(trouble!.error, /"late" is not hosted/);
+  node.hostLog("late");
+  await shop.drained();
+  await until(() => [...node.entities.troubles()].length === 0);
+  assertEquals([await node.log("a", "late"), node.failures.length], [[1], 1]);
+});
