@@ -5,7 +5,7 @@
 
 import { ignore } from "../spi.ts";
 import type { Door } from "./door.ts";
-import { refusal } from "./failure.ts";
+import { ClientFailure, refusal } from "./failure.ts";
 import { WAIT_MS } from "./limits.ts";
 
 /** Counts the bytes while it reads them, because a body need not say its length. */
@@ -24,7 +24,11 @@ export async function readBody({ body, headers }: Request, door: Door, bytesMax:
     return text + decoder.decode();
   };
   const text = await door.within(WAIT_MS, read())
-    .catch(() => Promise.reject(refusal(400, "The body is incomplete, or is not UTF-8")))
+    .catch((error) => {
+      // An adapter may know why. A body that is too slow is the client's fault.
+      const isExplained = error instanceof ClientFailure && !error.failure.isTransient;
+      throw isExplained ? error : refusal(400, "The body is incomplete, or is not UTF-8");
+    })
     .finally(() => void reader.cancel().catch(ignore("The body has failed, which is answered")));
   if (text === undefined) throw tooLarge();
   return text;

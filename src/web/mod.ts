@@ -10,7 +10,14 @@
 export { type BunHandlers, bunHandlers, type BunSocket } from "./bun.ts";
 export { type Gateway, gateway, type GatewayOptions } from "./gateway.ts";
 export type { GatewayLimits } from "./limits.ts";
-export { type NodeHandlers, nodeHandlers, type NodeRequest, type NodeSocketServer, type NodeWritable } from "./node.ts";
+export {
+  type NodeHandlers,
+  nodeHandlers,
+  type NodeOptions,
+  type NodeRequest,
+  type NodeSocketServer,
+  type NodeWritable,
+} from "./node.ts";
 export type {
   Accepted,
   AcceptedMessages,

@@ -3,8 +3,11 @@
  * @module
  */
 
-import { ignore } from "../spi.ts";
+import { backgroundClock, ignore } from "../spi.ts";
+import { SUBPROTOCOL } from "./browser/wire.ts";
 import type { Gateway } from "./gateway.ts";
+import { WAIT_MS } from "./limits.ts";
+import { bodyOf } from "./node_body.ts";
 import type { GatewaySocket } from "./upgrade.ts";
 
 /** The part of an `IncomingMessage` of `node:http` that a gateway uses. */
@@ -15,6 +18,14 @@ export interface NodeRequest extends AsyncIterable<Uint8Array> {
   readonly url?: string | undefined;
   /** Its headers. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
+  /** Its path and query before Express has removed the mount path. */
+  readonly originalUrl?: string | undefined;
+  /** What a body parser has made of its body. */
+  readonly body?: unknown;
+  /** Whether some of its body was read. */
+  readonly readableDidRead?: boolean | undefined;
+  /** Whether all of its body was read. */
+  readonly readableEnded?: boolean | undefined;
 }
 
 /** The part of a writable stream of Node.js that a gateway uses. */
@@ -46,20 +57,40 @@ export interface NodeSocketServer {
 
 /** Listeners for the events of a server of `node:http`. */
 export interface NodeHandlers {
-  /** For the event `"request"`. The body must not have been read. */
+  /**
+   * For the event `"request"`, or as a middleware of Express. If a parser has read the body, the gateway takes it from
+   * `request.body`. Fastify and Koa keep it elsewhere, so pass it as `body`.
+   */
   request(
     this: void,
     request: NodeRequest,
     response: NodeWritable & { writeHead(status: number, headers: Record<string, string>): unknown },
+    body?: unknown,
   ): void;
-  /** For the event `"upgrade"`. */
+  /** For the event `"upgrade"`. It leaves the sockets of other clients to the server's other listeners. */
   upgrade(this: void, request: NodeRequest, socket: NodeWritable, head: Uint8Array): void;
+}
+
+/** Options of {@linkcode nodeHandlers}. */
+export interface NodeOptions {
+  /**
+   * The gateway takes only the requests and sockets at this path, such as `"/api"`, and below it. By default it takes
+   * them at any path.
+   */
+  readonly path?: string | undefined;
+}
+
+/** What a socket of `node:http` has besides, when it is offered for an upgrade. */
+interface UpgradeSocket extends NodeWritable {
+  readonly server?: { listenerCount(event: "upgrade"): number };
+  readonly bytesWritten?: number;
 }
 
 /**
  * The listeners with which a server of `node:http` serves a gateway.
  *
  * @param sockets A `WebSocketServer` of the package `ws`, made with `noServer: true` and a `maxPayload`.
+ * @throws {TypeError} If `path` does not begin with a slash.
  *
  * @example
  * ```ts
@@ -68,16 +99,31 @@ export interface NodeHandlers {
  *
  * // `sockets` is `new WebSocketServer({ noServer: true, maxPayload: api.limits.frameBytes })`.
  * function serve(api: Gateway<unknown>, sockets: NodeSocketServer): void {
- *   const { request, upgrade } = nodeHandlers(api, sockets);
+ *   const { request, upgrade } = nodeHandlers(api, sockets, { path: "/api" });
  *   createServer(request).on("upgrade", upgrade).listen(8000);
  * }
  * ```
  */
-export function nodeHandlers(api: Gateway<unknown>, sockets: NodeSocketServer): NodeHandlers {
+export function nodeHandlers(
+  api: Gateway<unknown>,
+  sockets: NodeSocketServer,
+  { path }: NodeOptions = {},
+): NodeHandlers {
+  if (path !== undefined && !/^\/[^?#]*$/.test(path)) {
+    throw new TypeError(`Cannot serve a gateway at ${JSON.stringify(path)}: write a path such as "/api"`);
+  }
+  const prefix = path?.replace(/\/*$/, "/");
+  const isAtPath = ({ url = "/", originalUrl = url }: NodeRequest) =>
+    prefix === undefined || `${originalUrl.split("?")[0]}/`.startsWith(prefix);
   return {
-    request(incoming, outgoing) {
+    request(incoming, outgoing, third) {
+      // Express passes its `next` here.
+      const next = typeof third === "function" ? third : undefined;
+      if (next !== undefined && !isAtPath(incoming)) return void next();
       const answer = async () => {
-        const response = await api.fetch(requestOf(incoming));
+        const response = isAtPath(incoming)
+          ? await api.fetch(requestOf(incoming, next !== undefined || third === undefined ? incoming.body : third))
+          : new Response(null, { status: 404 });
         // After a refusal the rest of the body is not read, so the connection cannot carry another request.
         if (!response.ok) response.headers.set("connection", "close");
         outgoing.writeHead(response.status, Object.fromEntries(response.headers));
@@ -89,6 +135,10 @@ export function nodeHandlers(api: Gateway<unknown>, sockets: NodeSocketServer): 
     upgrade(incoming, raw, head) {
       // Without a listener, a reset by the client would end the process.
       raw.on("error", () => raw.destroy());
+      const offered = `${incoming.headers["sec-websocket-protocol"]}`.split(",").map((name) => name.trim());
+      const isShared = ((raw as UpgradeSocket).server?.listenerCount("upgrade") ?? 1) > 1;
+      if (isShared && !(isAtPath(incoming) && offered.includes(SUBPROTOCOL))) return refuseIfUnclaimed(raw);
+      if (!isAtPath(incoming)) return refuse(raw, 404);
       const answer = async () => {
         let isUpgraded = false;
         const response = await api.fetch(requestOf(incoming), (_, listener) => {
@@ -103,31 +153,33 @@ export function nodeHandlers(api: Gateway<unknown>, sockets: NodeSocketServer): 
         });
         if (isUpgraded) return;
         await response.body?.cancel();
-        const refusal = `HTTP/1.1 ${response.ok ? 400 : response.status} Refused\r\nconnection: close\r\n\r\n`;
-        raw.write(new TextEncoder().encode(refusal), () => raw.destroy());
+        refuse(raw, response.ok ? 400 : response.status);
       };
       answer().catch(() => raw.destroy());
     },
   };
 }
 
+/** Node.js never closes a socket that all listeners have left to the others. Whoever takes one answers its handshake. */
+function refuseIfUnclaimed(raw: UpgradeSocket): void {
+  if (raw.bytesWritten !== 0) return;
+  const timer = backgroundClock.schedule(WAIT_MS, () => raw.bytesWritten === 0 && refuse(raw, 400));
+  raw.on("close", () => timer.cancel());
+}
+
+function refuse(raw: NodeWritable, status: number): void {
+  raw.write(new TextEncoder().encode(`HTTP/1.1 ${status} Refused\r\nconnection: close\r\n\r\n`), () => raw.destroy());
+}
+
 /** @throws {TypeError} If the request has a host or a method that `Request` does not take. */
-function requestOf(incoming: NodeRequest): Request {
+function requestOf(incoming: NodeRequest, parsed?: unknown): Request {
   const { method = "GET", url = "/" } = incoming;
   const headers = new Headers();
   for (const [name, value = []] of Object.entries(incoming.headers)) {
     for (const one of [value].flat()) headers.append(name, one);
   }
-  const chunks = method === "POST" || method === "PUT" ? incoming[Symbol.asyncIterator]() : undefined;
-  // It has no `cancel`, which would destroy the connection before the refusal is sent.
-  const body = chunks && new ReadableStream<Uint8Array>({
-    async pull(out) {
-      const { done, value } = await chunks.next();
-      if (done) out.close();
-      else out.enqueue(value);
-    },
-  });
-  const init = { method, headers, body: body ?? null, duplex: "half" };
+  const body = method === "POST" || method === "PUT" ? bodyOf(incoming, parsed) : null;
+  const init = { method, headers, body, duplex: "half" };
   return new Request(new URL(url, `http://${headers.get("host") ?? "localhost"}`), init);
 }
 

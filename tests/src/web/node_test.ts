@@ -1,0 +1,136 @@
+// The adapter for `node:http` shares its server.
+
+import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { Buffer } from "node:buffer";
+import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
+import { type AddressInfo, connect, type Socket } from "node:net";
+import { ActorSystem } from "../../../mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
+import { gateway, nodeHandlers, type NodeOptions } from "../../../src/web/mod.ts";
+import { needs } from "../../support/permissions.ts";
+import { schema } from "./kinds.ts";
+
+needs("net");
+
+const Echoes = workflow<unknown, unknown>("echo");
+
+/** Answers a handshake as far as these tests look. */
+const take = (socket: Socket, name: string) => void socket.end(`HTTP/1.1 101 ${name}\r\n\r\n`);
+
+async function open() {
+  const stack = new AsyncDisposableStack();
+  const system = stack.use(new ActorSystem());
+  const entities = stack.use(await Entities.open(system, { store: new MemoryStore() }));
+  entities.host(Echoes, (input) => Promise.resolve(input));
+  const api = stack.use(gateway(entities, {
+    origins: [],
+    authenticate: () => ({ id: "ada" }),
+    kinds: ({ expose, accept }) => ({ echo: expose(Echoes, { allow: () => true, start: accept(schema(() => true)) }) }),
+  }));
+  let count = 0;
+  return {
+    handlers: (options?: NodeOptions, name = "gateway") =>
+      nodeHandlers(api, { handleUpgrade: (_, socket) => take(socket, name) }, options),
+    async listen(server: Server): Promise<number> {
+      await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+      stack.defer(() => new Promise<void>((resolve) => server.close(() => resolve()).closeAllConnections()));
+      return (server.address() as AddressInfo).port;
+    },
+    /** The input that a workflow gets for a body, or the status and the text of the refusal. */
+    async start(port: number, body: BodyInit, { path = "", type = "application/json" } = {}): Promise<unknown> {
+      const key = `${++count}`;
+      const init = { method: "PUT", body, headers: { "content-type": type } };
+      const response = await fetch(`http://127.0.0.1:${port}${path}/echo/${key}`, init);
+      const text = await response.text();
+      return response.ok ? await entities.at(Echoes, key).result() : `${response.status} ${text}`;
+    },
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
+}
+
+async function bytesOf(request: IncomingMessage): Promise<Buffer> {
+  return Buffer.concat(await Array.fromAsync(request));
+}
+
+/** The end of the status line with which a handshake is answered. */
+async function handshake(port: number, path: string, protocol: string): Promise<string> {
+  const socket = connect(port, "127.0.0.1");
+  const headers = `host: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\nsec-websocket-protocol: ${protocol}`;
+  socket.write(`GET ${path} HTTP/1.1\r\n${headers}\r\n\r\n`);
+  return Buffer.concat(await Array.fromAsync(socket)).toString().trim().replace("\r\nconnection: close", "").slice(9);
+}
+
+const PARSERS = {
+  json: (bytes: Buffer) => bytes.length === 0 ? {} : JSON.parse(`${bytes}`),
+  raw: (bytes: Buffer) => bytes,
+  text: (bytes: Buffer) => `${bytes}`,
+};
+
+Deno.test("behind any body parser, a workflow gets the input that was sent", async () => {
+  await using site = await open();
+  const { request } = site.handlers();
+  const listeners: RequestListener[] = Object.values(PARSERS).flatMap((parse): RequestListener[] => [
+    async (req, res) => request(Object.assign(req, { body: parse(await bytesOf(req)) }), res, () => {}),
+    async (req, res) => request(req, res, parse(await bytesOf(req))),
+  ]);
+  // A parser for another type of content reads nothing, but may leave an empty object.
+  listeners.push((req, res) => request(Object.assign(req, { body: {} }), res));
+  for (const listener of listeners) {
+    const port = await site.listen(createServer(listener));
+    for (const input of [{ isDryRun: true, é: ["😀"] }, "text", "17", '{"a":1}', "", 17, null, false, undefined]) {
+      assertEquals(await site.start(port, JSON.stringify(input) ?? ""), input);
+    }
+    assertEquals(await site.start(port, '"\\u00e9"'), "é");
+    for (const body of ["[1e999]", '{"__proto__":1}']) assertStringIncludes(`${await site.start(port, body)}`, "400 ");
+    assertStringIncludes(`${await site.start(port, `["${"x".repeat(65_536)}"]`)}`, "413 ");
+    assertStringIncludes(`${await site.start(port, "{}", { type: "application/x-www-form-urlencoded" })}`, "415 ");
+  }
+});
+
+Deno.test("a body that is lost or ambiguous is never taken for another", async () => {
+  await using site = await open();
+  const { request } = site.handlers();
+  const drops = await site.listen(createServer((req, res) => bytesOf(req).then(() => request(req, res))));
+  assertStringIncludes(`${await site.start(drops, "{}")}`, "was read already, and the gateway was not given it");
+  const text = await site.listen(createServer(async (req, res) => request(req, res, `${await bytesOf(req)}`)));
+  assertStringIncludes(`${await site.start(text, new Blob(["17"]).stream())}`, "unclear whether its text was parsed");
+});
+
+Deno.test("a gateway leaves other sockets to the listeners before and after it, and refuses them if it is alone", async () => {
+  await using site = await open();
+  const other = (name: string) => (request: IncomingMessage, socket: Socket) => {
+    // It takes its time, as one does that checks a token.
+    if (request.headers["sec-websocket-protocol"] === name) setTimeout(take, 0, socket, name);
+  };
+  const { upgrade } = site.handlers();
+  const shared = await site.listen(
+    createServer().on("upgrade", other("before")).on("upgrade", upgrade).on("upgrade", other("after")),
+  );
+  assertEquals(
+    await Promise.all(["before", "after", "cinema.1"].map((protocol) => handshake(shared, "/", protocol))),
+    ["101 before", "101 after", "101 gateway"],
+  );
+  assertEquals(await handshake(await site.listen(createServer().on("upgrade", upgrade)), "/", "chat"), "400 Refused");
+});
+
+Deno.test("with a path, a gateway takes only what is at it or below it", async () => {
+  await using site = await open();
+  const [api, admin] = [site.handlers({ path: "/api" }, "api"), site.handlers({ path: "/admin/" }, "admin")];
+  const server = createServer((req, res) => api.request(req, res, () => admin.request(req, res)));
+  const port = await site.listen(server.on("upgrade", api.upgrade));
+  assertEquals(await handshake(port, "/apis", "cinema.1"), "404 Refused");
+  server.on("upgrade", admin.upgrade);
+  assertEquals(
+    await Promise.all(["/api", "/api/?a=/", "/admin"].map((path) => handshake(port, path, "cinema.1"))),
+    ["101 api", "101 api", "101 admin"],
+  );
+  const inputs = ["/api", "/admin", "/apis"].map((path) => site.start(port, "1", { path }));
+  assertEquals(await Promise.all(inputs), [1, 1, "404 "]);
+
+  // Express removes the path at which it has mounted a middleware.
+  const mounted = createServer((req, res) => {
+    api.request(Object.assign(req, { originalUrl: req.url, url: req.url!.slice("/api".length) }), res);
+  });
+  assertEquals(await site.start(await site.listen(mounted), "2", { path: "/api" }), 2);
+  assertThrows(() => site.handlers({ path: "api" }), TypeError, 'write a path such as "/api"');
+});
