@@ -36,7 +36,7 @@ class Audience {
       resolve();
       if ((used += items.length) >= 128) peer.write({ op: "more", n: 0, credit: used }), used = 0;
       if (items.length > 0 && (this.#owed -= items.length) === 0) this.#done();
-    });
+    }, 1);
     reader.write({ op: "follow", n: 0, kind: "room", key: "lobby", last: 0, credit: 256 });
     await following;
   }

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ServerFrame } from "../../src/web/browser/wire.ts";
+import { PART, RECEIPT, type ServerFrame } from "../../src/web/browser/wire.ts";
 
 /** A socket on which a user has signed in. */
 export interface Peer {
@@ -43,18 +43,28 @@ export class Side implements AsyncDisposable {
     return await (await fetch(`http://127.0.0.1:${this.port}/usage${query}`)).json();
   }
 
-  /** Opens a socket, which answers pings. Rejects if it is closed before it is ready. */
-  open(receive: (frame: ServerFrame, peer: Peer) => void = () => {}): Promise<Peer> {
+  /**
+   * Opens a socket, which answers pings. With `parts` it sends receipts, as a page does. Rejects if it is closed before
+   * it is ready.
+   */
+  open(receive?: (frame: ServerFrame, peer: Peer) => void, parts?: 1): Promise<Peer> {
     const socket = new WebSocket(`ws://127.0.0.1:${this.port}/`, "cinema.1");
     const peer: Peer = { socket, write: (frame) => socket.send(JSON.stringify(frame)) };
     return new Promise((resolve, reject) => {
-      socket.onopen = () => peer.write({ op: "hello" });
+      socket.onopen = () => peer.write({ op: "hello", parts });
       socket.onclose = () => reject(new Error("The socket was refused"));
+      let begun = "";
       socket.onmessage = ({ data }) => {
-        const frame: ServerFrame = JSON.parse(data);
+        if (data === RECEIPT) return;
+        if (data[0] === PART) {
+          begun += data.slice(1);
+          return socket.send(RECEIPT);
+        }
+        const frame: ServerFrame = JSON.parse(begun + data);
+        begun = "";
         if (frame.ready) resolve(peer);
         else if (frame.ping) peer.write({ op: "pong" });
-        else receive(frame, peer);
+        else receive?.(frame, peer);
       };
     });
   }
