@@ -304,6 +304,7 @@ export class Entities implements AsyncDisposable {
       isClosed: () => entities.#closing !== undefined || entities.#hasLostStore,
       relay: () => context.relay,
       isCutOff: () => entities.#home.isCutOff ?? false,
+      keyBytesMax: () => (store && backendOf(store).keyBytesMax) ?? Infinity,
       emit: entities.#emit,
     });
     if (store !== undefined) entities.#shown = entities.#stores.add(entities.#view);

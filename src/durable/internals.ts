@@ -18,6 +18,8 @@ export interface EntitiesInternals {
   isCutOff(): boolean;
   /** Reaches what gateways keep in memory, on any node. */
   relay(): Relay;
+  /** See `Backend.keyBytesMax`; `Infinity` if the store has no such limit. */
+  keyBytesMax(): number;
   /** Reports an event, as `Reporter.emit` does. */
   emit(event: DurableEvent): void;
 }

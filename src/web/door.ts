@@ -3,21 +3,24 @@
  * @module
  */
 
-import { type AnyMessage, AskTimeoutError, Rejection } from "../../mod.ts";
+import { type AnyMessage, AskTimeoutError, MessageRefusedError, Rejection } from "../../mod.ts";
 import { ActorHeldError, type Entities, type Entity, type Workflow } from "../durable/mod.ts";
 import {
   checkKey,
+  checkOutputKey,
+  CHECKS_INPUT,
   CONTENT,
   contentHash,
   type EntitiesInternals,
   KeyedRef,
   READS_JSON,
   type Relay,
+  streamOf,
 } from "../durable/spi.ts";
 import { type Clock, ignore } from "../spi.ts";
 import type { Call, Subscribe } from "./browser/wire.ts";
 import { ClientFailure, failed, failureOf, refusal, unavailable } from "./failure.ts";
-import { hazardIn } from "./frames.ts";
+import { hazardIn, isLonger } from "./frames.ts";
 import { CALL_MS_MAX, ID_LENGTH_MAX, USER_ID_LENGTH_MAX, WAIT_MS } from "./limits.ts";
 import type { Listed } from "./listed.ts";
 import type { GatewayUser } from "./types.ts";
@@ -131,15 +134,39 @@ export class Door {
     } catch (error) {
       throw refusal(400, (error as Error).message);
     }
+    let isAllowed: boolean;
     try {
-      if (await listed["~allow"](user, key) === true) return listed;
+      isAllowed = await listed["~allow"](user, key) === true;
     } catch (error) {
       if (error instanceof Rejection) throw error;
       // It may ask a database. A subscription must outlast a moment without that.
       this.report("check a user's rights", error, request);
       throw unavailable("The server has failed to check the user's rights; its log says why");
     }
-    throw refusal(403, "This key is not allowed");
+    if (!isAllowed) throw refusal(403, "This key is not allowed");
+    if (op === "start" || op === "output") this.#checkOutputKey(listed, key);
+    return listed;
+  }
+
+  /** A workflow whose key leaves no room for that of its output would be held at its first write. */
+  #checkOutputKey({ kind: { name } }: Listed, key: string): void {
+    try {
+      checkOutputKey(streamOf(name, key));
+    } catch {
+      const hasOutput = [...this.#kinds.values()].some(({ kind, options }) => kind.name === name && options.output);
+      if (hasOutput) throw refusal(400, "The key is too long for a workflow with an output");
+    }
+  }
+
+  /** The store would refuse each try of such a call, and the client would take that for an outage. */
+  #checkKeyBytes({ kind: { name } }: Listed, key: string, idempotencyKey = ""): void {
+    const most = this.#internals.keyBytesMax();
+    // Some indexes have the name of the kind twice.
+    if (!isLonger(name + name + key + idempotencyKey, most)) return;
+    throw refusal(
+      400,
+      `The key is too long for the store: with its kind and the user's id, it may have about ${most} bytes`,
+    );
   }
 
   /** Whether a name stands for a kind of workflow. */
@@ -163,6 +190,11 @@ export class Door {
       // The reply of a workflow may contain errors, like its result.
       return (call.op === "ask" ? resultForPage : textForPage)(reply, "the reply", call);
     } catch (error) {
+      // What goes wrong at the actor comes in other errors. An address throws these for a value that it cannot store.
+      if (isSent && (error instanceof MessageRefusedError ? error.cause : error) instanceof RangeError) {
+        this.report(actionOf(call), error, call);
+        throw refusal(413, "The value is too large to be stored; the server's log says what the limit is");
+      }
       // A workflow may take its time to reply.
       const isPatient = call.op === "ask" && error instanceof AskTimeoutError;
       const { status, failure, hasTags } = isPatient
@@ -186,6 +218,7 @@ export class Door {
     const content = id && hazardIn(value) === undefined ? contentHash([op, call.kind, value]) : undefined;
     // With the user's id in it, nobody can get another's reply, or use up another's key.
     const at = { idempotencyKey: id && `~gateway ${id} ${user.id}`, [CONTENT]: content };
+    if (op !== "cancel") this.#checkKeyBytes(listed, key, at.idempotencyKey);
     if (!listed.isWorkflow) {
       const message = await listed.message("send", value, user);
       const actor = this.entities.at(listed.kind as Entity<AnyMessage>, key, at);
@@ -201,7 +234,7 @@ export class Door {
       return (options) => op === "send" ? workflow.send(message, options) : workflow.ask(message, options);
     }
     const input = await listed.value("start", value, user);
-    return (options) => workflow.start(input, options);
+    return (options) => workflow.start(input, { ...options, [CHECKS_INPUT]: true } as typeof options);
   }
 
   /** Gives up waiting for the user's functions, or for a client, so that neither can hold a place for ever. */

@@ -49,6 +49,11 @@ export function failureOf(error: unknown, receiver: Receiver, report: (error: un
   const code = codeOf(error);
   if (code === "key-conflict") return refusal(409, "The idempotency key was used before for another message");
   if (code === "workflow-deleted") return refusal(410, "The workflow was deleted");
+  if (code === "input-refused") {
+    // The text may show what the server has added to the input.
+    report(error);
+    return refusal(400, "This input gives the workflow an invalid tag, group or priority; the server's log says which");
+  }
   if (error instanceof Rejection) {
     try {
       const text = detailForPage(error.detail, receiver);

@@ -7,12 +7,10 @@ import type { AnyMessage } from "../../mod.ts";
 import type { Entity, OutputItem, Workflow } from "../durable/mod.ts";
 import {
   checkKey,
-  checkOutputKey,
   type FeedReaders,
   isCursor,
   PRESENCE_LENGTH_MAX,
   type PresenceChange,
-  streamOf,
   viewOf,
 } from "../durable/spi.ts";
 import { asJson, ignore, queueRealMicrotask, textOfValue } from "../spi.ts";
@@ -92,14 +90,7 @@ export class Sources {
       throw refusal(400, "last must be a whole number >= 0");
     }
     if (op === "follow") return (outlet) => this.#follow(listed, request, outlet);
-    if (op === "output") {
-      try {
-        checkOutputKey(streamOf(listed.kind.name, request.key));
-      } catch {
-        throw refusal(400, "The key is too long for a workflow with an output");
-      }
-      return (outlet) => this.#output(listed, request, outlet);
-    }
+    if (op === "output") return (outlet) => this.#output(listed, request, outlet);
     if (op === "live") {
       const message = await listed.message("live", value, user);
       return (outlet) => this.#live(this.#question(listed, request, message), outlet);

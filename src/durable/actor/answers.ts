@@ -57,10 +57,10 @@ export function isKeyConflict(error: unknown): boolean {
   return codeOf(error) === "key-conflict";
 }
 
-/** Whether a result only says "not now", and so is not kept under the idempotency key of its message. */
+/** Whether a result may be another one next time, and so is not kept under the idempotency key of its message. */
 export function isTemporary(result: TurnResult): boolean {
   const code = result.kind === "rejection" ? codeOf(result.error) : undefined;
-  return code === "workflow-not-started" || code === "inbox-full";
+  return code === "workflow-not-started" || code === "inbox-full" || code === "input-refused";
 }
 
 /** The text of the row that keeps the answer to `message`. */

@@ -14,6 +14,8 @@ export type ErrorCode =
   /** A workflow has not taken a message, but may take it later. */
   | "workflow-not-started"
   | "inbox-full"
+  /** A workflow was not started, because its input gives it invalid tags or no valid place in its queue. */
+  | "input-refused"
   /** The output of a workflow cannot be read, because the workflow was deleted. */
   | "workflow-deleted"
   /** A step was no longer needed, and never ran. */

@@ -94,6 +94,7 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
       isClosed: () => this.#isClosed,
       relay: () => forwarder.current.core.internals.relay(),
       isCutOff: () => !forwarder.isBetween && forwarder.current.core.internals.isCutOff(),
+      keyBytesMax: () => forwarder.current.core.internals.keyBytesMax(),
       emit,
     });
     warnIfKept(this, () => own.closing !== undefined);

@@ -35,6 +35,8 @@ export interface ProgressOptions {
 
 /** The ways in which a store can be used. It has at least one. */
 export interface Backend {
+  /** The bytes that a key may have together with its kind and an idempotency key, if the store limits them. */
+  readonly keyBytesMax?: number;
   /** The display name. */
   readonly name: string;
   /** The store as one process uses it. */

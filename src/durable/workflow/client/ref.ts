@@ -31,6 +31,9 @@ import { Try } from "../steps/try.ts";
 import type { WorkflowClient } from "./client.ts";
 import { fork } from "./fork.ts";
 
+/** An option of `start` for the gateway, whose inputs come from strangers. See `Start.checksInput`. */
+export const CHECKS_INPUT: unique symbol = Symbol("checksInput");
+
 /** The workflow of a kind with a key. */
 export function workflowRef(
   client: WorkflowClient,
@@ -64,7 +67,10 @@ export function workflowRef(
     ...identity,
     start: guarded(async (input, options) => {
       if (options !== undefined) warnOfUnknown(OPTIONS.startByRef, options);
-      const message = { type: "start", input: encodeValue(input, "the input") } as const;
+      const checks = options !== undefined && CHECKS_INPUT in Object(options)
+        ? { checksInput: true } as const
+        : undefined;
+      const message = { type: "start", input: encodeValue(input, "the input"), ...checks } as const;
       const reply = await client.send<StartReply>(stream, message, options, idempotencyKey, content);
       if (reply !== "in order") return reply;
       const joined = { name: "joined", ms: Math.min(options?.timeout ?? Infinity, QUEUE_JOIN_MS) } as const;

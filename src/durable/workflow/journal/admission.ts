@@ -3,8 +3,10 @@
  * @module
  */
 
+import { Rejection } from "../../../errors.ts";
 import { checkNumber } from "../../../internal/check_number.ts";
 import { ignore } from "../../../internal/ignore.ts";
+import { withCode } from "../../common/error_codes.ts";
 import type { TurnContext } from "../../actor/turn_context.ts";
 import { ADMISSION_SLACK_MS } from "../../common/limits.ts";
 import { QUEUE_KIND, type QueueMessage, type TakeSlot, type Ticket } from "../../queue/messages.ts";
@@ -14,7 +16,7 @@ import { decodeValue } from "../../value/values.ts";
 import { HeldError } from "../api/errors.ts";
 import type { WorkflowOptions } from "../api/kind.ts";
 import type { QueueState } from "../history/history.ts";
-import { firstTags } from "../history/labels.ts";
+import { firstTags, type Tags } from "../history/labels.ts";
 import { type HistoryView, isClosed, isPaused, isUnderWay, placeOf } from "../history/lifecycle.ts";
 import { type Address, watcherId } from "../history/watcher.ts";
 import type { Call, TimeOut } from "./requests.ts";
@@ -46,6 +48,31 @@ export class Admission {
   /** The reply to a start. Where workflows run one after the other, users rely on their order. */
   get startReply(): true | "in order" {
     return this.limits?.limit === 1 || this.limits?.groupLimit === 1 ? "in order" : true;
+  }
+
+  /**
+   * Refuses an input for which the options give a value that Cinema cannot use. An option that throws is a fault of the
+   * code: that holds the workflow until the code is mended, and loses no input.
+   *
+   * @throws {Rejection} With the code `"input-refused"`.
+   */
+  check(input: string | undefined): void {
+    const { group, priority } = this.#options;
+    for (const [name, option] of [["tags", this.#tags], ["group", group], ["priority", priority]] as const) {
+      if (option === undefined) continue;
+      let value: unknown;
+      try {
+        value = option(decodeValue(input));
+      } catch {
+        continue;
+      }
+      const checked = name === "tags" ? firstTags(() => value as Tags) : checkedAnswer(name, value);
+      if (!(checked instanceof HeldError)) continue;
+      throw withCode(
+        "input-refused",
+        new Rejection<unknown>(`Cannot start the workflow: ${checked.message}`, undefined),
+      );
+    }
   }
 
   /** Tags a workflow that has started, and puts it into the queue or lets it begin. Returns why it cannot. */
@@ -150,11 +177,15 @@ export class Admission {
     } catch (error) {
       return new HeldError(`the ${name} function of its queue has failed`, error);
     }
-    if (Number.isFinite(value) || (typeof value === "string" && name === "group")) return value as string | number;
-    if (value instanceof Promise) value.catch(ignore("The promise itself is reported"));
-    const wanted = name === "group" ? "a string or a finite number" : "a finite number";
-    return new HeldError(`the ${name} function of its queue must return ${wanted}, but has returned ${shown(value)}`);
+    return checkedAnswer(name, value);
   }
+}
+
+function checkedAnswer(name: "group" | "priority", value: unknown): string | number | HeldError {
+  if (Number.isFinite(value) || (typeof value === "string" && name === "group")) return value as string | number;
+  if (value instanceof Promise) value.catch(ignore("The promise itself is reported"));
+  const wanted = name === "group" ? "a string or a finite number" : "a finite number";
+  return new HeldError(`the ${name} function of its queue must return ${wanted}, but has returned ${shown(value)}`);
 }
 
 function moveTo(turn: JournalTurn, place: QueueState | undefined): void {

@@ -65,6 +65,8 @@ export type StartFields = Omit<Start, "type">;
 /** Starts the workflow. */
 export interface Start extends Message<StartReply>, StartByActor {
   readonly type: "start";
+  /** Whether an input that the kind cannot admit is refused. Otherwise the workflow starts, and is held. */
+  readonly checksInput?: true | undefined;
   readonly source?: Source | undefined;
   /** The scheduled time, if a schedule has sent it. */
   readonly scheduledAt?: number | undefined;

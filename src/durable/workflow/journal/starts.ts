@@ -23,6 +23,7 @@ export function startWorkflow(turn: JournalTurn, start: StartFields): StartReply
     if (reuse !== undefined) reportReuse(turn, reuse, parent);
     return false;
   }
+  if (start.checksInput) host.admission.check(input);
   const { version } = host;
   const earlyCancel = earlyCancelOf(history);
   const trace = host.began(ctx.key, start.trace, start.parentTrace);
