@@ -32,6 +32,7 @@ function bytesOf(parsed: unknown, { headers }: NodeRequest): Uint8Array {
     throw lost("the gateway was not given it: pass it to request() as the third argument");
   }
   if (parsed instanceof Uint8Array) return parsed;
+  if (typeof parsed === "string" && !/json/i.test(`${headers["content-type"]}`)) return utf8(parsed);
   const json = utf8(JSON.stringify(parsed, refuseInfinity));
   if (typeof parsed !== "string") return json;
   // A text parser gives the JSON itself, and a JSON parser the string in it. Only the first is as long as the body.
