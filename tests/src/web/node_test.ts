@@ -95,12 +95,13 @@ Deno.test("a body that is lost or ambiguous is never taken for another", async (
   const text = await site.listen(createServer(async (req, res) => request(req, res, `${await bytesOf(req)}`)));
   assertStringIncludes(`${await site.start(text, new Blob(["17"]).stream())}`, "unclear whether its text was parsed");
   // The client's HTTP transport sends plain text, which only a text parser reads.
-  const init = {
-    method: "POST",
-    body: new Blob(['{"op":"open"}']).stream(),
-    headers: { "content-type": "text/plain" },
-  };
-  assertStringIncludes(await (await fetch(`http://127.0.0.1:${text}/?cinema-tunnel=1`, init)).text(), '"tunnel"');
+  const post = (request: object) =>
+    fetch(`http://127.0.0.1:${text}/?cinema-tunnel=1`, {
+      method: "POST",
+      body: new Blob([JSON.stringify(request)]).stream(),
+    });
+  const { tunnel } = await (await post({ op: "open" })).json();
+  assertEquals((await post({ op: "close", tunnel })).status, 204);
 });
 
 Deno.test("a gateway leaves other sockets to the listeners before and after it, and refuses them if it is alone", async () => {

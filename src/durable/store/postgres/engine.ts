@@ -43,8 +43,6 @@ export interface EngineOptions {
 
 /** Implements the shared store on PostgreSQL. */
 export class PostgresEngine implements SharedStore {
-  /** An entry of an index has at most 2,704 bytes, and a few fields besides the key. */
-  readonly keyBytesMax = 2_600;
   readonly name: string;
   readonly shards: number;
   readonly defect: Error | undefined;

@@ -99,7 +99,8 @@ export class PostgresStore implements Store {
 
   /** For `Entities`. */
   get "~engine"(): unknown {
-    return { name: this.#engine.name, shared: () => this.#engine } satisfies Backend;
+    // An entry of an index has at most 2,704 bytes, and a few fields besides the key.
+    return { name: this.#engine.name, shared: () => this.#engine, keyBytesMax: 2_600 } satisfies Backend;
   }
 
   /**
