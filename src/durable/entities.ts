@@ -175,6 +175,7 @@ export class Entities implements AsyncDisposable {
 
   readonly #system: ActorSystem;
   readonly #node: EntityNode | undefined;
+  #store: Store | undefined;
   readonly #clock: Clock;
   /** Whether other nodes may host what this one does not. */
   readonly #isClustered: boolean;
@@ -276,6 +277,7 @@ export class Entities implements AsyncDisposable {
     const { store, cacheSize = CACHE_LENGTH } = options;
     const rowBudget = new RowBudget(checkNumber("cacheSize", cacheSize, { orInfinity: true }));
     const entities = new Entities(system, options);
+    entities.#store = store;
     const builtIns = [OUTPUTS, QUEUES, SCHEDULES, forwardersOf(() => entities.#home.shards)];
     entities.#builtIns = new BuiltIns(builtIns, (name) => entities.#hosted.has(name), (kind) => {
       if (entities.#isDrained) return;
@@ -314,6 +316,21 @@ export class Entities implements AsyncDisposable {
   /** The system in which the actors run. Ordinary actors can be spawned in it too. */
   get system(): ActorSystem {
     return this.#system;
+  }
+
+  /**
+   * The store, if the entities have one: for a backup, an export or a compaction. Do not close one that they opened.
+   *
+   * @example
+   * ```ts
+   * import { Entities, SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open("data/app.db");
+   * if (entities.store instanceof SqliteStore) await entities.store.backup(`data/${crypto.randomUUID()}.db`);
+   * ```
+   */
+  get store(): Store | undefined {
+    return this.#store;
   }
 
   /** This process's node of the cluster, if the entities have one. */

@@ -104,6 +104,10 @@ export class OwnedEntities implements Record<keyof Entities, unknown> {
     return this.#living.system;
   }
 
+  get store(): Entities["store"] {
+    return this.#living.store;
+  }
+
   get node(): Entities["node"] {
     return this.#living.node;
   }

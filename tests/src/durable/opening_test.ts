@@ -288,3 +288,11 @@ Deno.test("an idempotency key among the options of a call is reported, since it 
   const options = { timeout: 1_000, idempotencyKey: "click" };
   await assertWarnsOnce("use entities.at(", () => ask(entities.at(Counters, "a")).add({}, options));
 });
+
+Deno.test("entities that were opened from a path offer their store, also after a reload", () =>
+  inFolder(async (folder) => {
+    await using first = await Entities.open(`${folder}/app.db`);
+    await using _second = await Entities.open(`${folder}/app.db`);
+    assert(first.store instanceof SqliteStore);
+    assertStringIncludes(await new Response(first.store.export()).text(), '"end":true');
+  }));
