@@ -18,6 +18,8 @@ import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
 import { isLong, newDatabase, newSchema, postgresJs, serverUrl } from "./clients.ts";
 import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
+import { warningsOf } from "./sample_store.ts";
+import { PostgresServer } from "./server.ts";
 
 const HOSTILE = "cinema.inbox '; $1 ? \\ 🎬 \n";
 
@@ -280,6 +282,14 @@ Deno.test("The inbox works after a rename of its schema, and with a sequence tha
   assertEquals(await shop.count("cinema.inbox where key = 'b' and id = 4"), 1);
 });
 
+Deno.test("open() warns if a restore has let everybody call the functions", async () => {
+  const schema = newSchema();
+  await using owner = postgresJs(serverUrl(), { max: 1 });
+  await owner.run(PostgresStore.script({ schema }).replaceAll(/^revoke .*|execute 'grant execute .*/gm, ""));
+  await owner.run((await warningsOf(owner.client, { schema })).split("Run: ")[1]!);
+  assertEquals(await warningsOf(owner.client, { schema }), "");
+});
+
 Deno.test({ name: "A kind that nobody hosts is reported once, and waits for a host", ignore: !isLong }, async () => {
   await using shop = await Shop.open();
   const Late = entity<{ type: "note"; value: number }>("late");
@@ -294,4 +304,14 @@ Deno.test({ name: "A kind that nobody hosts is reported once, and waits for a ho
   await shop.drained();
   await until(() => [...node.entities.troubles()].length === 0);
   assertEquals([await node.log("a", "late"), node.failures.length], [[1], 1]);
+});
+
+Deno.test({ name: "A transaction on another server with such a store is refused", ignore: !isLong }, async () => {
+  await using one = await PostgresServer.start();
+  await using other = await PostgresServer.start();
+  await using caller = await Caller.open(one.url);
+  await using sql = postgres(other.url);
+  await (await Caller.open(sql)).close();
+  const start = () => sql.begin((transaction) => caller.start(Echoes, "a", 1, { transaction }));
+  await assertRejects(start, TypeError, "'postgres' of the server");
 });

@@ -66,7 +66,7 @@ export class PostgresEngine implements SharedStore {
     this.defect = defect;
     this.#database = database;
     this.#schema = schema;
-    this.inbox = new PostgresInbox(this, schema);
+    this.inbox = new PostgresInbox(this);
     this.#requests = new Requests(database, clock, schema);
     this.#commits = new Commits(database, this.#requests, clock, schema);
     this.#listings = new Batcher({

@@ -18,6 +18,11 @@ import { literal, ProgramTransaction, type Transaction } from "./transaction.ts"
 /** Finds a row if the store has an inbox. It needs no right on a table. */
 export const HAS_INBOX = "select 1 where to_regclass('cinema.inbox') is not null";
 
+const DATABASE = "quote_literal(current_database())";
+/** The identifier of a server stays the same through a restart or a failover. */
+const DATABASE_AND_SERVER = `${DATABASE} || ' of the server ' || (pg_control_system()).system_identifier`;
+const MAY_READ_SERVER = "select has_function_privilege(to_regproc('pg_control_system'), 'execute')::int";
+
 const HEADS = "select * from cinema.inbox_heads_5($1::text::text[], $2::text::int)";
 const PAGE = "select * from cinema.inbox_page_5($1, $2, $3::text::int, $4::text::int)";
 /** A role that was granted only the tables has never needed a function that is withheld from everybody else. */
@@ -40,14 +45,13 @@ export interface PostOptions {
 /** Adds and reads the rows of the inbox. A store of an earlier format has none, but may get one at any time. */
 export class PostgresInbox implements Inbox {
   readonly #engine: PostgresEngine;
-  readonly #schema: string;
   #exists = false;
   #isSequenceChecked = false;
-  #database: string | undefined;
+  /** An expression that tells the database of the store from others, and its value there. */
+  #identity = { expression: DATABASE, value: "" };
 
-  constructor(engine: PostgresEngine, schema: string) {
+  constructor(engine: PostgresEngine) {
     this.#engine = engine;
-    this.#schema = schema;
   }
 
   async heads(kinds: readonly string[]): Promise<readonly InboxHead[]> {
@@ -76,7 +80,7 @@ export class PostgresInbox implements Inbox {
   async require(action: string): Promise<void> {
     if (await this.exists()) return;
     const [row] = await this.#read("select max(format) from cinema.store");
-    const schema = this.#schema === "cinema" ? "" : `, schema: "${this.#schema}"`;
+    const schema = this.#engine.schema === "cinema" ? "" : `, schema: "${this.#engine.schema}"`;
     throw new StoreError(
       "version",
       `Cannot ${action} in ${this.#engine.name}: its tables have format ${row?.[0]}, which has no inbox. Update ` +
@@ -91,19 +95,22 @@ export class PostgresInbox implements Inbox {
   async post({ verb, kind, key, text }: Posted, { transaction, idempotencyKey }: PostOptions): Promise<void> {
     const action = `${verb} /${streamOf(kind, key)}`;
     const values = [verb, kind, key, text, idempotencyKey];
-    const tx = transaction === undefined ? undefined : new ProgramTransaction(transaction, this.#schema);
+    const tx = transaction === undefined ? undefined : new ProgramTransaction(transaction, this.#engine.schema);
     if (!this.#exists) await this.require(action);
     if (tx === undefined) return await this.#engine.write(action, POST, values.map((value) => value ?? null));
-    const database = await tx.enter("current_database()::text");
-    if (database !== this.#database) {
-      throw new TypeError(`Cannot ${action} in ${this.#engine.name}: the transaction is in the database "${database}"`);
+    const found = await tx.enter(this.#identity.expression);
+    // The server may have been replaced by a logical copy.
+    if (found !== this.#identity.value) await this.#identify();
+    if (found !== this.#identity.value) {
+      const why = `the transaction is in the database ${found}, but the store is in ${this.#identity.value}`;
+      throw new TypeError(`Cannot ${action} in ${this.#engine.name}: ${why}`);
     }
     await tx.call(`cinema.post(${values.map(literal).join(", ")})`);
   }
 
   /** Reads what {@linkcode PostgresInbox.post} needs. Later, the program's transactions may have all connections. */
   async prepareToPost(): Promise<void> {
-    this.#database = `${(await this.#read("select current_database()::text"))[0]![0]}`;
+    await this.#identify();
     await this.exists();
   }
 
@@ -112,6 +119,13 @@ export class PostgresInbox implements Inbox {
     if (!await this.exists()) return false;
     const shard = shardIdOf(streamOf(INBOX_KIND, kindOf(stream)), this.#engine.shards);
     return (await this.#engine.ask("read the inbox", PENDING_START, stream, shard)).length > 0;
+  }
+
+  async #identify(): Promise<void> {
+    const [[mayRead] = []] = await this.#read(MAY_READ_SERVER);
+    const expression = Number(mayRead) === 1 ? DATABASE_AND_SERVER : DATABASE;
+    const [[value] = []] = await this.#read(`select ${expression}`);
+    this.#identity = { expression, value: `${value}` };
   }
 
   #read(text: string, ...values: readonly (string | number)[]): Promise<readonly Row[]> {

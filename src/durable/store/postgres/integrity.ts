@@ -9,6 +9,7 @@ import { EVENT_ID_STEP } from "../../common/limits.ts";
 import { arrayOf } from "./arrays.ts";
 import type { Row } from "./client.ts";
 import type { Database } from "./database.ts";
+import { FUNCTIONS_5 } from "./format_5.ts";
 import { repairFunctions, repairSequence } from "./repairs.ts";
 import { inSchema, OBJECTS, shardIdOf } from "./tables.ts";
 
@@ -36,8 +37,9 @@ interface Mismatch {
 const SAMPLED_SHARDS = 256;
 
 /**
- * The objects of schema $1, by sort and name. A function comes with the schema that its body names. The last part finds
- * the tables for which a writer would have to wait. The statement itself waits for no lock on them.
+ * The objects of schema $1, by sort and name. A function comes with the schema that its body names. The last parts find
+ * the functions that have lost their grants, and the tables for which a writer would have to wait. The statement itself
+ * waits for no lock on them.
  */
 const CATALOG =
   `with relations as (select oid, relname::text as name from pg_class where relnamespace = to_regnamespace($1))
@@ -48,6 +50,8 @@ const CATALOG =
     where tgenabled::text in ('A', case current_setting('session_replication_role') when 'replica' then 'R' else 'O' end)
   union all select 'function', proname::text, substring(prosrc from '"([^"]+)"[.]') from pg_proc
     where pronamespace = to_regnamespace($1)
+  union all select 'unguarded', proname::text, null from pg_proc
+    where pronamespace = to_regnamespace($1) and prosecdef and proacl is null
   union all select 'lock on', name, null from relations join pg_locks on relation = relations.oid
     where database = (select oid from pg_database where datname = current_database())
       and mode in ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')`;
@@ -108,7 +112,12 @@ function checkObjects(tables: OpenedTables, catalog: readonly Row[]): readonly s
     throw tables.database.refusal("damaged", `${essential} is missing, as after a partial dump or restore. ${RESTORE}`);
   }
   const create = "as PostgresStore.script() does";
+  const unguarded = FUNCTIONS_5.filter((name) => present.has(`unguarded ${name}`)).map((name) => `cinema.${name}`);
+  const revoke = inSchema(`revoke all on function ${unguarded.join(", ")} from public`, tables.schema);
   return [
+    ...unguarded.length === 0 ? [] : [
+      `every role that may use the schema can add rows to the inbox, as after a restore with --no-acl. Run: ${revoke}`,
+    ],
     ...missing("index", OBJECTS.index).map((index) => `${index} is missing or invalid. Create it ${create}`),
     ...missing("trigger", OBJECTS.trigger).map((trigger) =>
       `${trigger} is missing or disabled, so lists of workflows by tag will be wrong. ` +
