@@ -1,8 +1,8 @@
 // Stores that were written by released versions: they open, and everything is there.
 
-import { assertEquals } from "@std/assert";
-import { ActorSystem } from "@cinema/cinema";
-import { Entities, PostgresStore } from "@cinema/cinema/durable";
+import { assertEquals, assertRejects } from "@std/assert";
+import { ActorSystem, ask, Rejection } from "@cinema/cinema";
+import { Caller, Entities, PostgresStore } from "@cinema/cinema/durable";
 import { replicaTableOf } from "../../src/durable/store/postgres/replica_table.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import {
@@ -15,9 +15,10 @@ import {
   type Note,
 } from "../src/durable/fixtures/actors.ts";
 import { newSchema, postgresJs, serverUrl } from "./clients.ts";
+import { Echoes, Log, Logs, until } from "./inbox_shop.ts";
 
 /** The formats that were released. `fixtures/write.ts` writes the file of a new one. */
-const RELEASED = [1, 2, 3, 4];
+const RELEASED = [1, 2, 3, 4, 5];
 
 for (const format of RELEASED) {
   const fixture = await Deno.readTextFile(new URL(`fixtures/format_${format}.sql`, import.meta.url));
@@ -30,7 +31,9 @@ for (const format of RELEASED) {
   Deno.test(`A store of format ${format} is opened, and actors find everything in it`, async () => {
     const schema = newSchema();
     await using database = postgresJs(serverUrl());
-    await database.run(inSchema(fixture, schema).replaceAll('"cinema"', `"${schema}"`));
+    // The name of the built-in kind stays.
+    const moved = fixture.split("cinema.inbox/").map((part) => inSchema(part, schema)).join("cinema.inbox/");
+    await database.run(moved.replaceAll('"cinema"', `"${schema}"`));
     await using system = new ActorSystem();
     await using store = await PostgresStore.open(database.client, { schema });
     await using entities = await Entities.open(system, { store });
@@ -60,5 +63,18 @@ for (const format of RELEASED) {
     assertEquals(await entities.at(Diaries, "it's Ada's 😀").send({ type: "note", text: "" }), 2);
     if (format >= 3) await assertFormat3(entities);
     if (format >= 4) assertEquals(await replicaTableOf(store).key(), "k".repeat(96));
+    if (format < 5) return;
+
+    // The rows of the inbox arrive, and the idempotency key still counts.
+    await using caller = await Caller.open(database.client, { schema });
+    await caller.tell(Logs, "a", { type: "note", value: new Date(5) }, { idempotencyKey: "once" });
+    await caller.tell(Logs, "a", { type: "note", value: "new" });
+    entities.host(Logs, () => new Log());
+    entities.host(Echoes);
+    assertEquals(await caller.result(Echoes, "typed"), [new Map([[1, 2]]), { $Date: 5 }]);
+    await assertRejects(() => caller.result(Echoes, "cancelled"), Rejection, "No longer wanted");
+    const log = ask(entities.at(Logs, "a"));
+    await until(async () => (await log.read()).includes("new"));
+    assertEquals(await log.read(), ["taken", new Date(5), "new"]);
   });
 }
