@@ -13,6 +13,28 @@ interface Member {
 
 const isCut = (): void => {};
 
+/** One direction of a bad mobile link. Like a proxy, it takes whatever it is given, so no sender is held back. */
+function slowLink(): TransformStream<Uint8Array, Uint8Array> {
+  const [bytesPerMs, latencyMs, packetBytes] = [25, 150, 1_400];
+  let busyUntil = 0;
+  let delivered = Promise.resolve();
+  return new TransformStream(
+    {
+      transform(chunk, out) {
+        for (let at = 0; at < chunk.length; at += packetBytes) {
+          const packet = chunk.slice(at, at + packetBytes);
+          busyUntil = Math.max(busyUntil, performance.now()) + packet.length / bytesPerMs;
+          const arrived = new Promise((resolve) => setTimeout(resolve, busyUntil + latencyMs - performance.now()));
+          delivered = Promise.all([delivered, arrived]).then(() => out.enqueue(packet)).catch(isCut);
+        }
+      },
+      flush: () => delivered,
+    },
+    undefined,
+    { highWaterMark: Infinity },
+  );
+}
+
 /** They end with it. */
 export class Fleet implements AsyncDisposable {
   readonly #database: string;
@@ -20,9 +42,12 @@ export class Fleet implements AsyncDisposable {
   readonly #members: Map<string, Member> = new Map();
   readonly #serving: Promise<void> = this.#serve();
   readonly #cuts: Set<() => void> = new Set();
+  readonly #isSlow: boolean;
   #turn = 0;
 
-  constructor(database: string) {
+  /** With `isSlow`, each connection has 200 kbit/s in each direction, and a round trip of 300 ms. */
+  constructor(database: string, isSlow = false) {
+    this.#isSlow = isSlow;
     this.#database = database;
   }
 
@@ -91,7 +116,9 @@ export class Fleet implements AsyncDisposable {
     for (const conn of [client, server]) conn.setNoDelay();
     const { promise: isOver, resolve: cut } = Promise.withResolvers<void>();
     this.#cuts.add(cut);
-    const pipes = [client.readable.pipeTo(server.writable), server.readable.pipeTo(client.writable)];
+    const pipe = ({ readable }: Deno.Conn, { writable }: Deno.Conn) =>
+      (this.#isSlow ? readable.pipeThrough(slowLink()) : readable).pipeTo(writable);
+    const pipes = [pipe(client, server), pipe(server, client)];
     await Promise.race([isOver, ...pipes]).finally(() => this.#cuts.delete(cut));
   }
 }

@@ -1,5 +1,6 @@
 /**
  * The long form of `typists.ts`: `deno task soak:web`. It needs Chromium and PostgreSQL.
+ * With `--slow`, the links of the tabs are slow.
  * @module
  */
 
@@ -14,7 +15,7 @@ if (why !== undefined) throw new Error(`Cannot run the tabs: ${why}`);
 
 const browser = await chromium.launch({ executablePath: executablePath!, args: chromiumArgs(), headless: true });
 try {
-  console.log(await typeThroughFaults(browser, false));
+  console.log(await typeThroughFaults(browser, false, { isSlow: Deno.args.includes("--slow") }));
 } finally {
   await browser.close();
 }

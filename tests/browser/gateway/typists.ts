@@ -20,9 +20,9 @@ interface Typing {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The short form has one kill and one shutdown. Returns a line about what was seen. */
-export async function typeThroughFaults(browser: Browser, isShort: boolean): Promise<string> {
+export async function typeThroughFaults(browser: Browser, isShort: boolean, { isSlow = false } = {}): Promise<string> {
   await using database = await PostgresServer.start();
-  await using fleet = new Fleet(database.url);
+  await using fleet = new Fleet(database.url, isSlow);
   for (const id of ["a", "b", "c"]) await fleet.start(id);
   const tabs: Page[] = [];
   const errors: Error[] = [];
