@@ -5,7 +5,7 @@
 
 import { CallError, CLOSED } from "./errors.ts";
 import { copyOf } from "./json.ts";
-import { CALL_TIMEOUT_MS } from "./limits.ts";
+import { CALL_TIMEOUT_MS, LAST_SHARE } from "./limits.ts";
 import type { Link } from "./link.ts";
 import { behind, type Openings } from "./openings.ts";
 import type { CallOptions } from "./types.ts";
@@ -71,8 +71,7 @@ export function callerOf(link: Link, openings: Openings): Caller {
           isCall: true,
           begin: () => {
             const leftMs = Math.max(0, Math.ceil(endsAt - link.platform.now()));
-            // Its timer may be late. A timeout of 0 has always meant one try, if that can be sent at once.
-            if (timeout && !leftMs) return timeOut();
+            if (leftMs < timeout * LAST_SHARE) return timeOut();
             isUnderWay = true;
             waitedFor = undefined;
             return { ...call, value, id, isRepeat, timeout: Math.min(leftMs, 2 ** 31 - 1) };

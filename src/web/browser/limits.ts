@@ -6,6 +6,12 @@
 /** How long a call is tried by default: long enough for a silent node to be replaced. */
 export const CALL_TIMEOUT_MS = 30_000;
 
+/**
+ * In this last part of its timeout a call is not sent any more. Its answer would come too late, and its caller would not
+ * know whether it was handled. Calls that were made together get there together.
+ */
+export const LAST_SHARE = 0.01;
+
 /** How many items a subscription may have on their way or unread. */
 export const CREDIT = 256;
 

@@ -213,6 +213,19 @@ Deno.test("calls to one key go one at a time, and those that never had their tur
   assertEquals(await it.site.run(it.page.at("board", "b").send({ type: "read" })), { version: 8, text: "7" });
 });
 
+Deno.test("a call is not sent when its time is all but over, so a line that is too long still makes progress", async () => {
+  await using it = await open();
+  const calls = [];
+  for (const n of numbers(400)) {
+    const call = it.page.at("board", "b").send({ type: "put", text: `${n}` }, { timeout: 20_000 });
+    calls.push(call.then(() => "done", ({ outcome }) => outcome));
+    await it.site.clock.advance(10);
+  }
+  const { done = [], unknown = [] } = Object.groupBy(await it.site.run(Promise.all(calls)), (outcome) => outcome);
+  assert(done.length > 145, `${done.length}`);
+  assertEquals([unknown.length, (await it.read("b")).version], [0, done.length]);
+});
+
 Deno.test("parts and receipts that no client would send close the socket", async () => {
   await using it = await open();
   const codes = [];
