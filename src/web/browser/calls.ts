@@ -49,8 +49,7 @@ export function callerOf(link: Link, openings: Openings): Caller {
         else if (first === takeTurn) second();
       };
       const fail = ({ outcome, message, detail, isAnswer }: Failure) => {
-        const isUnknown = isUnderWay || (isRepeat && !isAnswer);
-        reject(new CallError(isUnknown ? "unknown" : outcome, message, detail));
+        reject(new CallError(isUnderWay || (isRepeat && !isAnswer) ? "unknown" : outcome, message, detail));
       };
       const abort = () => (reject(signal!.reason), finish());
       const timeOut = () => {

@@ -40,7 +40,7 @@ export function loginsOf(tokenOf: () => Token): Logins {
       let token: Token;
       try {
         token = tokenOf();
-        const isPromise = typeof token === "object" && token !== null;
+        const isPromise = Object(token) === token;
         isLookup = !isPromise && (isLookup ?? token === tokenOf());
       } catch (error) {
         // The failure is met when the token is to be sent.

@@ -32,20 +32,27 @@ export function pacerOf(platform: Platform, socket: ClientSocket, { framesPerSec
   let spentUntil = 0;
   /** The characters that were sent, and for which no receipt has come. */
   let unconfirmed = 0;
+  /** What has last held the writes back, until none is left. */
+  let limit: string | undefined;
   let cancelFlush: (() => void) | undefined;
 
   const flush = () => {
     cancelFlush?.();
     for (const write of queue) {
-      if (unconfirmed > UNCONFIRMED_MAX) return;
+      if (unconfirmed > UNCONFIRMED_MAX) {
+        limit = "connection can carry";
+        return;
+      }
       const waitMs = spentUntil - platform.now() - burstMs;
       if (waitMs > 0) {
+        limit = `gateway's limit of ${framesPerSecond} framesPerSecond; send many items in one message`;
         cancelFlush = platform.schedule(Math.ceil(waitMs), flush);
         return;
       }
       queue.delete(write);
       write();
     }
+    limit = undefined;
   };
 
   return {
@@ -68,13 +75,7 @@ export function pacerOf(platform: Platform, socket: ClientSocket, { framesPerSec
       unconfirmed -= PART_LENGTH;
       flush();
     },
-    backlog() {
-      if (!queue.size) return;
-      const limit = unconfirmed > UNCONFIRMED_MAX
-        ? "connection can carry"
-        : `gateway's limit of ${framesPerSecond} framesPerSecond; send many items in one message`;
-      return `The client has more to send than the ${limit}`;
-    },
+    backlog: () => limit && `The client has more to send than the ${limit}`,
     close() {
       queue.clear();
       cancelFlush?.();

@@ -128,7 +128,8 @@ export function latestValue(open: (ending: Ending, put: (value: unknown) => void
   const deliver = (out: ReadableStreamDefaultController) => {
     if (!isAwaited || !unread) return;
     const [value] = unread;
-    [isAwaited, unread] = [false, undefined];
+    isAwaited = false;
+    unread = undefined;
     out.enqueue(value);
   };
   return new ReadableStream({

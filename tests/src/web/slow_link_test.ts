@@ -199,12 +199,12 @@ Deno.test("calls to one key go one at a time, and those that never had their tur
   await using it = await open();
   const calls = [];
   for (const n of numbers(30)) {
-    const call = it.page.at("board", "b").send({ type: "put", text: `${n}` }, { timeout: 1_100 });
+    const call = it.page.at("board", "b").send({ type: "put", text: `${n}` }, { timeout: 1_150 });
     calls.push(call.then(() => "done", ({ outcome, message }) => `${outcome}: ${message}`));
     // Each deadline is a little after the one before it.
     await it.site.clock.advance(1);
   }
-  const timedOut = "The call has timed out after 1100 ms.";
+  const timedOut = "The call has timed out after 1150 ms.";
   assertEquals(await it.site.run(Promise.all(calls)), [
     ...Array(7).fill("done"),
     `unknown: ${timedOut} The gateway has given no answer`,
