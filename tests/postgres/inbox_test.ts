@@ -1,6 +1,6 @@
 // Starts, tells and cancels through nothing but the database: from a `Caller`, and from plain SQL.
 
-import { assert, assertEquals, assertInstanceOf, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import postgres from "postgres";
 import { AskTimeoutError, Rejection } from "@cinema/cinema";
 import {
@@ -13,6 +13,7 @@ import {
   StoreError,
   workflow,
 } from "@cinema/cinema/durable";
+import { observer } from "../../cluster/observer/mod.ts";
 import type { Forward } from "../../src/durable/inbox/forwarder.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
 import { sharedStoreOf } from "../src/durable/engines.ts";
@@ -290,21 +291,29 @@ Deno.test("open() warns if a restore has let everybody call the functions", asyn
   assertEquals(await warningsOf(owner.client, { schema }), "");
 });
 
-Deno.test({ name: "A kind that nobody hosts is reported once, and waits for a host", ignore: !isLong }, async () => {
-  await using shop = await Shop.open();
-  const Late = entity<{ type: "note"; value: number }>("late");
-  await shop.caller.tell(Late, "a", { type: "note", value: 1 });
-  await using node = await shop.node();
-  await until(() => node.failures.length > 0);
-  assertInstanceOf(node.failures[0]!.error, Error);
-  const [trouble] = node.entities.troubles();
-  assertEquals([trouble!.entity, trouble!.key], ["late", "a"]);
-  assertMatch(trouble!.error, /"late" is not hosted/);
-  node.hostLog("late");
-  await shop.drained();
-  await until(() => [...node.entities.troubles()].length === 0);
-  assertEquals([await node.log("a", "late"), node.failures.length], [[1], 1]);
-});
+Deno.test(
+  { name: "A kind that nobody hosts shows in the observer, and waits for a host", ignore: !isLong },
+  async () => {
+    await using shop = await Shop.open();
+    const Late = entity<{ type: "note"; value: number }>("late");
+    await shop.caller.tell(Late, "a", { type: "note", value: 1 });
+    await using node = await shop.node();
+    using page = observer(node.entities.system);
+    await using server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen: () => {} }, page);
+    const read = async (path: string) => await (await fetch(`http://127.0.0.1:${server.addr.port}/${path}`)).text();
+    await shop.run("select cinema.cancel('log', 'a')");
+    await until(() => node.failures.length === 2);
+    assertMatch(await read("state"), /is not hosted.*a kind of actor|a kind of actor.*is not hosted/s);
+    assertMatch(await read("troubles.json"), /its rows stay in the inbox/);
+    const [trouble] = node.entities.troubles();
+    assertEquals([trouble!.entity, trouble!.key], ["late", "a"]);
+    assertMatch(trouble!.error, /"late" is not hosted/);
+    node.hostLog("late");
+    await shop.drained();
+    await until(() => [...node.entities.troubles()].length === 0);
+    assertEquals([await node.log("a", "late"), node.failures.length], [[1], 2]);
+  },
+);
 
 Deno.test({ name: "A transaction on another server with such a store is refused", ignore: !isLong }, async () => {
   await using one = await PostgresServer.start();
