@@ -472,8 +472,14 @@ export const AWAKE_RETRIES_MAX = 1_000;
 /** Recent errors and stacks of steps that are remembered, so that equal ones share their memory. */
 export const SHARED_TEXTS_MAX = 256;
 
-/** Pending commands from which equal failures share one record. A smaller history would note that in its snapshots. */
-export const SHARED_FAILURES_MIN = 5_000;
+/** Commands from which a history packs the failures of its steps. In a smaller one, they take little memory anyway. */
+export const PACKED_FAILURES_MIN = 5_000;
+
+/** Bytes of packed failures that are allocated, and freed, together. */
+export const PACKED_CHUNK_BYTES = 32_768;
+
+/** Pending commands from which a step is its own record among them. That saves memory, but makes snapshots longer. */
+export const SHARED_OPEN_MIN = 10_000;
 
 /**
  * Ms without a heartbeat after which a node's shards can be taken over. It exceeds the pauses of a busy process, which

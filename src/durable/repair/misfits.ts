@@ -111,7 +111,7 @@ async function holdOf(key: string, history: HistoryView, versions: Versions): Pr
   const misplaced = (error: HeldError) => void (stray ??= error);
   const stored = { beginning: history, entries, summary: summaryOf(history), hasCodeEnded: hasCodeEnded(history) };
   const replay = await replayHistory(versions, stored, { key, clock: systemClock, storeTime: unixMs, misplaced });
-  for (const [name, { undo }] of replay.steps) {
+  for (const { command: { name }, undo } of replay.steps.values()) {
     if (undo === undefined && history.tries?.[taskKey(name, true)] !== undefined) return removedUndoError(name);
   }
   if (stored.hasCodeEnded) return undefined;

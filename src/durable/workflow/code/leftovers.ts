@@ -13,6 +13,7 @@
  */
 
 import { CancelledError, causesOf } from "../api/errors.ts";
+import type { ReadonlyByName } from "../history/by_name.ts";
 import { COMMANDS, type Settlement } from "../history/commands.ts";
 import type { Retries } from "../history/lifecycle.ts";
 import { shownName } from "../history/names.ts";
@@ -46,7 +47,7 @@ const WAIT_CANCELLED = { refusal: { text: "The wait was cancelled", code: "step-
 /** The execution that the commands belong to. */
 export interface LeftoversHost {
   readonly activations: Activations;
-  readonly steps: ReadonlyMap<string, Step>;
+  readonly steps: ReadonlyByName<Step>;
   readonly pending: PendingCommands;
   /** Whether the history has the step. If not, it certainly has not begun. */
   isStored(step: Step): boolean;
@@ -163,7 +164,7 @@ export class Leftovers {
     this.#throwing = [];
     return () => {
       for (const error of new Set(commands.map(({ error }) => error!))) this.#host.activations.give(error);
-      for (const { reject, error } of commands) reject(error);
+      for (const command of commands) command.reject(command.error);
     };
   }
 

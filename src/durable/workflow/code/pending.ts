@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { ByName } from "../history/by_name.ts";
 import type { Command, Deadline, Selector } from "../history/commands.ts";
 import type { Branch } from "./branch.ts";
 import type { StepBody } from "./context.ts";
@@ -29,6 +30,11 @@ export class Step {
   }
 }
 
+/** The name of a step. */
+export function nameOfStep({ command }: Step): string {
+  return command.name;
+}
+
 /** A `sleep` or a `receive`. */
 export type Wait = Exclude<Command, { id: string }>;
 
@@ -37,7 +43,8 @@ export interface Pending {
   /** Only a wait needs to keep it. */
   readonly promise?: CommandPromise<unknown>;
   readonly resolve: (value: unknown) => void;
-  readonly reject: (reason: unknown) => void;
+  /** Needs its `this`. */
+  reject(reason: unknown): void;
   readonly kind: Command["kind"];
   readonly name: string;
   /** Undefined outside of `race`, `map` and `shield`. */
@@ -55,13 +62,11 @@ function released(): void {}
 /** A step whose promise the code has. It is one object in one map, because there may be 150,000 of them. */
 class PendingStep extends Step implements Pending {
   resolve: Pending["resolve"];
-  reject: Pending["reject"];
   readonly branch: Branch | undefined;
 
-  constructor(step: Step, { resolve, reject, branch }: Pending) {
+  constructor(step: Step, { resolve, branch }: Pending) {
     super(step);
     this.resolve = resolve;
-    this.reject = reject;
     this.branch = branch;
   }
 
@@ -71,6 +76,15 @@ class PendingStep extends Step implements Pending {
 
   get name(): string {
     return this.command.name;
+  }
+
+  /** Saves keeping a second function. A promise rejects at once if it cannot read the `then` of its result. */
+  reject(reason: unknown): void {
+    this.resolve({
+      get then(): never {
+        throw reason;
+      },
+    });
   }
 }
 
@@ -86,12 +100,12 @@ function isSamePolicy(a: Policy, b: Policy): boolean {
 /** The commands that the code waits for. */
 export class PendingCommands {
   readonly waits: Map<string, Pending> = new Map();
-  readonly #steps: Map<string, Step>;
+  readonly #steps: ByName<Step>;
   #stepCount = 0;
   #policy: Policy | undefined;
 
   /** `steps` gets all steps by name, and keeps them when they are no longer pending. */
-  constructor(steps: Map<string, Step>) {
+  constructor(steps: ByName<Step>) {
     this.#steps = steps;
   }
 
@@ -106,7 +120,7 @@ export class PendingCommands {
 
   /** Lists those steps. */
   steps(): Pending[] {
-    return this.#stepCount === 0 ? [] : this.#steps.values().filter(isPending).toArray();
+    return this.#stepCount === 0 ? [] : this.#steps.values().filter(isPending);
   }
 
   get(name: string): Pending | undefined {
@@ -155,7 +169,7 @@ export class PendingCommands {
 
   /** Removes all. A step that is still running then no longer keeps the code alive that has waited for it. */
   clear(): void {
-    for (const step of this.#steps.values()) if (isPending(step)) step.resolve = step.reject = released;
+    for (const step of this.#steps.values()) if (isPending(step)) step.resolve = released;
     this.#stepCount = 0;
     this.waits.clear();
   }

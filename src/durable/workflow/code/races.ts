@@ -54,7 +54,7 @@ export class CommandPromise<T> extends Promise<T> {
     Object.defineProperty(this.prototype, "constructor", {
       get(this: object): unknown {
         if (isDeriving) return CommandPromise;
-        if (#uses in this) this.#noteUse();
+        if (#uses in this) CommandPromise.#noteUse(this);
         return Promise;
       },
     });
@@ -127,13 +127,14 @@ export class CommandPromise<T> extends Promise<T> {
     return derived;
   }
 
-  #noteUse(): void {
-    this.#uses++;
+  /** Static, because a private method of the instances would add a field to each. */
+  static #noteUse(promise: CommandPromise<unknown>): void {
+    promise.#uses++;
     const branch = Branch.running;
     branch?.noteAccounted();
-    if (branch === undefined || this.#reactions === undefined) return;
-    if (!users.has(this)) users.set(this, []);
-    users.get(this)!.push(branch);
+    if (branch === undefined || promise.#reactions === undefined) return;
+    if (!users.has(promise)) users.set(promise, []);
+    users.get(promise)!.push(branch);
   }
 }
 

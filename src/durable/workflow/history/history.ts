@@ -5,12 +5,13 @@
 
 import type { AnyMessage } from "../../../message.ts";
 import type { ErrorCode } from "../../common/error_codes.ts";
-import { INDEXED_COMMANDS_MIN, SHARED_FAILURES_MIN } from "../../common/limits.ts";
+import { INDEXED_COMMANDS_MIN, SHARED_OPEN_MIN } from "../../common/limits.ts";
 import { optional } from "../../common/optional.ts";
 import { uncheckedText } from "../../value/storable.ts";
 import { type Backoffs, setBackoff } from "./backoffs.ts";
 import {
   type Arrival,
+  type Command,
   COMMANDS,
   type Deadline,
   type Entry,
@@ -25,14 +26,12 @@ import type { Tags } from "./labels.ts";
 import { addOpen, findOpen, type Open, removeOpen, withWaits } from "./open.ts";
 import { textOfRefusal } from "./refusal.ts";
 import { attachSeen, type SeenByReaction } from "./seen.ts";
-import { recordSharer, shared } from "./shared_texts.ts";
+import { shared } from "./shared_texts.ts";
 import { type TaskLog, withFailure } from "./task_log.ts";
+import { removeTries, setLog, setTries } from "./task_records.ts";
 import { failureOf, firstFailure, type StepFailure, taskKey, type Tries } from "./tries.ts";
 import type { Version } from "./versions.ts";
 import { type Address, type Watcher, watcherId } from "./watcher.ts";
-
-const sharedTries = recordSharer<Tries>();
-const sharedLog = recordSharer<TaskLog>();
 
 /** Why a workflow is held, and the step at fault, if it is one. */
 export interface Hold {
@@ -111,7 +110,7 @@ export class History {
   /** The reason for cancelling work that outlived the return. The result stands. */
   declare leftoversCancel: string | undefined;
   declare held: Hold | undefined;
-  /** By {@linkcode taskKey}. */
+  /** By {@linkcode taskKey}. `task_records.ts` writes this and `log`. */
   declare tries: Record<string, Tries> | undefined;
   declare failure: StepFailure | undefined;
   /** The `retryAt` of the steps that have one, by {@linkcode taskKey}. */
@@ -218,7 +217,7 @@ export class History {
   }
   wasUndone({ name, now, isSkipped }: { name: string; now?: number; isSkipped?: true | undefined }): void {
     const key = taskKey(name, true);
-    if (now !== undefined) (this.log ??= {})[key] = { ...this.log[key], endedAt: now, isSkipped };
+    if (now !== undefined) setLog(this, key, { ...this.log?.[key], endedAt: now, isSkipped });
     this.undone.push(name);
     forgetTries(this, name);
   }
@@ -327,10 +326,7 @@ export class History {
     const { stack, ...kept } = tries;
     if (kept.error !== undefined) kept.error = shared(kept.error, this.tries?.[key]?.error);
     if (kept.thrown !== undefined) kept.thrown = shared(kept.thrown, this.tries?.[key]?.thrown);
-    const isWide = this.open.length >= SHARED_FAILURES_MIN;
-    (this.tries ??= {})[key] = isWide ? sharedTries(kept) : kept;
-    const log = withFailure(this.log?.[key], { ...kept, stack }, now);
-    if (log !== undefined) (this.log ??= {})[key] = isWide ? sharedLog(log) : log;
+    setTries(this, key, { tries: kept, log: withFailure(this.log?.[key], { ...kept, stack }, now) });
     this.failure = failureOf(name, tries) ?? this.failure;
     const retryAt = isUndo ? undefined : tries.retryAt;
     if ((retryAt ?? this.backoffs) !== undefined) setBackoff(this.backoffs ??= {}, taskKey(name, false), retryAt);
@@ -426,8 +422,9 @@ export class History {
     this.version = version;
     unset(this, "held", "backoffs");
     if (this.failure?.retryAt !== undefined) this.failure = { ...this.failure, retryAt: undefined };
-    for (const [key, tries] of Object.entries(this.tries ?? {})) {
-      this.tries![key] = { ...tries, restarts: undefined, crashes: undefined, retryAt: undefined };
+    for (const key of Object.keys(this.tries ?? {})) {
+      const { restarts, crashes, retryAt, ...tries } = this.tries![key]!;
+      if ((restarts ?? crashes ?? retryAt) !== undefined) setTries(this, key, { tries, log: this.log?.[key] });
     }
   }
 }
@@ -477,7 +474,8 @@ function addEntries(history: History, entries: readonly Entry[], now: number | u
       if (entry.asked.kind === "call") {
         addOpen(history.open, { name, kind, since: at, id: entry.asked.id, to: entry.asked.to });
         history.calls = (history.calls ?? 0) + 1;
-      } else if (COMMANDS[kind].runsHere) addOpen(history.open, { name, kind });
+      } else if (kind === "step" && history.open.length >= SHARED_OPEN_MIN) addOpen(history.open, entry.asked);
+      else if (COMMANDS[kind].runsHere) addOpen(history.open, { name, kind });
       else addOpen(history.open, { name, kind, type, match, dueAt, since: at });
       if (COMMANDS[kind].delaysEnd) history.step = name;
     } else if ("settled" in entry) {
@@ -511,7 +509,12 @@ function shareTexts({ entries, open }: History, entry: Entry): void {
 
 /** The fields are listed, because spreading them is much slower. */
 function stamped(entry: Entry, at: number | undefined): Entry {
-  if ("asked" in entry) return { asked: entry.asked, at };
+  if ("asked" in entry) {
+    // V8 would give each entry its own copy of the time, if that field had only ever held numbers.
+    const asked: { asked: Command; at: number | undefined } = { asked: entry.asked, at: undefined };
+    asked.at = at;
+    return asked;
+  }
   return "settled" in entry ? { settled: entry.settled, at } : { cancelled: entry.cancelled, at };
 }
 
@@ -526,14 +529,14 @@ function closeCall(history: History, { name, hasArrived }: Open): void {
 function keepSaved(history: History, name: string): void {
   const key = taskKey(name, false);
   const saved = history.tries?.[key]?.saved;
-  if (saved !== undefined) (history.log ??= {})[key] = { ...history.log[key], saved };
+  if (saved !== undefined) setLog(history, key, { ...history.log?.[key], saved });
 }
 
 function forgetTries(history: History, name: string): void {
   const { tries, failure } = history;
   if (tries === undefined) return;
-  delete tries[taskKey(name, false)];
-  delete tries[taskKey(name, true)];
+  removeTries(history, taskKey(name, false));
+  removeTries(history, taskKey(name, true));
   if (history.backoffs !== undefined) setBackoff(history.backoffs, taskKey(name, false), undefined);
   if (failure?.step === name) history.failure = firstFailure(tries);
 }

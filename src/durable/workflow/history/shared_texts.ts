@@ -5,7 +5,6 @@
 
 import { copyOf } from "../../../internal/short_text.ts";
 import { SHARED_TEXTS_MAX } from "../../common/limits.ts";
-import { isEqual } from "../../value/values.ts";
 
 /** The shared form of each recent text. */
 const recent: Map<string, string> = new Map();
@@ -35,10 +34,4 @@ function sumOfParts(stack: string, error: string): string {
   if (at >= 0) return shared(stack.slice(0, at)) + error + shared(stack.slice(at + error.length));
   const frames = Math.max(0, stack.indexOf("\n    at "));
   return shared(stack.slice(0, frames)) + shared(stack.slice(frames));
-}
-
-/** Makes a function that returns its previous result in place of an equal record. Nobody may change those records. */
-export function recordSharer<T extends object>(): (record: T) => T {
-  let last: T | undefined;
-  return (record) => last = last !== undefined && isEqual(last, record) ? last : record;
 }

@@ -25,7 +25,7 @@ interface Command {
   readonly name: string;
   readonly promise?: { readonly isUsed: boolean; readonly hasLost: boolean };
   readonly resolve: (value: unknown) => void;
-  readonly reject: (error: unknown) => void;
+  reject(error: unknown): void;
 }
 
 /** An execution of the code. */
@@ -140,7 +140,7 @@ export class LenientEnd<C extends Command> {
     if (steps.length === 0) return undefined;
     await host.activate(() => {
       const error = host.newError("The workflow has returned");
-      for (const { reject } of steps) reject(error);
+      for (const step of steps) step.reject(error);
     });
     return (await host.unhandled()).length > 0 ? steps[0]!.name : undefined;
   }

@@ -6,6 +6,7 @@
 import { Rejection } from "../../../errors.ts";
 import { textOf } from "../../../internal/error_text.ts";
 import { StoreLostError } from "../../common/errors.ts";
+import type { ReadonlyByName } from "../history/by_name.ts";
 import { labelOf, numbered } from "../history/names.ts";
 import type { Task } from "./task.ts";
 
@@ -44,15 +45,13 @@ export class PendingSkips {
  */
 export function refuseAmbiguous(
   name: string,
-  tasks: ReadonlyMap<string, Task | undefined>,
+  tasks: ReadonlyByName<Task>,
   held: ReadonlyMap<string, unknown> | undefined,
 ): void {
   const isStuck = ({ step, tries }: Task) => tries.error !== undefined || held?.has(step) === true;
   const first = tasks.get(name);
   if (first === undefined || first.isOver || isStuck(first)) return;
-  const others = [...tasks.values()].filter((task): task is Task => {
-    return task !== undefined && task !== first && labelOf(task.step) === name;
-  });
+  const others = tasks.values().filter((task) => task !== first && labelOf(task.step) === name);
   const other = others.find(isStuck) ?? others[0];
   if (other === undefined) return;
   throw new Rejection(

@@ -21,6 +21,7 @@ import { CANCELLED, type Fate } from "../code/leftovers.ts";
 import type { Step } from "../code/pending.ts";
 import { never } from "../code/replay.ts";
 import { removedUndoError } from "../code/undo_step.ts";
+import { ByName, type ReadonlyByName } from "../history/by_name.ts";
 import {
   type Entry,
   isOneWay,
@@ -91,6 +92,10 @@ export interface StepNeeds {
 
 const NEEDS_ALL: StepNeeds = { isCancelled: false, needsNone: false, fates: undefined, retries: "all" };
 
+function stepOfTask({ step }: Task): string {
+  return step;
+}
+
 /** A completed step whose outcome is not stored yet. */
 export interface Ended {
   readonly outcome: Settlement;
@@ -132,7 +137,7 @@ export class StepRunner implements TaskHost {
   #isAdmitQueued = false;
   #needs: StepNeeds = NEEDS_ALL;
   /** The steps that the code has requested, by name. */
-  #steps: ReadonlyMap<string, Step> | undefined;
+  #steps: ReadonlyByName<Step> | undefined;
   /** Names of steps that are in the history, and may have to begin. */
   readonly #line: Queue<string> = new Queue();
   /** Stored outcomes, by name. Those of one-way commands are left out. */
@@ -144,7 +149,7 @@ export class StepRunner implements TaskHost {
   #toUndo: Step[] | undefined;
   #isUndoing = false;
   /** Tasks by step name. Each stays until its outcome is stored. */
-  readonly #tasks: Map<string, Task | undefined> = new Map();
+  readonly #tasks: ByName<Task> = new ByName(stepOfTask);
   /** The steps whose first try is running, waits for a permit, or has an outcome that is not stored. */
   readonly #active: Set<string> = new Set();
   /** How many steps wait for the end of a stored back-off. */
@@ -188,7 +193,7 @@ export class StepRunner implements TaskHost {
   get isAsleep(): boolean {
     if (this.#asleep === 0 || this.#asleep !== this.#tasks.size || this.#line.length > 0) return false;
     const now = this.now();
-    return this.#tasks.values().every((task) => task!.tries.retryAt! > now);
+    return this.#tasks.values().every((task) => task.tries.retryAt! > now);
   }
 
   /** Whether any step or undo has begun whose outcome is not stored. */
@@ -198,10 +203,8 @@ export class StepRunner implements TaskHost {
 
   /** The steps whose undo has begun, and is neither held nor stored as done; undefined if there are none. */
   get undoing(): readonly string[] | undefined {
-    const names: string[] = [];
-    for (const [name, task] of this.#tasks) {
-      if (task?.isUndo && task.hasBegun && !this.#heldSteps?.has(name)) names.push(name);
-    }
+    const isUndoing = ({ isUndo, hasBegun, step }: Task) => isUndo && hasBegun && !this.#heldSteps?.has(step);
+    const names = this.#tasks.values().filter(isUndoing).map(stepOfTask);
     return names.length === 0 ? undefined : names;
   }
 
@@ -212,7 +215,7 @@ export class StepRunner implements TaskHost {
 
   /** Resolves when the tries that are running now have ended. */
   get running(): Promise<unknown> {
-    return Promise.all([...this.#tasks.values()].map((task) => task?.running));
+    return Promise.all(this.#tasks.values().map((task) => task.running));
   }
 
   /** Whether this step has begun, and its outcome is not stored. */
@@ -237,7 +240,7 @@ export class StepRunner implements TaskHost {
   }
 
   /** Indexes stored entries. `steps` has the functions of their steps. */
-  index(entries: readonly Entry[], steps: ReadonlyMap<string, Step>): void {
+  index(entries: readonly Entry[], steps: ReadonlyByName<Step>): void {
     this.#steps = steps;
     for (const entry of entries) {
       if ("asked" in entry && entry.asked.kind === "step") this.#line.push(entry.asked.name);
@@ -270,7 +273,6 @@ export class StepRunner implements TaskHost {
     if (this.#tasks.size === 0) return;
     const reason = new Error("This process no longer works on the workflow");
     for (const task of this.#tasks.values()) {
-      if (task === undefined) continue;
       // Otherwise the next process would suspect the step of having killed this one.
       if (!task.isOver && task.tries.restarts !== undefined && !this.#heldSteps?.has(task.step)) {
         task.note({ restarts: undefined, crashes: undefined });
@@ -351,7 +353,7 @@ export class StepRunner implements TaskHost {
     if (awaitsFirstTries && this.#active.size > 0) return true;
     // The steps that were aborted began last, so they are undone first.
     if (this.#isUndoing || this.#abortable?.size) return true;
-    this.#toUndo ??= [...this.#steps!.values()].filter((step) => this.#needsUndo(step));
+    this.#toUndo ??= this.#steps!.values().filter((step) => this.#needsUndo(step));
     const last = this.#toUndo.pop();
     if (last === undefined) return false;
     this.#isUndoing = true;
@@ -484,7 +486,7 @@ export class StepRunner implements TaskHost {
       task.giveUp(new CancelledError("The workflow no longer needs this step"));
       this.#heldSteps?.delete(name);
     }
-    this.#tasks.forEach((task) => task && this.#endRetries(task));
+    for (const task of this.#tasks.values()) this.#endRetries(task);
   }
 
   #fateOf(name: string): Fate | undefined {

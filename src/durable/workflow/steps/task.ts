@@ -117,6 +117,14 @@ interface Awake {
   isInQuarantine?: boolean;
 }
 
+/** What few tasks have while they pause. One field for all of it keeps the others small. */
+interface Extras {
+  readonly undo?: Undo;
+  awake?: Awake | undefined;
+  kept?: Map<string, AnsweredId> | undefined;
+  stragglers?: Stragglers | undefined;
+}
+
 const NO_TRIES: Tries = {};
 
 /**
@@ -128,21 +136,18 @@ export class Task implements TryOwner, Pausing {
   dueAt = 0;
   order = 0;
   readonly #host: TaskHost;
-  readonly #undo: Undo | undefined;
   /** Where an earlier run may have left it. */
   readonly #resumed: "in a try" | "in a back-off" | undefined;
   #phase: Phase;
   #hasBegun = false;
   #tries: Tries;
-  #kept: Map<string, AnsweredId> | undefined;
-  #awake: Awake | undefined;
-  #stragglers: Stragglers | undefined;
+  #extras: Extras | undefined;
 
   /** Starts as soon as the host lets it. */
   constructor(host: TaskHost, work: Step, { undo, tries = NO_TRIES, isResumed }: TaskOptions) {
     this.#host = host;
     this.work = work;
-    this.#undo = undo;
+    this.#extras = undo && { undo };
     this.#tries = tries;
     if (isResumed) this.#resumed = tries.retryAt === undefined ? "in a try" : "in a back-off";
     this.#phase = this.#failures > 0 ? "between tries" : "trying";
@@ -292,7 +297,7 @@ export class Task implements TryOwner, Pausing {
 
   /** See {@linkcode TryOwner.answered}. */
   answered(id: AnsweredId): void {
-    (this.#kept ??= new Map()).set(`${id.id} ${id.stream}`, id);
+    ((this.#extras ??= {}).kept ??= new Map()).set(`${id.id} ${id.stream}`, id);
   }
 
   /** See {@linkcode TryOwner.idles}. */
@@ -317,7 +322,7 @@ export class Task implements TryOwner, Pausing {
 
   /** Makes one try, and then ends or pauses. */
   async #run(): Promise<void> {
-    const awake: Awake = this.#awake = { try: undefined, running: undefined };
+    const awake: Awake = (this.#extras ??= {}).awake = { try: undefined, running: undefined };
     if (this.#tries.retryAt !== undefined) await this.note({ retryAt: undefined });
     const bookedAt = this.#failures > 0 && this.#host.countsRetries ? await this.#awaitRate() : undefined;
     if (bookedAt !== undefined) return this.#pauseUntil(bookedAt);
@@ -362,7 +367,8 @@ export class Task implements TryOwner, Pausing {
 
   #pause(ms: number, phase: "pausing" | "dozing" | "asleep" = "pausing"): void {
     this.#phase = phase;
-    this.#awake = undefined;
+    if (this.isUndo || this.#kept?.size || this.#stragglers !== undefined) this.#extras!.awake = undefined;
+    else this.#extras = undefined;
     this.#host.pauses.endTurn(this.step);
     this.#host.pauses.add(this, Math.max(0, ms));
   }
@@ -419,6 +425,22 @@ export class Task implements TryOwner, Pausing {
     }
   }
 
+  get #undo(): Undo | undefined {
+    return this.#extras?.undo;
+  }
+
+  get #awake(): Awake | undefined {
+    return this.#extras?.awake;
+  }
+
+  get #kept(): Extras["kept"] {
+    return this.#extras?.kept;
+  }
+
+  get #stragglers(): Stragglers | undefined {
+    return this.#extras?.stragglers;
+  }
+
   get #failures(): number {
     return this.#tries.failures ?? 0;
   }
@@ -457,13 +479,13 @@ export class Task implements TryOwner, Pausing {
   #linger({ aborted }: Try): void {
     if (aborted === undefined) return;
     this.#useStragglers().add(aborted, () => {
-      if (!this.isOver) this.#stragglers = undefined;
+      if (!this.isOver && this.#extras !== undefined) this.#extras.stragglers = undefined;
     });
   }
 
   #useStragglers(): Stragglers {
     const host = this.#host;
-    return this.#stragglers ??= new Stragglers(
+    return (this.#extras ??= {}).stragglers ??= new Stragglers(
       host.clock,
       this.work.policy.timeout,
       (error) => host.report(this, error),

@@ -126,7 +126,7 @@ const mapped = (concurrency: number, interrupt?: Interrupt): Load => (place, siz
 };
 
 /** Steps whose service is down until each of them has failed. The process restarts once a thousand have succeeded. */
-const failing = (backoff: () => number, errorOf: (i: number) => string): Load => (place, size) => {
+const failing = (backoff: () => number, errorOf: (i: number) => string, isWrapped = false): Load => (place, size) => {
   let failed = 0;
   const ask = ({ step }: Context, i: number) =>
     step("s", ({ attempt, signal }) => {
@@ -134,14 +134,21 @@ const failing = (backoff: () => number, errorOf: (i: number) => string): Load =>
       if (attempt === 1) failed++;
       if (attempt === 1 || failed < size) throw Object.assign(new TypeError(errorOf(i)), { status: 503 });
     }, { backoff });
-  return fanOut(ask)(place, size);
+  return fanOut(isWrapped ? async (ctx, i) => await ask(ctx, i) : ask)(place, size);
 };
+
+const ownError = (i: number) => `The service cannot take item ${i}`;
+/** An error of the greatest length that is stored, which has little in common with any other. */
+const longError = () => times(54, () => crypto.randomUUID()).join(" ");
 
 export const LOADS: Record<string, Load> = {
   "steps at once": fanOut(({ step }) => step("s", () => 1)),
   "steps in async functions": fanOut(async ({ step }) => await step("s", () => 1)),
   "steps that fail": failing(() => 60_000, () => "The service is down"),
-  "steps that fail with different errors": failing(() => 60_000, (i) => `The service cannot take item ${i}`),
+  "steps that fail with different errors": failing(() => 60_000, ownError),
+  "steps in async functions that fail": failing(() => 60_000, ownError, true),
+  "steps in async functions that fail with long errors": failing(() => 60_000, longError, true),
+  "steps in async functions that fail, with a stored back-off": failing(() => 61_000, ownError, true),
   "steps that fail, with a stored back-off": failing(() => 61_000, () => "The service is down"),
   "steps that are cancelled": fanOut(({ step }, i) => step("s", () => i, { undo: () => i }), (job) => job.cancel("No")),
   "steps that are retried by hand": fanOut(({ step }) => step("s", () => 1), (job) => job.retry()),

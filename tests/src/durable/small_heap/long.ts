@@ -15,7 +15,10 @@ const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
   "steps at once": [[155_000, DONE], [157_000, TOO_MANY], [2_000_000, TOO_MANY]],
   "steps in async functions": [[155_000, DONE], [157_000, TOO_MANY]],
   "steps that fail": [[155_000, DONE], [157_000, TOO_MANY]],
-  "steps that fail with different errors": [[125_000, DONE]],
+  "steps that fail with different errors": [[155_000, DONE]],
+  "steps in async functions that fail": [[155_000, DONE], [157_000, TOO_MANY]],
+  "steps in async functions that fail with long errors": [[155_000, DONE]],
+  "steps in async functions that fail, with a stored back-off": [[155_000, DONE]],
   "steps that fail, with a stored back-off": [[155_000, DONE]],
   "steps that are cancelled": [[155_000, /^undone: No$/]],
   "steps that are retried by hand": [[155_000, DONE]],
@@ -52,7 +55,14 @@ const EXPECTED: Record<string, [size: number, outcome: RegExp][]> = {
 };
 
 /** The loads that run in a strict kind too. */
-const ALSO_STRICT = ["steps in async functions", "steps that fail", "children at once", "tells to different actors"];
+const ALSO_STRICT = [
+  "steps in async functions",
+  "steps that fail",
+  "steps in async functions that fail",
+  "steps in async functions that fail with long errors",
+  "children at once",
+  "tells to different actors",
+];
 
 for (const [name, sizes] of Object.entries(EXPECTED)) {
   for (const [size, outcome] of sizes) {
