@@ -97,14 +97,16 @@ Deno.test("A trigger commits with its row, needs only the functions, and its JSO
     await run(`select cinema.start('echo', 'safe'), cinema.tell('echo', 'safe', '{"type":"terminate"}')`);
     await assertRejects(() => run("select from cinema.inbox"), Error, "permission denied");
 
-    await shop.run(`grant execute on function cinema.post to "${role}"`);
     await using caller = await Caller.open(application.client, { schema: shop.schema });
+    await assertRejects(() => caller.cancel(Echoes, "safe"), StoreError, "Grant the role execute on the function");
+    await shop.run(`grant execute on function cinema.post to "${role}"`);
     await caller.tell(Echoes, "safe", { type: "go", value: 1 });
     await assertRejects(() => caller.status(Echoes, "safe"), StoreError, "permission denied");
 
     await using _node = await shop.node();
     assertEquals(await shop.caller.result(Echoes, "kept"), [data, data]);
-    assertEquals(await shop.caller.result(Echoes, "safe"), [undefined, 1]);
+    await shop.run(`grant select on all tables in schema "${shop.schema}" to "${role}"`);
+    assertEquals([await caller.result(Echoes, "safe"), await caller.count(Echoes)], [[undefined, 1], 2]);
     assertEquals(await shop.caller.status(Echoes, "rolled back"), { kind: "none", done: 0 });
   } finally {
     await shop.run(`drop owned by "${role}"; drop role "${role}"`);

@@ -258,11 +258,8 @@ export class PostgresEngine implements SharedStore {
   }
 
   /** Runs a statement of its own, which must not be done twice. */
-  async write(action: string, text: string, values: readonly (string | null)[]): Promise<void> {
-    const run = () => this.#database.write(inSchema(text, this.#schema), values, { lane: "commits" });
-    const { fault } = await this.#track(run);
-    if (fault === undefined) return;
-    throw this.#database.errorOf(fault.outcome === "lost" ? `confirm the call to ${action}` : action, fault);
+  write(text: string, values: readonly (string | null)[]): Promise<Answer> {
+    return this.#track(() => this.#database.write(inSchema(text, this.#schema), values, { lane: "commits" }));
   }
 
   /** Runs a statement that takes long, and must not be done twice. */

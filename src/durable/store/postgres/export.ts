@@ -16,6 +16,9 @@ import { HAS_INBOX } from "./inbox.ts";
 /** Bytes of a text that comes with its row. Larger ones are read afterwards, as many as fit into a page. */
 const SMALL_BYTES = 4_096;
 
+/** The start of the stored state of a forwarder of the inbox. */
+const FORWARDER_STATE = /^{"round":\d+,"taken":\[/;
+
 /** Beyond every event id. */
 const LAST_ID = Number.MAX_SAFE_INTEGER;
 
@@ -104,9 +107,11 @@ async function inboxOf(session: Session): Promise<InboxView> {
     "select stream, text from cinema.state where stream >= $1 and stream < $2",
     [first, afterPrefix(first)],
   );
-  const taken = new Set<string>(states.flatMap(([, text]) => JSON.parse(`${text || "{}"}`).taken ?? []));
+  // A program that does not use the inbox may have a kind of that name.
+  const own = states.filter(([, text]) => FORWARDER_STATE.test(`${text}`));
+  const taken = new Set<string>(own.flatMap(([, text]) => JSON.parse(`${text}`).taken));
   const some = await session.run(`select ${INBOX_MARK} from cinema.inbox as i limit ${taken.size + 1}`);
-  const forwarders = new Set(states.map(([stream]) => `${stream}`));
+  const forwarders = new Set(own.map(([stream]) => `${stream}`));
   return { forwarders, taken, hasWaiting: some.some(([mark]) => !taken.has(`${mark}`)) };
 }
 

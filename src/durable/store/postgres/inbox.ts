@@ -12,6 +12,7 @@ import type { Row } from "./client.ts";
 import type { PostgresEngine } from "./engine.ts";
 import { startHash } from "./format_5.ts";
 import { DURABLY } from "./sql.ts";
+import { DENIED, storeError } from "./store_error.ts";
 import { shardIdOf } from "./tables.ts";
 import { literal, ProgramTransaction, type Transaction } from "./transaction.ts";
 
@@ -97,7 +98,7 @@ export class PostgresInbox implements Inbox {
     const values = [verb, kind, key, text, idempotencyKey];
     const tx = transaction === undefined ? undefined : new ProgramTransaction(transaction, this.#engine.schema);
     if (!this.#exists) await this.require(action);
-    if (tx === undefined) return await this.#engine.write(action, POST, values.map((value) => value ?? null));
+    if (tx === undefined) return await this.#postAlone(action, values.map((value) => value ?? null));
     const found = await tx.enter(this.#identity.expression);
     // The server may have been replaced by a logical copy.
     if (found !== this.#identity.value) await this.#identify();
@@ -119,6 +120,18 @@ export class PostgresInbox implements Inbox {
     if (!await this.exists()) return false;
     const shard = shardIdOf(streamOf(INBOX_KIND, kindOf(stream)), this.#engine.shards);
     return (await this.#engine.ask("read the inbox", PENDING_START, stream, shard)).length > 0;
+  }
+
+  async #postAlone(action: string, values: readonly (string | null)[]): Promise<void> {
+    const { name, schema } = this.#engine;
+    const { fault } = await this.#engine.write(POST, values);
+    if (fault === undefined) return;
+    const hint = fault.code === DENIED ? `. Grant the role execute on the function "${schema}".post` : undefined;
+    throw storeError(
+      `Cannot ${fault.outcome === "lost" ? "confirm the call to " : ""}${action} in ${name}`,
+      fault,
+      hint,
+    );
   }
 
   async #identify(): Promise<void> {

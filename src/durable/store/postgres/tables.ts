@@ -27,8 +27,8 @@ export function inSchema(text: string, schema: string): string {
 export const FORMATS: readonly string[] = [FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5];
 
 /**
- * The format that every store needs. Only replicas and the inbox need more, so an existing store is not migrated further
- * unasked, and the previous release can still open it. A new store gets the latest format.
+ * The format that every store needs. Only replicas and the inbox need more, so an existing store is not migrated
+ * further unasked, and the previous release can still open it. A new store gets the latest format.
  */
 export const FORMAT_NEEDED = 3;
 

@@ -33,7 +33,7 @@ export class ProgramTransaction {
     this.#schema = schema;
   }
 
-  /** Must precede {@linkcode ProgramTransaction.call}. It writes nothing, and returns the value of a text expression. */
+  /** Must precede {@linkcode ProgramTransaction.call}. It writes nothing, and evaluates a text expression. */
   enter(expression: string): Promise<string> {
     return this.#valueOf(`select ${expression} as value where set_config(${ENTERED}, 'on', true) is not null`);
   }
