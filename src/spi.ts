@@ -26,6 +26,7 @@ export { Delay, waitAtMost } from "./internal/delay.ts";
 export { askActor, endOf, offerTo, reportToOwnSystem, stopReasonOf } from "./internal/delivery.ts";
 export { Heap, isDueBefore } from "./internal/heap.ts";
 export { ignore } from "./internal/ignore.ts";
+export { ActivitySweep } from "./internal/activity_sweep.ts";
 export { type ActorStatus, type ActorView, Inspection, type MailboxTotals } from "./internal/inspection.ts";
 export {
   type ActorProbe,

@@ -16,7 +16,7 @@ import { KINDS_MAX, PROJECTIONS_MAX, STORE_TROUBLES_MAX, WORKFLOWS_MAX } from ".
 import { Paced } from "./paced.ts";
 import { Recent } from "./recent.ts";
 import { errorText, idText, nameText } from "./shown_text.ts";
-import type { DurableState, DurableTroubleState, ProjectionState, WorkflowState } from "./state.ts";
+import type { DurableState, DurableTroubleState, GatewayState, ProjectionState, WorkflowState } from "./state.ts";
 
 const TROUBLES = [
   "not-stored",
@@ -98,6 +98,11 @@ export class DurableStoresView implements Disposable {
       troubles: this.#troubles.list(),
       troublesTotal: this.#troubles.total,
     };
+  }
+
+  /** The load of the system's gateways, if it has any. */
+  get gateway(): GatewayState | undefined {
+    return this.#stores.gatewayLoad;
   }
 
   /** Stops listening. */

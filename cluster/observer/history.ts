@@ -20,6 +20,8 @@ export interface HistoryOptions {
   readonly troubles: Troubles;
   readonly cluster: ClusterView | undefined;
   readonly clock: Clock;
+  /** The number of open sockets, if there is a gateway. */
+  readonly sockets?: () => number | undefined;
   /** Is called after each sample. */
   readonly sampled: () => void;
 }
@@ -54,13 +56,14 @@ export class History {
   }
 
   #schedule(): void {
-    const { clock, inspection, troubles, cluster, sampled } = this.#options;
+    const { clock, inspection, troubles, cluster, sockets, sampled } = this.#options;
     const [since, turnsBefore] = [clock.now(), inspection.turns];
     this.#timer = clock.schedule(INTERVAL_MS, () => {
       this.#schedule();
       this.#samples.add({
         at: unixMs(),
         nodesUp: cluster?.upCount ?? null,
+        sockets: sockets?.(),
         actors: inspection.living,
         queued: treeOf(inspection, { rateOf: () => 0, lastFailureOf: () => undefined }).queued,
         handledPerSecond: perSecond(inspection.turns - turnsBefore, clock.now() - since),

@@ -12,6 +12,9 @@ export const ACTORS_MAX = 1_000;
 /** Children per parent, and top-level actors, in a snapshot. Keeps one large family from crowding out the rest. */
 export const CHILDREN_MAX = 200;
 
+/** How long after a failure an actor has priority in a snapshot. The page calls it troubled for as long. */
+export const RECENT_FAILURE_MS = 60_000;
+
 /** Tree levels per snapshot. An id includes all its ancestors, so unlimited depth would mean unlimited size. */
 export const DEPTH_MAX = 32;
 

@@ -25,6 +25,7 @@ export type {
   DurableTroubleState,
   EntryState,
   FailureState,
+  GatewayState,
   HistorySample,
   KindState,
   LostNameState,

@@ -224,6 +224,7 @@ class ObserverServer {
     const history = this.#history = new History({
       ...sources,
       clock: options.clock ?? backgroundClock,
+      sockets: () => durable.gateway?.sockets,
       sampled: () => shards?.keepUp(),
     });
     const take = () => lag.isRunning ? lag.take() : history.samples.at(-1)?.lagMs ?? 0;

@@ -44,7 +44,8 @@ export class PrometheusText {
   /** The text as it is now. */
   async make(): Promise<string> {
     const [queues, schedules] = await Promise.all([this.#queues(), this.#schedules()]);
-    return [...this.#actors(), ...this.#cluster(), ...this.#durable(), ...queues, ...schedules].join("");
+    return [...this.#actors(), ...this.#cluster(), ...this.#durable(), ...this.#gateway(), ...queues, ...schedules]
+      .join("");
   }
 
   async #queues(): Promise<string[]> {
@@ -94,6 +95,13 @@ export class PrometheusText {
     if (members === undefined) return;
     const counts = STATUSES.map((status) => [status, members.filter((one) => one.status === status).length] as const);
     yield metric("cluster_members", "Members, as this node sees them.", by("status", counts));
+  }
+
+  *#gateway(): Iterable<string> {
+    const load = this.#options.stores.gatewayLoad;
+    if (load === undefined) return;
+    const series = by("type", [["socket", load.sockets], ["request", load.requests]]);
+    yield metric("gateway_connections", "Open sockets and HTTP requests of the gateway.", series);
   }
 
   *#durable(): Iterable<string> {

@@ -4,12 +4,12 @@
  */
 
 import type { AnyAddr } from "../../mod.ts";
-import { type ActorView, type Clock, type Inspection, unixMs } from "../../src/spi.ts";
+import { ActivitySweep, type ActorView, type Clock, type Inspection, unixMs } from "../../src/spi.ts";
 import type { ClusterView } from "./cluster_view.ts";
 import type { DurableStoresView } from "./durable_view.ts";
 import { perSecond, tenths } from "./figures.ts";
 import type { LagMeter } from "./lag_meter.ts";
-import { LOOK_GAP_MS } from "./limits.ts";
+import { LOOK_GAP_MS, RECENT_FAILURE_MS } from "./limits.ts";
 import type { ShardsView } from "./shards_view.ts";
 import type { ObserverState } from "./state.ts";
 import { treeOf } from "./tree.ts";
@@ -45,6 +45,7 @@ export class Sampler {
   readonly #options: SamplerOptions;
   // Weak, so that ended actors can be collected while no snapshots are taken.
   readonly #marks: WeakMap<AnyAddr, Mark> = new WeakMap();
+  readonly #sweep: ActivitySweep;
   #look = 0;
   #turns = 0;
   #at: number | undefined;
@@ -52,6 +53,10 @@ export class Sampler {
 
   constructor(options: SamplerOptions) {
     this.#options = options;
+    this.#sweep = new ActivitySweep((id) => {
+      const failure = options.troubles.lastFailureOf(id);
+      return failure !== undefined && unixMs() - failure.at < RECENT_FAILURE_MS;
+    });
   }
 
   /** The state now, as JSON. */
@@ -76,11 +81,13 @@ export class Sampler {
     const { actors, omitted, queued } = treeOf(inspection, {
       rateOf: (view) => rate(this.#newlyTaken(view)),
       lastFailureOf: (id) => troubles.lastFailureOf(id),
+      sweep: this.#sweep,
     });
     const { turns } = inspection;
     const newTurns = turns - this.#turns;
     this.#turns = turns;
     const stores = durable.look(rate);
+    const gateway = durable.gateway;
     const shards = this.#options.shards?.look();
     return {
       at: unixMs(),
@@ -104,6 +111,7 @@ export class Sampler {
       cluster: cluster?.state ?? null,
       ...stores === undefined ? {} : { durable: stores },
       ...shards === undefined ? {} : { shards },
+      ...gateway === undefined ? {} : { gateway },
     };
   }
 

@@ -40,7 +40,10 @@ export interface ActorState {
    * other actors have failed since.
    */
   readonly lastFailure: FailureState | null;
-  /** Up to 200 children, in spawn order. The whole tree is limited to 1,000 actors and 32 levels. */
+  /**
+   * Up to 200 children, in spawn order. If there are more, troubled and busy ones replace the last of these. The whole
+   * tree is limited to 1,000 actors and 32 levels.
+   */
   readonly children: readonly ActorState[];
   /** How many of its children are left out. */
   readonly omitted: number;
@@ -298,6 +301,18 @@ export interface DurableState {
   readonly troublesTotal: number;
 }
 
+/** The connections of this process's gateways, added up. */
+export interface GatewayState {
+  /** The open sockets of clients: WebSockets, and those that a client carries over HTTP. */
+  readonly sockets: number;
+  /** Open requests to the HTTP routes, including event streams. */
+  readonly requests: number;
+  /** The subscriptions of all sockets. */
+  readonly subscriptions: number;
+  /** The limit for sockets and requests together. */
+  readonly limit: number;
+}
+
 /** Everything that the page shows. */
 export interface ObserverState {
   /** When the snapshot was taken, in Unix ms. */
@@ -344,6 +359,8 @@ export interface ObserverState {
   readonly durable?: DurableState;
   /** Left out where the system has no entities on a cluster. */
   readonly shards?: ShardsState;
+  /** Absent if the system has no open gateway. */
+  readonly gateway?: GatewayState;
 }
 
 /** The key figures of one second. `/history` has those of the last two minutes, the oldest first. */
@@ -352,6 +369,8 @@ export interface HistorySample extends Omit<ObserverState["system"], "name" | "r
   readonly at: number;
   /** Members that were up; `null` where the process is in no cluster. */
   readonly nodesUp: number | null;
+  /** The open sockets of clients; absent if the system has no open gateway. */
+  readonly sockets?: number | undefined;
 }
 
 /** The data of `event: end`, the last event of a stream. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import type { ActorView, Inspection } from "../../src/spi.ts";
+import type { ActivitySweep, ActorView, Inspection } from "../../src/spi.ts";
 import { ACTORS_MAX, CHILDREN_MAX, DEPTH_MAX } from "./limits.ts";
 import { idText, nameText } from "./shown_text.ts";
 import type { ActorState, FailureState } from "./state.ts";
@@ -24,6 +24,8 @@ export interface TreeOptions {
   readonly rateOf: (view: ActorView) => number;
   /** The last failure of the actor of an id. */
   readonly lastFailureOf: (id: string) => FailureState | undefined;
+  /** Chooses among the actors of a family that does not fit. Without it, the oldest are shown. */
+  readonly sweep?: ActivitySweep;
 }
 
 /** An actor whose children are filled in later, because upper levels have priority. */
@@ -31,6 +33,8 @@ type Open = ActorState & { readonly children: ActorState[]; omitted: number };
 
 /** Makes the tree as it is now. */
 export function treeOf(inspection: Inspection, options: TreeOptions): Tree {
+  const { sweep } = options;
+  sweep?.next();
   let left = ACTORS_MAX;
   let queued = 0;
   const show = (view: ActorView): Open => {
@@ -38,12 +42,12 @@ export function treeOf(inspection: Inspection, options: TreeOptions): Tree {
     queued += view.queued;
     return stateOf(view, options);
   };
-  const roots = inspection.topLevel(CHILDREN_MAX).map((view) => ({ view, state: show(view) }));
+  const roots = inspection.topLevel(CHILDREN_MAX, sweep).map((view) => ({ view, state: show(view) }));
   let level = roots;
   for (let depth = 1; depth < DEPTH_MAX && level.length > 0; depth++) {
     const next: typeof level = [];
     for (const { view, state } of level) {
-      const shown = view.childCount === 0 ? [] : inspection.children(view, Math.min(left, CHILDREN_MAX));
+      const shown = view.childCount === 0 ? [] : inspection.children(view, Math.min(left, CHILDREN_MAX), sweep);
       for (const child of shown) {
         const below = show(child);
         state.children.push(below);

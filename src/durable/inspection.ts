@@ -78,10 +78,22 @@ export interface DurableView {
   workflows(count: number): { readonly shown: readonly WorkflowView[]; readonly total: number };
 }
 
+/** The connections of a gateway. */
+export interface GatewayLoad {
+  sockets: number;
+  /** Open HTTP requests, including event streams. */
+  requests: number;
+  /** The subscriptions of the sockets. */
+  subscriptions: number;
+  /** How many sockets and requests it accepts together. */
+  limit: number;
+}
+
 /** The open stores of a system, and the listeners for their events. */
 export class DurableStores {
   readonly #views: Set<DurableView> = new Set();
   readonly #sharded: Set<() => Promise<readonly ShardOwners[]>> = new Set();
+  readonly #gateways: Set<() => GatewayLoad> = new Set();
   readonly #listeners: Set<(event: DurableEvent) => void> = new Set();
 
   /** The open stores, oldest first. */
@@ -105,6 +117,25 @@ export class DurableStores {
   addSharded(readOwners: () => Promise<readonly ShardOwners[]>): Disposable {
     this.#sharded.add(readOwners);
     return { [Symbol.dispose]: () => void this.#sharded.delete(readOwners) };
+  }
+
+  /** Registers a gateway until the result is disposed. */
+  addGateway(readLoad: () => GatewayLoad): Disposable {
+    this.#gateways.add(readLoad);
+    return { [Symbol.dispose]: () => void this.#gateways.delete(readLoad) };
+  }
+
+  /** The load of all open gateways together; undefined if there is none. */
+  get gatewayLoad(): GatewayLoad | undefined {
+    const loads = [...this.#gateways].map((readLoad) => readLoad());
+    if (loads.length === 0) return undefined;
+    const sum = (name: keyof GatewayLoad) => loads.reduce((sum, load) => sum + load[name], 0);
+    return {
+      sockets: sum("sockets"),
+      requests: sum("requests"),
+      subscriptions: sum("subscriptions"),
+      limit: sum("limit"),
+    };
   }
 
   /** The owners of all shards. Rejects if a store does not respond. */

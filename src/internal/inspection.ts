@@ -7,6 +7,7 @@ import type { AnyAddr } from "../addr.ts";
 import type { SystemEvent, Trouble, TroubleListener } from "../events.ts";
 import { type ActorSystem, runtimeOf } from "../system.ts";
 import { markOf } from "../mailbox.ts";
+import type { ActivitySweep } from "./activity_sweep.ts";
 import type { Cell } from "./cell.ts";
 import type { Children } from "./children.ts";
 import type { Runtime } from "./runtime.ts";
@@ -85,14 +86,14 @@ export class Inspection {
     return this.#runtime.topLevel.size;
   }
 
-  /** The first `count` top-level actors, in order of spawning. */
-  topLevel(count: number): ActorView[] {
-    return this.#views(this.#runtime.topLevel, count);
+  /** The first `count` top-level actors, in order of spawning, or those that `sweep` chooses. */
+  topLevel(count: number, sweep?: ActivitySweep): ActorView[] {
+    return this.#views(this.#runtime.topLevel, count, sweep);
   }
 
-  /** The first `count` children of an actor, in order of spawning; those that it has now. */
-  children(view: ActorView, count: number): ActorView[] {
-    return this.#views(this.#cells.get(view)?.childrenIfAny, count);
+  /** The first `count` children of an actor, in order of spawning, or those that `sweep` chooses. */
+  children(view: ActorView, count: number, sweep?: ActivitySweep): ActorView[] {
+    return this.#views(this.#cells.get(view)?.childrenIfAny, count, sweep);
   }
 
   /** Adds up all mailboxes. The time for that grows with the number of actors. */
@@ -116,12 +117,13 @@ export class Inspection {
     return this.#runtime.events.listenForTroubles(listener as TroubleListener<SystemEvent>);
   }
 
-  #views(children: Children | undefined, count: number): ActorView[] {
-    return children?.first(count).map((cell) => {
+  #views(children: Children | undefined, count: number, sweep: ActivitySweep | undefined): ActorView[] {
+    if (children === undefined) return [];
+    return (sweep?.choose(children, count) ?? children.first(count)).map((cell) => {
       const view = viewOf(cell);
       this.#cells.set(view, cell);
       return view;
-    }) ?? [];
+    });
   }
 }
 

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { GatewayLoad } from "../durable/spi.ts";
 import { type ClockTimer, waitAtMost } from "../spi.ts";
 import type { Door } from "./door.ts";
 import { unavailable } from "./failure.ts";
@@ -31,6 +32,13 @@ export class Connections {
   /** Whether no more connections and calls are taken. */
   get isClosing(): boolean {
     return this.#emptied !== undefined || this.door.isClosed;
+  }
+
+  /** For the observer. */
+  get load(): GatewayLoad {
+    const load = { sockets: 0, requests: 0, subscriptions: 0, limit: this.limits.sockets };
+    for (const connection of this.#all) connection.addTo(load);
+    return load;
   }
 
   /** @throws {ClientFailure} If there is no place for it. */
@@ -97,6 +105,11 @@ export abstract class Connection {
 
   /** Ends it. Its client may come back. */
   abstract dismiss(why: Dismissal): void;
+
+  /** Counts itself for the observer. */
+  addTo(load: GatewayLoad): void {
+    load.requests++;
+  }
 
   /** Ends it if it is this user's. */
   disconnect(userId: string): void {

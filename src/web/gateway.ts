@@ -4,7 +4,7 @@
  */
 
 import type { Entities } from "../durable/mod.ts";
-import { feedsOf, internalsOf } from "../durable/spi.ts";
+import { durableStoresOf, feedsOf, internalsOf } from "../durable/spi.ts";
 import { checkNumber } from "../spi.ts";
 import { TUNNEL_QUERY } from "./browser/tunnel_wire.ts";
 import { SUBPROTOCOL } from "./browser/wire.ts";
@@ -138,6 +138,7 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
   const connections = new Connections(door, new Sources(door, feeds), limits);
   const tunnels = new Tunnels(connections);
   let hasReportedProxy = false;
+  const observed = durableStoresOf(entities.system).addGateway(() => connections.load);
   let closing: Promise<void> | undefined;
 
   async function fetch(request: Request, upgrade?: Upgrade): Promise<Response> {
@@ -175,7 +176,7 @@ export function gateway<U extends GatewayUser, A extends Record<string, Exposed<
 
   function close({ timeout = CLOSE_MS }: { readonly timeout?: number | undefined } = {}): Promise<void> {
     checkNumber("timeout", timeout, { orInfinity: true });
-    return closing ??= connections.close(timeout).then(() => tunnels.close());
+    return closing ??= connections.close(timeout).then(() => tunnels.close()).finally(observed[Symbol.dispose]);
   }
 
   return { fetch, close, limits, disconnect: (id) => connections.disconnect(id), [Symbol.asyncDispose]: () => close() };

@@ -3,6 +3,7 @@
  * @module
  */
 
+import type { GatewayLoad } from "../durable/spi.ts";
 import { textHash } from "../durable/spi.ts";
 import { type ClockTimer, TAGGED, waitAtMost } from "../spi.ts";
 import {
@@ -118,6 +119,11 @@ export class Session extends Connection implements SocketListener {
 
   dismiss(why: Dismissal): void {
     this.#close(why);
+  }
+
+  override addTo(load: GatewayLoad): void {
+    load.sockets++;
+    load.subscriptions += this.#subscriptions.size;
   }
 
   /** Ends a subscription. */

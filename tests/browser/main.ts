@@ -11,6 +11,7 @@
 import { chromium } from "playwright-core";
 import type { Browser } from "playwright-core";
 import type { Check } from "./check.ts";
+import { ADMIN_CHECKS } from "./checks_admin.ts";
 import { DURABLE_CHECKS } from "./checks_durable.ts";
 import { GATEWAY_CHECKS } from "./checks_gateway.ts";
 import { LOAD_CHECKS } from "./checks_load.ts";
@@ -36,6 +37,7 @@ const checks = [
   SIGHT_CHECKS,
   DURABLE_CHECKS,
   REPAIR_CHECKS,
+  ADMIN_CHECKS,
   OPERATOR_CHECKS,
   LOAD_CHECKS,
   GATEWAY_CHECKS,

@@ -27,6 +27,7 @@ function done(index: number, name: string, [from, to]: [number, number], result:
 
 const KINDS: StoredKinds = {
   at: NOW,
+  admin: true,
   control: true,
   data: true,
   kinds: [{ name: "order", type: "workflow", hasQueue: true }, { name: "cart", type: "actor", hasQueue: false }],
@@ -55,6 +56,7 @@ const ORDER: WorkflowDocument = {
     {
       ...{ index: 5, kind: "step", name: "invoice", status: "failing", startedAt: START + 161_000, tries: 9 },
       error: ERROR,
+      nextAttempt: NOW + 22_000,
       failures: [{ attempt: 9, at: NOW - 8_000, error: ERROR, stack: "at rateOf (tax.ts:41:11)" }],
     },
   ],

@@ -208,6 +208,9 @@ export const ASSETS: Readonly<
         <dt>Nodes</dt>
         <dd>Members of the cluster that are up, as this node sees it. A suspect one does not answer; a down one was given
           up. Those that have left are not counted.</dd>
+        <dt>Sockets</dt>
+        <dd>Clients that are connected to this process's gateway, and their subscriptions. Open requests to its HTTP
+          routes count towards the same limit.</dd>
         <dt>Actors</dt>
         <dd>Actors that live. A troubled one is restarting, has failed in the last minute, has a mailbox that is 80 % full
           and more, or a handler that has run for more than a second; or it is listed under “Needs attention”. That also
@@ -313,7 +316,8 @@ export const ASSETS: Readonly<
               >0</span>
             </button>
             <label class="select"><span class="hidden">Order</span><select id="order">
-                <option value="spawned">As spawned</option>
+                <option value="activity">Active first</option>
+                <option value="spawned">Oldest first</option>
                 <option value="busiest">Busiest first</option>
                 <option value="fullest">Fullest first</option>
                 <option value="restarts">Most restarts first</option>
@@ -979,25 +983,26 @@ code {
   opacity: 0.1;
 }
 
-/* With the nodes there are seven: these take the room of two, so that no place stays empty. */
+/* The nodes or the sockets make seven figures. One of them then takes two cells, so that no cell stays empty. */
 @media (width < 68rem) {
   .figures {
     grid-template-columns: repeat(3, minmax(0, 1fr));
     grid-auto-flow: row;
   }
 
-  .figures:has(.nodes-figure:not([hidden])) {
+  .figures:has(:is(.nodes-figure, .sockets-figure):not([hidden])) {
     grid-template-columns: repeat(4, minmax(0, 1fr));
   }
 
-  .nodes-figure {
+  .nodes-figure:has(+ [hidden]),
+  [hidden] + .sockets-figure {
     grid-column: span 2;
   }
 }
 
 @media (width < 40rem) {
   .figures,
-  .figures:has(.nodes-figure:not([hidden])) {
+  .figures:has(:is(.nodes-figure, .sockets-figure):not([hidden])) {
     grid-template-columns: repeat(2, minmax(0, 1fr));
     margin-inline: 0.75rem;
   }
@@ -1151,6 +1156,14 @@ code {
 }
 
 .row.context .label,
+.row.omitted > .c-actor {
+  grid-column: 1 / -1;
+}
+
+.row.omitted[aria-expanded] {
+  cursor: pointer;
+}
+
 .row.omitted .label {
   color: var(--ink-soft);
   font-weight: 400;
@@ -2145,7 +2158,8 @@ body:not(.in-view) .view {
 }
 
 .view-head .actions:has(.choices) {
-  margin-inline-end: auto;
+  flex: auto;
+  justify-content: space-between;
 }
 
 .view-head h2 {
@@ -2259,13 +2273,20 @@ body:not(.in-view) .view {
   font-size: 0.75rem;
 }
 
-.field input {
+.field :is(input, textarea) {
   width: 100%;
   min-height: 1.875rem;
   padding: 0 0.5rem;
   border: 1px solid var(--line-strong);
   border-radius: 0.4375rem;
   background: var(--panel);
+}
+
+.field textarea {
+  padding-block: 0.375rem;
+  color: inherit;
+  font: 0.75rem/1.5 var(--mono);
+  resize: vertical;
 }
 
 .facts {
@@ -2328,7 +2349,7 @@ body:not(.in-view) .view {
   box-shadow: none;
 }
 
-.listing [data-title="Repair"] .actions {
+.listing [data-title="Actions"] .actions {
   flex-wrap: nowrap;
 }
 
@@ -2561,12 +2582,30 @@ summary {
   border-top: 1px solid var(--line);
 }
 
+.axis,
 .entry > summary {
   display: grid;
-  grid-template-columns: 0.5rem 3.75rem minmax(0, 5fr) 5.75rem minmax(0, 2fr) 3.5rem;
+  grid-template-columns: 0.5rem 3.75rem minmax(0, 4fr) 5.75rem minmax(12rem, 3fr) 3.5rem;
   align-items: center;
   gap: 0.625rem;
   padding: 0.375rem 0.875rem;
+}
+
+.axis {
+  padding-block: 0 0.125rem;
+  color: var(--ink-soft);
+  font-size: 0.75rem;
+}
+
+.axis::before {
+  content: "";
+}
+
+.axis-labels {
+  width: 100%;
+  height: 1.25rem;
+  fill: currentcolor;
+  font-size: 0.6875rem;
 }
 
 .entry > summary::before {
@@ -2639,12 +2678,49 @@ summary {
   display: none;
 }
 
+/* It fills the height of its row, so that the grid lines continue from row to row. */
 .bar {
   width: 100%;
-  height: 0.5rem;
-  border-radius: 2px;
-  background: var(--bar);
+  height: calc(100% + 0.75rem);
+  margin-block: -0.375rem;
+  overflow: visible;
+  contain: size;
   fill: var(--tone);
+}
+
+.bar line {
+  stroke: var(--line);
+}
+
+.bar rect {
+  translate: 0 -4px;
+}
+
+.what:has(.next-attempt) {
+  flex-wrap: wrap;
+  row-gap: 0;
+}
+
+.what:has(.next-attempt) .preview {
+  flex: 1 1 0;
+}
+
+.next-attempt {
+  flex-basis: 100%;
+  color: var(--warn);
+  font-size: 0.75rem;
+}
+
+.awaited {
+  display: flex;
+  flex-wrap: wrap;
+  align-items: center;
+  column-gap: 1rem;
+}
+
+.awaited button {
+  white-space: normal;
+  overflow-wrap: anywhere;
 }
 
 .entry-body {
@@ -2693,15 +2769,29 @@ p.value {
 }
 
 @media (width < 40rem) {
+  .axis,
   .entry > summary {
     grid-template-columns: 0.5rem minmax(0, 1fr) auto 3.25rem;
+    row-gap: 0.125rem;
   }
 
-  .entry > summary > :is(:first-child, .bar) {
+  .axis > span,
+  .entry > summary > :first-child {
     display: none;
   }
 
-  .what .preview {
+  .axis-labels {
+    grid-column: 2 / -1;
+  }
+
+  .bar {
+    grid-area: 2 / 2 / auto / -1;
+    height: 0.875rem;
+    margin-block: 0;
+  }
+
+  .what .preview,
+  .what:has(.next-attempt) .preview {
     flex-basis: 100%;
   }
 
@@ -2784,16 +2874,27 @@ p.value {
     scrollbar-width: thin;
   }
 
-  /* With a store there is more than a window holds. The page scrolls, and the tree is as high as what is beside it. */
+  /* With a store there is more than a window holds. The page scrolls, and the logs stay right below the tree. */
   body:not(.in-view):has(#durable:not([hidden])) {
     height: auto;
     min-height: 100vh;
   }
 
+  .main:has(#durable:not([hidden])) {
+    grid-template-rows: auto 1fr;
+  }
+
   .main:has(#durable:not([hidden])) > .actors {
-    min-height: 26rem;
+    height: 26rem;
     overflow: clip;
-    contain: size;
+  }
+
+  .main:has(#durable:not([hidden])) > .actors:has(.details:not([hidden])) {
+    height: 40rem;
+  }
+
+  .main:has(#durable:not([hidden])) > .logs {
+    align-self: start;
   }
 
   .main:has(#durable:not([hidden])) .details {
@@ -3277,6 +3378,15 @@ function timeOfDay(at) {
  */
 function timeOrDay(at, now) {
   return DAY.format(at) === DAY.format(now) ? timeOfDay(at) : DAY.format(at);
+}
+
+/**
+ * The time of day, followed by the day if that is not the day of \`now\`.
+ * @param {number} at
+ * @param {number} now
+ */
+function dayAndTime(at, now) {
+  return DAY.format(at) === DAY.format(now) ? timeOfDay(at) : \`\${timeOfDay(at)} on \${DAY.format(at)}\`;
 }
 
 /**
@@ -4686,6 +4796,8 @@ function drawWorkflowStatus(cell, workflow) {
 
 /** Users notice an event loop lag above this. */
 const LAG_HIGH_MS = 100;
+/** A gateway with this share of its connections in use will soon refuse clients. */
+const CONNECTIONS_HIGH = 0.8;
 
 /** One figure. */
 class Figure {
@@ -4741,6 +4853,7 @@ class Figures {
   #nodes = new Figure("Nodes", 1);
   #actors = new Figure("Actors", 1);
   #handled = new Figure("Throughput", 1);
+  #sockets = new Figure("Sockets", 1);
   #queued = new Figure("Queued", 10);
   #lag = new Figure("Event-loop lag", 20);
   #failures = new Figure("Failures", 1);
@@ -4750,7 +4863,10 @@ class Figures {
 
   constructor() {
     this.#nodes.node.classList.add("nodes-figure");
-    const all = [this.#nodes, this.#actors, this.#handled, this.#queued, this.#lag, this.#failures, this.#letters];
+    this.#sockets.node.classList.add("sockets-figure");
+    show(this.#sockets.node, false);
+    const ofActors = [this.#actors, this.#handled, this.#queued, this.#lag, this.#failures, this.#letters];
+    const all = [this.#nodes, this.#sockets, ...ofActors];
     byId("figures").append(...all.map(({ node }) => node));
   }
 
@@ -4758,10 +4874,15 @@ class Figures {
    * Remembers a state for the small pictures; also one that is not shown, because the page is paused.
    * @param {ObserverState} state
    */
-  sample({ at, elapsedMs, system, cluster }) {
+  sample({ at, elapsedMs, system, cluster, gateway }) {
     // The first snapshot of a server has no rates yet.
     if (elapsedMs === 0) return;
-    this.#plot([...this.#samples, { ...system, at, nodesUp: cluster && healthOf(cluster).up }]);
+    this.#plot([...this.#samples, {
+      ...system,
+      at,
+      nodesUp: cluster && healthOf(cluster).up,
+      sockets: gateway?.sockets,
+    }]);
   }
 
   /**
@@ -4778,6 +4899,7 @@ class Figures {
     /** A restarted system counts from zero. @param {"failures" | "deadLetters"} total */
     const rises = (total) => samples.map((now, i) => Math.max(0, now[total] - (samples[i - 1] ?? now)[total]));
     this.#nodes.plot(samples.map(({ nodesUp }) => nodesUp ?? 0));
+    this.#sockets.plot(samples.map(({ sockets = 0 }) => sockets));
     this.#actors.plot(samples.map(({ actors }) => actors));
     this.#handled.plot(samples.map(({ handledPerSecond }) => handledPerSecond));
     this.#queued.plot(samples.map(({ queued }) => queued));
@@ -4814,6 +4936,21 @@ class Figures {
     const [letter] = state.deadLetters;
     const lettersNote = letter === undefined ? "none" : \`last \${ago(state.at - letter.at)}\`;
     this.#letters.show({ value: count(deadLetters), note: lettersNote });
+    this.#showSockets(state);
+  }
+
+  /** @param {ObserverState} state */
+  #showSockets({ gateway }) {
+    show(this.#sockets.node, gateway !== undefined);
+    if (gateway === undefined) return;
+    const { sockets, requests, subscriptions, limit } = gateway;
+    const share = (sockets + requests) / limit;
+    this.#sockets.show({
+      value: count(sockets),
+      unit: \`of \${count(limit)}\`,
+      note: plural(subscriptions, "subscription") + (requests === 0 ? "" : \`, \${count(requests)} HTTP\`),
+      level: share >= 1 ? "alarming" : share >= CONNECTIONS_HIGH ? "warning" : "calm",
+    });
   }
 
   /** @param {ObserverState} state */
@@ -5461,12 +5598,13 @@ function remember(theme) {
  */
 
 /**
- * @typedef {"spawned" | "busiest" | "fullest" | "restarts"} Order
+ * @typedef {"activity" | "spawned" | "busiest" | "fullest" | "restarts"} Order
  *
  * @typedef {object} Choice
  * @property {string} filter Words that a row must all have; the empty one fits all.
  * @property {boolean} troubledOnly
  * @property {Order} order
+ * @property {readonly (string | undefined)[]} pinned The ids of actors whose rows must not be folded away.
  * @property {ReadonlyMap<string, boolean>} opened Which branches somebody has opened or closed.
  * @property {Map<string, number>} ranks What the order goes by, for each actor: as long as that stays, the rows keep
  *   their order, whatever their figures do. Actors that are not in it are added.
@@ -5475,8 +5613,8 @@ function remember(theme) {
  * @typedef {object} Row
  * @property {string} key
  * @property {string | null} parent The key of the row above it in the tree.
- * @property {ActorState | null} actor \`null\` for the row that says how many are left out.
- * @property {number} omitted
+ * @property {ActorState | null} actor \`null\` for a row that stands for several actors.
+ * @property {number} omitted How many actors it stands for: idle ones if it is a branch, or else those not listed.
  * @property {number} level From 1.
  * @property {number} position Among its siblings, from 1.
  * @property {number} siblings
@@ -5491,6 +5629,10 @@ function remember(theme) {
 
 /** A branch of more children starts closed: it would push everything else out of sight. */
 const OPEN_CHILDREN_MAX = 24;
+/** When active actors come first, a family with more idle actors than this folds them into one row. */
+const IDLE_ROWS_MAX = 8;
+/** The ranks of that order. An idle actor has 0. */
+const [BUSY_RANK, TROUBLED_RANK] = [1, 2];
 
 /** One actor with what was found out about it.
  * @typedef {object} Found
@@ -5514,6 +5656,7 @@ function treeRows(state, choice) {
   const words = choice.filter.toLowerCase().split(/\\s+/).filter((word) => word !== "");
   const now = state.at;
   const isNarrowed = words.length > 0 || choice.troubledOnly;
+  const foldsIdle = choice.order === "activity" && !isNarrowed;
   let seen = 0;
   let troubled = 0;
   let fitting = 0;
@@ -5526,7 +5669,7 @@ function treeRows(state, choice) {
       if (troubles.length > 0 && !isListed(actor.id)) troubled++;
       const fits = (!choice.troubledOnly || troubles.length > 0) && hasWords(actor, words);
       if (fits) fitting++;
-      return {
+      const found = {
         actor,
         children,
         troubles,
@@ -5535,37 +5678,54 @@ function treeRows(state, choice) {
         fits,
         isShown: fits || children.some(({ isShown }) => isShown),
       };
+      if (choice.order === "activity") rankByActivity(found, choice);
+      return found;
     });
   /** @type {Row[]} */
   const rows = [];
   /** @param {readonly Found[]} found @param {string | null} parent @param {number} omitted @param {number} level */
   const add = (found, parent, omitted, level) => {
-    const shown = sort(found.filter(({ isShown }) => isShown), choice);
+    const sorted = sort(found.filter(({ isShown }) => isShown), choice);
+    const idle = foldsIdle ? sorted.filter((item) => !staysVisible(item, choice)) : [];
+    const folded = idle.length > IDLE_ROWS_MAX ? idle : [];
+    const shown = folded.length === 0 ? sorted : sorted.filter((item) => staysVisible(item, choice));
     const left = isNarrowed ? 0 : omitted;
-    const siblings = shown.length + Math.sign(left);
-    for (const [index, item] of shown.entries()) {
-      const { actor, children, troubles, below, troubledBelow, fits } = item;
-      const key = actor.id;
-      const isBranch = isNarrowed ? children.some(({ isShown }) => isShown) : below > 0;
-      const isOpen = isBranch && (choice.opened.get(key) ?? (isNarrowed || children.length <= OPEN_CHILDREN_MAX));
-      const place = { key, parent, level, position: index + 1, siblings, isBranch, isOpen, isContext: !fits };
-      rows.push({ ...place, actor, omitted: 0, below, troubles, troubledBelow, now });
-      if (isOpen) add(children, key, actor.omitted, level + 1);
-    }
-    if (left === 0) return;
-    // No id begins like this, whatever the names of actors are.
-    const key = \`more \${parent ?? ""}\`;
-    const place = {
-      key,
+    const siblings = shown.length + Math.sign(folded.length) + Math.sign(left);
+    for (const [index, item] of shown.entries()) addActor(item, { parent, level, position: index + 1, siblings });
+    const summary = {
       parent,
       level,
-      position: siblings,
       siblings,
-      isBranch: false,
-      isOpen: false,
       isContext: false,
+      actor: null,
+      below: 0,
+      troubles: [],
+      troubledBelow: 0,
     };
-    rows.push({ ...place, actor: null, omitted, below: 0, troubles: [], troubledBelow: 0, now });
+    // No id begins like these keys, whatever the names of actors are.
+    if (folded.length > 0) {
+      const key = \`idle \${parent ?? ""}\`;
+      const isOpen = choice.opened.get(key) ?? false;
+      rows.push({ ...summary, key, position: shown.length + 1, isBranch: true, isOpen, omitted: folded.length, now });
+      for (const [index, item] of isOpen ? folded.entries() : []) {
+        addActor(item, { parent: key, level: level + 1, position: index + 1, siblings: folded.length });
+      }
+    }
+    if (left === 0) return;
+    const key = \`more \${parent ?? ""}\`;
+    rows.push({ ...summary, key, position: siblings, isBranch: false, isOpen: false, omitted, now });
+  };
+  /** @param {Found} item @param {Pick<Row, "parent" | "level" | "position" | "siblings">} place */
+  const addActor = (item, place) => {
+    const { actor, children, troubles, below, troubledBelow, fits } = item;
+    const key = actor.id;
+    const isBranch = isNarrowed ? children.some(({ isShown }) => isShown) : below > 0;
+    const hasActive = foldsIdle && children.some((child) => staysVisible(child, choice));
+    const startsOpen = isNarrowed || hasActive || children.length <= OPEN_CHILDREN_MAX;
+    const isOpen = isBranch && (choice.opened.get(key) ?? startsOpen);
+    const figures = { actor, omitted: 0, below, troubles, troubledBelow, now };
+    rows.push({ ...place, ...figures, key, isBranch, isOpen, isContext: !fits });
+    if (isOpen) add(children, key, actor.omitted, place.level + 1);
   };
   add(find(state.actors), null, state.actorsOmitted, 1);
   return { rows, seen, troubled, fitting };
@@ -5587,13 +5747,35 @@ function hasWords({ id, className, status }, words) {
  */
 function sort(found, { order, ranks, peaks }) {
   if (order === "spawned") return found;
-  const weigh = { busiest: total, fullest: fullest, restarts: restarts }[order];
+  const weigh = { activity: undefined, busiest: total, fullest: fullest, restarts: restarts }[order];
   for (const item of found) {
+    if (weigh === undefined) break;
     const [id, weight] = [item.actor.id, weigh(item)];
     peaks.set(id, Math.max(weight, peaks.get(id) ?? 0));
     if (!ranks.has(id)) ranks.set(id, weight);
   }
   return found.sort((a, b) => (ranks.get(b.actor.id) ?? 0) - (ranks.get(a.actor.id) ?? 0));
+}
+
+/**
+ * An actor moves up as soon as it or an actor below it is busy or troubled, and down only after it has been quiet for
+ * a whole period.
+ * @param {Found} item
+ * @param {Choice} choice
+ */
+function rankByActivity({ actor, children, troubles }, { ranks, peaks }) {
+  const isBusy = actor.status !== "idle" || actor.handledPerSecond > 0;
+  const own = troubles.length > 0 ? TROUBLED_RANK : isBusy ? BUSY_RANK : 0;
+  const rank = Math.max(own, ...children.map(({ actor }) => peaks.get(actor.id) ?? 0));
+  for (const map of [ranks, peaks]) map.set(actor.id, Math.max(rank, map.get(actor.id) ?? 0));
+}
+
+/**
+ * @param {Found} item
+ * @param {Choice} choice
+ */
+function staysVisible({ actor: { id } }, { ranks, pinned }) {
+  return (ranks.get(id) ?? 0) > 0 || pinned.some((key) => key === id || key?.startsWith(\`\${id}/\`));
 }
 
 /** @param {Found} item @returns {number} */
@@ -5697,7 +5879,7 @@ class RowView {
     const row = this.#row;
     if (row === undefined || row === this.#drawn) return;
     this.#drawn = row;
-    if (row.actor === null) this.#showOmitted(row.omitted);
+    if (row.actor === null) this.#showOmitted(row);
     else this.#showActor(row, row.actor);
   }
 
@@ -5713,10 +5895,10 @@ class RowView {
     node.classList.toggle("context", row.isContext);
   }
 
-  /** @param {number} omitted */
-  #showOmitted(omitted) {
+  /** @param {Row} row */
+  #showOmitted({ omitted, isBranch }) {
     this.node.classList.add("omitted");
-    setText(this.#label, \`\${plural(omitted, "more actor", "more actors")}, not shown here\`);
+    setText(this.#label, isBranch ? plural(omitted, "idle actor") : \`\${plural(omitted, "more actor")}, not shown here\`);
     for (const cell of [this.#state, this.#mailbox, this.#rate, this.#restarts, this.#failure]) cell.remove();
     for (const part of [this.#className, this.#below, this.#flag]) part.remove();
     this.#actor.setAttribute("aria-colspan", "6");
@@ -5808,7 +5990,7 @@ class Tree {
   #filter = "";
   #troubledOnly = false;
   /** @type {Order} */
-  #order = "spawned";
+  #order = "activity";
   /** The figures by which the rows are sorted. @type {Map<string, number>} */
   #ranks = new Map();
   /** The figures by which they will be sorted next. @type {Map<string, number>} */
@@ -5894,6 +6076,8 @@ class Tree {
       filter: this.#filter,
       troubledOnly: this.#troubledOnly,
       order: this.#order,
+      // A row below an opened fold is in sight already, and must not jump out of it.
+      pinned: [this.#selected, focused].filter((key) => !this.#isInFold(key)),
       opened: this.#openedHere,
       ranks: this.#ranks,
       peaks: this.#peaks,
@@ -5910,6 +6094,17 @@ class Tree {
       this.#focus(index >= 0 ? index : Math.min(focusedIndex, rows.length - 1), false);
     }
     this.#showEmpty(fitting, Math.max(0, this.#state.system.actors - seen));
+  }
+
+  /**
+   * Whether a row is shown below the row that stands for idle actors.
+   * @param {string | null | undefined} key
+   * @returns {boolean}
+   */
+  #isInFold(key) {
+    const parent = this.#rows.find((row) => row.key === key)?.parent;
+    if (parent === undefined || parent === null) return false;
+    return parent.startsWith("idle ") ? this.#opened.get(parent) === true : this.#isInFold(parent);
   }
 
   /**
@@ -5991,8 +6186,9 @@ class Tree {
     if (row === undefined) return;
     // Selecting text must not select a row.
     if (document.getSelection()?.type === "Range") return;
-    if (target instanceof Element && target.closest(".chevron") !== null) this.#open(row, !row.isOpen);
-    else if (row.actor !== null) this.select(row.key === this.#selected ? undefined : row.key);
+    const isOnChevron = target instanceof Element && target.closest(".chevron") !== null;
+    if (isOnChevron || row.actor === null) this.#open(row, !row.isOpen);
+    else this.select(row.key === this.#selected ? undefined : row.key);
   }
 
   /**
@@ -6041,6 +6237,7 @@ class Tree {
     else if (key === "ArrowLeft" && row.isOpen) this.#open(row, false);
     else if (key === "ArrowLeft" && row.parent !== null) this.focus(row.parent);
     else if (key === "*") this.#openSiblings(row);
+    else if ((key === "Enter" || key === " ") && row.actor === null && row.isBranch) this.#open(row, !row.isOpen);
     else if (key === "Enter" || key === " ") {
       this.select(row.actor === null || row.key === this.#selected ? undefined : row.key);
     } else return false;
@@ -6313,6 +6510,17 @@ function field(label, attributes) {
 }
 
 /**
+ * A field for several lines of JSON, below its label.
+ * @param {string} label
+ * @param {string} name
+ * @param {string} text
+ */
+function jsonField(label, name, text) {
+  const area = html("textarea", { name, rows: "5", spellcheck: "false", autocapitalize: "off" }, text);
+  return box("label", "field", html("span", {}, label), area);
+}
+
+/**
  * An error in full, and where it was thrown.
  * @param {{ error?: string | undefined, stack?: string | undefined }} failure
  */
@@ -6401,6 +6609,9 @@ async function checked(response) {
  * @property {string} effect What will happen.
  * @property {Record<string, unknown>} body The request, apart from the fields.
  * @property {Part[]} [fields] Inputs that are named like the fields of the request.
+ * @property {(typed: Record<string, string>) => Record<string, unknown>} [request] Turns the inputs that are not empty
+ *   into fields of the request, if their names differ.
+ * @property {(body: Record<string, unknown>, result: RepairProgress) => string} [news] The confirmation afterwards.
  * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
  * @property {boolean} [isFinal] Whether it cannot be taken back.
  * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
@@ -6488,9 +6699,12 @@ class RepairDialog {
   }
 
   #body() {
-    const { body, filter } = this.#repair;
+    const { body, filter, request } = this.#repair;
     const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
-    const fields = typed.map(([name, value]) => [name, name === "result" ? parseResult(\`\${value}\`) : value]);
+    if (request !== undefined) return { ...body, ...request(Object.fromEntries(typed.map(([k, v]) => [k, \`\${v}\`]))) };
+    const fields = typed.map((
+      [name, value],
+    ) => [name, name === "result" ? parseJson(\`\${value}\`, "The result") : value]);
     const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
     const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
@@ -6506,7 +6720,7 @@ class RepairDialog {
       this.#setRunning(true);
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
       if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
-      if (this.#repair.filter === undefined) this.#succeed(body);
+      if (this.#repair.filter === undefined) this.#succeed(body, progress);
     } catch (error) {
       const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
       if (progress === undefined) this.#status.replaceChildren();
@@ -6547,23 +6761,35 @@ class RepairDialog {
     );
   }
 
-  /** @param {Record<string, unknown>} body */
-  #succeed(body) {
-    const { verb, subject, done } = this.#repair;
+  /**
+   * @param {Record<string, unknown>} body
+   * @param {RepairProgress} result
+   */
+  #succeed(body, result) {
+    const { verb, subject, news, done } = this.#repair;
     this.#dialog.close();
-    const toast = box("p", "toast", \`Done: \${verb.toLowerCase()} \${subject}\`);
+    const toast = box("p", "toast", news?.(body, result) ?? \`Done: \${verb.toLowerCase()} \${subject}\`);
     byId("toasts").append(toast);
     setTimeout(() => toast.remove(), TOAST_MS);
     done?.(body);
   }
 }
 
-/** @param {string} text */
-function parseResult(text) {
+/**
+ * @param {string} text
+ * @param {string} what Names the text in an error.
+ * @returns {unknown}
+ */
+function parseJson(text, what) {
   try {
-    return JSON.parse(text);
-  } catch {
-    throw new Error(\`The result must be JSON. Put a text into quotes, as in \${JSON.stringify(text.slice(0, 40))}.\`);
+    return JSON.parse(text, (_, value) => {
+      // It would be sent as null.
+      if (Math.abs(typeof value === "number" ? value : 0) === Infinity) throw new Error("a number is too large");
+      return value;
+    });
+  } catch (error) {
+    const advice = /^\\s*[[{"\\d-]/.test(text) ? "" : \` Put text in quotes, as in \${JSON.stringify(text.slice(0, 40))}.\`;
+    throw new Error(\`\${what} must be JSON (\${problemOf(error)}).\${advice}\`);
   }
 }
 
@@ -7003,7 +7229,7 @@ function drawPending({ kind, key, pending }, known) {
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: \`Try \${tries}: \${error}\` })),
-      Repair: known.control && isFailing &&
+      Actions: known.control && isFailing &&
         (({ id, source, projection, type, error }) =>
           error !== undefined &&
           box(
@@ -7191,6 +7417,104 @@ function drawGroup(group, { control, data }) {
   );
 }
 
+// admin_buttons.js
+
+/**
+ * The buttons that need the option \`admin\`: start a workflow, send it a message, and backfill a schedule.
+ * @module
+ */
+
+/** @param {string} kind */
+function startButton(kind) {
+  const open = () => {
+    const keyFor = idempotencyKeys();
+    confirmRepair({
+      verb: "Start",
+      subject: \`a new "\${kind}" workflow\`,
+      effect: "The workflow runs as if your application had started it. The input is not checked against its type.",
+      body: { action: "start", kind },
+      fields: [
+        field("Key", { name: "key", required: "" }),
+        jsonField("Input as JSON (leave empty for none)", "input", ""),
+      ],
+      request: ({ key, input }) => keyFor({ key, input: input === undefined ? input : parseJson(input, "The input") }),
+      news: ({ key }) => \`Started \${kind}/\${key}\`,
+      done: ({ key }) => location.hash = addressOf("workflow", { kind, key: \`\${key}\` }),
+    });
+  };
+  return actionButton("Start workflow", open);
+}
+
+/**
+ * @param {{ kind: string, key: string }} workflow
+ * @param {{ type?: string | undefined, match?: unknown, isPrimary?: boolean }} [awaited] What the workflow waits for.
+ */
+function sendButton({ kind, key }, { type, match, isPrimary } = {}) {
+  const open = () => {
+    const keyFor = idempotencyKeys();
+    const matched = match === undefined ? "" : JSON.stringify(match, null, 2);
+    confirmRepair({
+      verb: "Send",
+      subject: \`a message to \${kind}/\${key}\`,
+      effect: "The workflow gets the message as if your application had sent it. Its fields are not checked, and " +
+        "it cannot be taken back.",
+      body: { action: "send", kind, key },
+      fields: [
+        field("Message type", { name: "type", value: type ?? "", required: "" }),
+        jsonField("Other fields as a JSON object (optional)", "fields", matched),
+        match !== undefined && box("p", "soft", "The workflow waits for a message that has these fields."),
+      ],
+      request: ({ type, fields = "{}" }) => keyFor({ message: { type, ...parseFields(fields) } }),
+      news: ({ message }) => \`Sent "\${/** @type {{ type: string }} */ (message).type}" to \${kind}/\${key}\`,
+    });
+  };
+  return actionButton(type === undefined ? "Send message" : \`Send "\${type}"\`, open, isPrimary ? "primary" : "");
+}
+
+/**
+ * @param {string} kind
+ * @param {string} schedule
+ */
+function backfillButton(kind, schedule) {
+  const placeholder = "2026-12-24 06:00, or 7d for 7 days ago";
+  const open = () =>
+    confirmRepair({
+      verb: "Backfill",
+      subject: \`the schedule \${schedule}\`,
+      effect: "Starts a run for each scheduled time in this range that has not run yet, up to 1,000. Both ends are " +
+        "included. Dates are in UTC unless they have an offset, such as +01:00.",
+      body: { action: "backfill", kind, schedule },
+      fields: [
+        field("From", { name: "from", placeholder, required: "" }),
+        field("To (the present time if empty)", { name: "to", placeholder }),
+      ],
+      news: (_, { keys = [] }) => \`Backfilling \${schedule}: the range has \${plural(keys.length, "scheduled time")}\`,
+    });
+  return actionButton("Backfill", open);
+}
+
+/** @param {string} text */
+function parseFields(text) {
+  const fields = parseJson(text, "The other fields");
+  if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
+    throw new Error('The other fields must be a JSON object, such as {"amount": 12}.');
+  }
+  if ("type" in fields) throw new Error('Enter the type above, and remove "type" from the other fields.');
+  return fields;
+}
+
+/** Adds the same key to equal requests, so that confirming again after a lost response has no second effect. */
+function idempotencyKeys() {
+  /** @type {Map<string, string>} */
+  const keys = new Map();
+  return (/** @type {Record<string, unknown>} */ request) => {
+    const text = JSON.stringify(request);
+    // \`randomUUID\` is missing on pages that are served over plain HTTP.
+    if (!keys.has(text)) keys.set(text, \`observer-\${crypto.getRandomValues(new Uint32Array(4)).join("-")}\`);
+    return { ...request, idempotencyKey: keys.get(text) };
+  };
+}
+
 // background_views.js
 
 /**
@@ -7251,13 +7575,14 @@ async function schedulesView(query, known) {
     },
     "Input": known.data && (({ input }) => valueLine(input)),
     "Skipped": ({ skipped }) => count(skipped),
-    "Repair": known.control &&
+    "Actions": (known.control || known.admin) &&
       (({ kind, name, isPaused }) =>
         box(
           "div",
           "actions",
-          scheduleButton(isPaused ? "resume" : "pause", kind, name),
-          scheduleButton("trigger", kind, name),
+          known.control && scheduleButton(isPaused ? "resume" : "pause", kind, name),
+          known.control && scheduleButton("trigger", kind, name),
+          known.admin && backfillButton(kind, name),
         )),
   });
   const pages = [
@@ -7285,7 +7610,7 @@ async function projectionsView(_query, known) {
         "Stuck on an event of": (trouble) => linkTo("actor", trouble),
         "Tries": ({ tries }) => count(tries),
         "Error": errorBlock,
-        "Repair": known.control &&
+        "Actions": known.control &&
           (({ key, id = "", source, error }) =>
             box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }, known))),
       }),
@@ -7348,6 +7673,80 @@ function patchNode(shown, drawn) {
   patchChildren(shown, [...drawn.childNodes]);
 }
 
+// time_axis.js
+
+/**
+ * The time axis of a timeline, and the bars that are drawn against it.
+ * @module
+ */
+
+/** The labels of more intervals would overlap on a narrow screen. */
+const INTERVALS_MAX = 4;
+/** The width of the shortest bar, in percent. */
+const BAR_MIN = 0.8;
+
+/** Each unit with its length in ms, and the multiples of it that can lie between two ticks. */
+const AXIS_UNITS = /** @type {const} */ ([
+  ["ms", 1, [1, 2, 5, 10, 20, 50, 100, 200, 500]],
+  ["s", 1_000, [1, 2, 5, 10, 15, 30]],
+  ["min", 60_000, [1, 2, 5, 10, 15, 30]],
+  ["h", 3_600_000, [1, 2, 3, 6, 12]],
+  ["d", 86_400_000, [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 10_000]],
+]);
+const TICK_STEPS = AXIS_UNITS.flatMap(([unit, unitMs, multiples]) => {
+  return multiples.map((multiple) => ({ unit, unitMs, ms: multiple * unitMs }));
+});
+
+/** Maps times to positions. It ends at a tick, so it stays the same for a while as a workflow runs. */
+class TimeAxis {
+  #start;
+  #lengthMs;
+  /** @type {{ x: string, label: string }[]} */
+  #ticks;
+
+  /**
+   * @param {number} start Unix ms
+   * @param {number} end Unix ms
+   */
+  constructor(start, end) {
+    const spanMs = Math.max(1, end - start);
+    const step = TICK_STEPS.find(({ ms }) => spanMs <= ms * INTERVALS_MAX) ?? { unit: "ms", unitMs: 1, ms: spanMs };
+    const intervals = Math.ceil(spanMs / step.ms);
+    this.#start = start;
+    this.#lengthMs = intervals * step.ms;
+    this.#ticks = Array.from({ length: intervals + 1 }, (_, i) => ({
+      x: \`\${i / intervals * 100}%\`,
+      label: i === 0 ? "0" : \`\${count(i * step.ms / step.unitMs)} \${step.unit}\`,
+    }));
+  }
+
+  /** The labels, as times since the start. */
+  drawLabels() {
+    const node = svg("svg", { class: "axis-labels" });
+    for (const [i, { x, label }] of this.#ticks.entries()) {
+      const anchor = i === 0 ? "start" : i === this.#ticks.length - 1 ? "end" : "middle";
+      node.appendChild(svg("text", { x, y: "70%", "text-anchor": anchor })).append(label);
+    }
+    return node;
+  }
+
+  /**
+   * The grid lines of one row, and its bar if it has a duration.
+   * @param {string} tone
+   * @param {number | undefined} from Unix ms
+   * @param {number | undefined} ms
+   */
+  drawBar(tone, from, ms) {
+    const node = svg("svg", { class: \`bar \${tone}\`, "aria-hidden": "true" });
+    node.append(...this.#ticks.map(({ x }) => svg("line", { x1: x, x2: x, y2: "100%" })));
+    if (from === undefined || ms === undefined) return node;
+    const left = Math.min(100 - BAR_MIN, (from - this.#start) / this.#lengthMs * 100);
+    const width = Math.max(BAR_MIN, ms / this.#lengthMs * 100);
+    node.append(svg("rect", { x: \`\${left}%\`, width: \`\${width}%\`, y: "50%", height: "8", rx: "2" }));
+    return node;
+  }
+}
+
 // timeline.js
 
 /**
@@ -7357,8 +7756,6 @@ function patchNode(shown, drawn) {
 
 /** The entries that the route gives unless it is asked for another number. */
 const TIMELINE_PAGE = 50;
-/** The width of the shortest bar, in percent. */
-const BAR_MIN = 0.8;
 
 /**
  * @param {WorkflowDocument} workflow
@@ -7368,16 +7765,16 @@ function drawTimeline(workflow, known) {
   const { entries, total, isForgotten, endedAt = known.at } = workflow;
   const first = entries[0]?.index ?? 0;
   const start = Math.min(...entries.map(({ startedAt }) => startedAt ?? Infinity));
-  const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
+  // An earlier release may have recorded no times.
+  const hasTimes = start !== Infinity;
+  const ends = entries.map((entry) => (entry.kind === "cancelled" ? entry.startedAt : entry.endedAt) ?? endedAt);
+  const axis = new TimeAxis(start, Math.max(...ends));
   const rows = entries.map((entry) => {
     const { startedAt } = entry;
     const ms = startedAt === undefined || entry.kind === "cancelled"
       ? undefined
       : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
-    const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
-    const size = { x: \`\${left}%\`, width: \`\${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%\`, height: "100%", rx: "2" };
-    const bar = svg("svg", { class: \`bar \${toneOf(statusOfEntry(entry, workflow))}\`, "aria-hidden": "true" });
-    if (ms !== undefined) bar.append(svg("rect", size));
+    const bar = axis.drawBar(toneOf(statusOfEntry(entry, workflow)), startedAt, ms);
     const time = box("span", "took", ms !== undefined && duration(ms));
     const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
     return keyed(\`\${entry.index}\`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
@@ -7390,8 +7787,46 @@ function drawTimeline(workflow, known) {
   return card(
     "Timeline",
     [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
-    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", ...rows),
+    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", hasTimes && drawAxis(axis, start), ...rows),
   );
+}
+
+/**
+ * @param {TimeAxis} axis
+ * @param {number} start
+ */
+function drawAxis(axis, start) {
+  const attributes = { class: "axis", title: \`Time since \${dateAndTime(start)}\`, "aria-hidden": "true" };
+  const heads = ["Started", "Step", "Status"].map((title) => box("span", "", title));
+  return html("div", attributes, ...heads, axis.drawLabels(), box("span", "took", "Duration"));
+}
+
+/**
+ * Says when a failing step is attempted next. A node of an earlier release reports only a backoff of over a minute.
+ * @param {TimelineEntry["nextAttempt"]} next
+ * @param {boolean} isPaused
+ * @param {number} now
+ */
+function nextAttemptText(next, isPaused, now) {
+  if (next === "running") return "An attempt is running now";
+  if (isPaused) return "Next attempt after the workflow is resumed";
+  if (next === undefined) return undefined;
+  const leftMs = next - now;
+  if (leftMs < 1_000) return "Next attempt is due now";
+  return \`Next attempt in \${span(leftMs)}\${leftMs < 60_000 ? "" : \`, at \${dayAndTime(next, now)}\`}\`;
+}
+
+/**
+ * A button for each message type that a pending \`receive\` accepts.
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ * @param {boolean} isPrimary
+ */
+function sendButtons({ types, match }, workflow, isPrimary) {
+  // A match that is cut short, hidden in part, or more than JSON would not be sent as it is stored.
+  const isExact = match?.omitted.length === 0 && !match.types && !JSON.stringify(match.value).includes('"[hidden]"');
+  const awaited = { match: isExact ? match.value : undefined, isPrimary };
+  return (types ?? [undefined]).map((type) => sendButton(workflow, { ...awaited, type }));
 }
 
 /**
@@ -7418,6 +7853,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
   const note = error === undefined || shown === "done"
     ? valueLine(result)
     : box("span", shown === "cancelled" ? "preview" : "preview step-error", error);
+  const next = /^(failing|undoing)$/.test(status) && nextAttemptText(entry.nextAttempt, workflow.isPaused, at);
   const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
   const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
@@ -7431,6 +7867,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       tries > 1 && box("span", "tag", \`\${count(tries)} tries\`),
       undo && box("span", "tag", undo),
       note,
+      next && box("span", "next-attempt", next),
     ),
     badge(shown),
   ];
@@ -7441,7 +7878,9 @@ function drawLabel(entry, workflow, { at, kinds }) {
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawEntry(entry, { kind, key, status, entries }, known) {
+function drawEntry(entry, workflow, known) {
+  const { kind, key, status, entries } = workflow;
+  const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
@@ -7475,7 +7914,9 @@ function drawEntry(entry, { kind, key, status, entries }, known) {
     error !== undefined && !failures.some((failure) => failure.error === error) && errorBlock({ error }),
     (result !== undefined || entry.status === "done" && entry.kind === "step") &&
       box("div", "", html("h4", {}, "Result"), valueTree(result, known)),
+    entry.match !== undefined && box("div", "", html("h4", {}, "Required fields"), valueLine(entry.match)),
     known.control && box("div", "actions", ...buttons),
+    known.admin && isAwaited && box("div", "actions", ...sendButtons(entry, workflow, false)),
   );
 }
 
@@ -7592,7 +8033,7 @@ async function workflowsView(given, known) {
   const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
   const note = matches !== undefined && box("p", "note", \`\${plural(matches, "match", "matches")}, the newest first\`);
   const parts = [
-    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
+    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind), known.admin && startButton(kind)]),
     box(
       "div",
       "narrowing",
@@ -7675,6 +8116,8 @@ function tagLinks(kind, tags = {}) {
 
 /** Pending children whose status is read with each refresh. In a wider fan-out, the overview lists those in trouble. */
 const CHILDREN_ASKED_MAX = 3;
+/** Pending \`receive\` calls that get a button above the timeline. */
+const WAITS_LISTED_MAX = 4;
 
 /** @type {StoredView} */
 async function workflowView(query, known) {
@@ -7692,6 +8135,7 @@ async function workflowView(query, known) {
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    drawAwaited(workflow, known),
     box("div", "panel", drawFacts(workflow, known)),
     box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
   ];
@@ -7705,9 +8149,11 @@ async function workflowView(query, known) {
  */
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent } = workflow;
-  if (!known.control) return [readOnlyNote(known)];
+  const send = known.admin && !hasEnded(status) && status !== "undoing" && sendButton({ kind, key });
+  if (!known.control) return [send || readOnlyNote(known)];
   if (hasEnded(status)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
+    send,
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }, {
@@ -7743,7 +8189,7 @@ function cancelNotes({ entries, total, parent, isFailing, step }) {
  * @param {StoredKinds} known
  * @returns {Part}
  */
-function drawReason(workflow, { control }) {
+function drawReason(workflow, { at, control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
   const mayBeUndo = entry === undefined
@@ -7770,9 +8216,8 @@ function drawReason(workflow, { control }) {
     return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
   }
   if (isFailing) {
-    const title = \`\${what} has failed \${plural(tries ?? 0, "time")}, and is tried again\${
-      isPaused ? " once resumed" : ""
-    }.\`;
+    const next = nextAttemptText(entry?.nextAttempt ?? workflow.retryAt, isPaused, at) ?? "It will be retried";
+    const title = \`\${what} has failed \${plural(tries ?? 0, "time")}. \${next}.\`;
     const blocks = status === "undoing" && entry?.status === "failing" &&
       box(
         "p",
@@ -7787,6 +8232,29 @@ function drawReason(workflow, { control }) {
     : "Its steps that have an undo were undone.";
   const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
+}
+
+/**
+ * The messages that it waits for, with buttons to send them.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part}
+ */
+function drawAwaited(workflow, known) {
+  const waits = workflow.entries.filter(({ kind, status }) => kind === "receive" && status === "pending");
+  if (waits.length === 0) return false;
+  // Among many similar waits, each has its own button in the timeline.
+  const isFew = waits.length <= WAITS_LISTED_MAX;
+  const types = [...new Set(waits.flatMap(({ types = [] }) => types))].map((type) => \`"\${type}"\`);
+  const title = !isFew
+    ? \`Waiting for \${count(waits.length)} messages.\`
+    : \`Waiting for \${types.length === 0 ? "a message" : \`the message \${types.join(" or ")}\`}.\`;
+  const note = !known.admin
+    ? box("p", "soft", "To send messages from here, pass ", box("code", "", "admin: true"), " to the observer.")
+    : isFew
+    ? box("div", "actions", ...waits.flatMap((entry) => sendButtons(entry, workflow, true)))
+    : box("p", "soft", "Open an entry of the timeline to send its message.");
+  return keyed("awaited", box("section", "reason awaited accent", html("h3", {}, title), note));
 }
 
 /**
@@ -7815,15 +8283,13 @@ async function drawChildTrouble({ entries }, { kinds }) {
  * @param {StoredKinds} known
  */
 function drawFacts(workflow, { at, kinds }) {
-  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } =
-    workflow;
+  const { kind, startedAt, endedAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } = workflow;
   const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
   return facts({
     "Started": when(startedAt, at),
     "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
     "Steps done": count(workflow.done),
-    "Next try": retryAt !== undefined && when(retryAt, at),
     "Waits for": child === undefined ? waits : linkTo("workflow", child),
     "Waiting since": since !== undefined && when(since, at),
     "Deadline": until !== undefined && when(until, at),

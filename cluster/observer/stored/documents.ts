@@ -147,6 +147,11 @@ export interface TimelineEntry {
     | readonly (ThrownError & { readonly attempt: number; readonly at?: number; readonly isUndo?: boolean })[]
     | undefined;
   readonly target?: { readonly kind: string; readonly key: string } | undefined;
+  /** For a failing step or undo: when its next attempt is due, or that one is running. */
+  readonly nextAttempt?: number | "running" | undefined;
+  /** For a pending `receive`: the message types that it accepts, and the fields that a message must have. */
+  readonly types?: readonly string[] | undefined;
+  readonly match?: Excerpt | undefined;
 }
 
 /** `workflow.json`: the fields of `status()` and `history()`. */

@@ -3,7 +3,7 @@
  * @module
  */
 
-import { workflow } from "../../../src/durable/spi.ts";
+import { decodeValue, type EntryWithOutlook, WITH_OUTLOOK, workflow } from "../../../src/durable/spi.ts";
 import { keepStart, unixMs, type WorkflowStatus } from "../../../src/spi.ts";
 import { ERROR_CHARS_MAX, EXCERPT_CHARS, EXCERPT_ROW_CHARS } from "../limits.ts";
 import type { ReachedKind } from "./census.ts";
@@ -66,7 +66,7 @@ export async function readWorkflow(
   const range = index === undefined
     ? { from: query.integer("from", -Number.MAX_SAFE_INTEGER) ?? -query.limit, limit: query.limit }
     : { from: Number(index), limit: 1 };
-  const [status, history] = await Promise.all([ref.status(), ref.history(range)]);
+  const [status, history] = await Promise.all([ref.status(), ref.history({ ...range, ...{ [WITH_OUTLOOK]: true } })]);
   if (history === undefined) throw unknownWorkflow(kind, key);
   // A result can be a bare value, which only the name of its step describes.
   const results = history.entries.map(({ index, name, result }): [string, unknown] => {
@@ -87,10 +87,14 @@ export async function readWorkflow(
     input: excerpt("input"),
     result: excerpt("result"),
     shown: excerpt("shown"),
-    entries: history.entries.map((entry) => ({
+    entries: history.entries.map((entry: EntryWithOutlook) => ({
       ...pick(entry, "index", "kind", "name", "status", "startedAt", "endedAt", "undoneAt", "hasUndo", "isUndoSkipped"),
       ...pick(entry, "until", "error", "tries", "failures", "target"),
       result: excerpt(`entry ${entry.index}`, EXCERPT_ROW_CHARS),
+      // A node of an earlier release gives no outlook, but its status has the end of a long backoff.
+      nextAttempt: entry.outlook?.nextAttempt ?? (entry.name === status.step ? status.retryAt : undefined),
+      types: entry.outlook?.types,
+      match: shown.excerpt("match", decodeValue(entry.outlook?.match), EXCERPT_ROW_CHARS),
     })),
   };
 }

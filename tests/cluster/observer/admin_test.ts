@@ -190,3 +190,45 @@ Deno.test("a backfill runs the scheduled times of a range, and refuses a range w
     assertEquals((await one.post({ ...BACKFILL, from })).status, 400);
   }
 });
+
+Deno.test("a history says which messages a workflow waits for, and hides their fields like other data", async () => {
+  for (const [hide, pin] of [[[], 7], [["pin"], "[hidden]"]] as const) {
+    await using one = await shop({ admin: true, hide });
+    const Reviews = workflow<void, unknown, { type: "yes" | "no"; pin: number }>("review");
+    one.entities.host(Reviews, (_, { receive }) => receive(["yes", "no"], { match: { pin: 7 } }), { strict: true });
+    await one.entities.at(Reviews, "1").start();
+    await one.post(START);
+    const entryOf = async (kind: string) => (await one.read(`workflow.json?kind=${kind}&key=1`)).entries[0];
+    const [review, order] = [await entryOf("review"), await entryOf("order")];
+    assertEquals([review.types, review.match.value], [["yes", "no"], { pin }]);
+    assertEquals([order.types, order.match], [["paid"], undefined]);
+    assertEquals("outlook" in (await one.entities.at(Reviews, "1").history())!.entries[0]!, false);
+  }
+});
+
+Deno.test("each failing step says when it is attempted next, after a short or a long backoff", async () => {
+  await using one = await shop();
+  const Jobs = workflow<number[], unknown>("job");
+  const attempts: Record<string, number[]> = {};
+  one.entities.host(Jobs, (backoffs, { step }) =>
+    Promise.all(backoffs.map((ms) =>
+      step(`after ${ms}`, ({ signal }) => {
+        if ((attempts[ms] ??= []).push(one.clock.now()) === 1) throw new Error("The bank is away");
+        return new Promise((resolve) => signal.addEventListener("abort", resolve));
+      }, { backoff: () => ms, timeout: 1e9 })
+    )), { strict: true });
+  await one.entities.at(Jobs, "short").start([5_000, 9_000]);
+  await one.entities.at(Jobs, "long").start([3_600_000, 7_200_000]);
+  const nextOf = async (key: string): Promise<unknown[]> => {
+    const { entries } = await one.read(`workflow.json?kind=job&key=${key}`);
+    return entries.map(({ nextAttempt }: { nextAttempt: unknown }) => nextAttempt);
+  };
+  await one.clock.advance(1_000);
+  const short = await nextOf("short");
+  // By now the other workflow has been unloaded.
+  await one.clock.advance(1_000_000);
+  const long = await nextOf("long");
+  await one.clock.advance(7_200_000);
+  assertEquals([...short, ...long], [5_000, 9_000, 3_600_000, 7_200_000].map((ms) => attempts[ms]![1]));
+  assertEquals(await nextOf("short"), ["running", "running"]);
+});

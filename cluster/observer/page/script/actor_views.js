@@ -131,7 +131,7 @@ function drawPending({ kind, key, pending }, known) {
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
         (({ error, tries }) => error !== undefined && errorBlock({ error: `Try ${tries}: ${error}` })),
-      Repair: known.control && isFailing &&
+      Actions: known.control && isFailing &&
         (({ id, source, projection, type, error }) =>
           error !== undefined &&
           box(

@@ -8,6 +8,7 @@
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith } from "./address.js";
+import { backfillButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, duration } from "./format.js";
 import {
@@ -83,13 +84,14 @@ export async function schedulesView(query, known) {
     },
     "Input": known.data && (({ input }) => valueLine(input)),
     "Skipped": ({ skipped }) => count(skipped),
-    "Repair": known.control &&
+    "Actions": (known.control || known.admin) &&
       (({ kind, name, isPaused }) =>
         box(
           "div",
           "actions",
-          scheduleButton(isPaused ? "resume" : "pause", kind, name),
-          scheduleButton("trigger", kind, name),
+          known.control && scheduleButton(isPaused ? "resume" : "pause", kind, name),
+          known.control && scheduleButton("trigger", kind, name),
+          known.admin && backfillButton(kind, name),
         )),
   });
   const pages = [
@@ -117,7 +119,7 @@ export async function projectionsView(_query, known) {
         "Stuck on an event of": (trouble) => linkTo("actor", trouble),
         "Tries": ({ tries }) => count(tries),
         "Error": errorBlock,
-        "Repair": known.control &&
+        "Actions": known.control &&
           (({ key, id = "", source, error }) =>
             box("div", "actions", ...deliveryButtons({ kind, key, id, source, name, error }, known))),
       }),

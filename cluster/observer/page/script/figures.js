@@ -7,7 +7,7 @@
 /** @import { HistorySample, ObserverState } from "../../state.ts" */
 
 import { byId, html, setAttribute, setText, show } from "./dom.js";
-import { ago, count, duration, rate } from "./format.js";
+import { ago, count, duration, plural, rate } from "./format.js";
 import { hintOf } from "./glossary.js";
 import { badText, healthOf, statusText } from "./members.js";
 import { History, HISTORY_MAX, Sparkline } from "./sparkline.js";
@@ -15,6 +15,8 @@ import { isRecent } from "./trouble.js";
 
 /** Users notice an event loop lag above this. */
 const LAG_HIGH_MS = 100;
+/** A gateway with this share of its connections in use will soon refuse clients. */
+const CONNECTIONS_HIGH = 0.8;
 
 /** One figure. */
 class Figure {
@@ -70,6 +72,7 @@ export class Figures {
   #nodes = new Figure("Nodes", 1);
   #actors = new Figure("Actors", 1);
   #handled = new Figure("Throughput", 1);
+  #sockets = new Figure("Sockets", 1);
   #queued = new Figure("Queued", 10);
   #lag = new Figure("Event-loop lag", 20);
   #failures = new Figure("Failures", 1);
@@ -79,7 +82,10 @@ export class Figures {
 
   constructor() {
     this.#nodes.node.classList.add("nodes-figure");
-    const all = [this.#nodes, this.#actors, this.#handled, this.#queued, this.#lag, this.#failures, this.#letters];
+    this.#sockets.node.classList.add("sockets-figure");
+    show(this.#sockets.node, false);
+    const ofActors = [this.#actors, this.#handled, this.#queued, this.#lag, this.#failures, this.#letters];
+    const all = [this.#nodes, this.#sockets, ...ofActors];
     byId("figures").append(...all.map(({ node }) => node));
   }
 
@@ -87,10 +93,15 @@ export class Figures {
    * Remembers a state for the small pictures; also one that is not shown, because the page is paused.
    * @param {ObserverState} state
    */
-  sample({ at, elapsedMs, system, cluster }) {
+  sample({ at, elapsedMs, system, cluster, gateway }) {
     // The first snapshot of a server has no rates yet.
     if (elapsedMs === 0) return;
-    this.#plot([...this.#samples, { ...system, at, nodesUp: cluster && healthOf(cluster).up }]);
+    this.#plot([...this.#samples, {
+      ...system,
+      at,
+      nodesUp: cluster && healthOf(cluster).up,
+      sockets: gateway?.sockets,
+    }]);
   }
 
   /**
@@ -107,6 +118,7 @@ export class Figures {
     /** A restarted system counts from zero. @param {"failures" | "deadLetters"} total */
     const rises = (total) => samples.map((now, i) => Math.max(0, now[total] - (samples[i - 1] ?? now)[total]));
     this.#nodes.plot(samples.map(({ nodesUp }) => nodesUp ?? 0));
+    this.#sockets.plot(samples.map(({ sockets = 0 }) => sockets));
     this.#actors.plot(samples.map(({ actors }) => actors));
     this.#handled.plot(samples.map(({ handledPerSecond }) => handledPerSecond));
     this.#queued.plot(samples.map(({ queued }) => queued));
@@ -143,6 +155,21 @@ export class Figures {
     const [letter] = state.deadLetters;
     const lettersNote = letter === undefined ? "none" : `last ${ago(state.at - letter.at)}`;
     this.#letters.show({ value: count(deadLetters), note: lettersNote });
+    this.#showSockets(state);
+  }
+
+  /** @param {ObserverState} state */
+  #showSockets({ gateway }) {
+    show(this.#sockets.node, gateway !== undefined);
+    if (gateway === undefined) return;
+    const { sockets, requests, subscriptions, limit } = gateway;
+    const share = (sockets + requests) / limit;
+    this.#sockets.show({
+      value: count(sockets),
+      unit: `of ${count(limit)}`,
+      note: plural(subscriptions, "subscription") + (requests === 0 ? "" : `, ${count(requests)} HTTP`),
+      level: share >= 1 ? "alarming" : share >= CONNECTIONS_HIGH ? "warning" : "calm",
+    });
   }
 
   /** @param {ObserverState} state */

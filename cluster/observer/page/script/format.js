@@ -75,6 +75,15 @@ export function timeOrDay(at, now) {
 }
 
 /**
+ * The time of day, followed by the day if that is not the day of `now`.
+ * @param {number} at
+ * @param {number} now
+ */
+export function dayAndTime(at, now) {
+  return DAY.format(at) === DAY.format(now) ? timeOfDay(at) : `${timeOfDay(at)} on ${DAY.format(at)}`;
+}
+
+/**
  * Both, where the browser is and for everybody.
  * @param {number} at
  */

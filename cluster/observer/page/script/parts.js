@@ -244,6 +244,17 @@ export function field(label, attributes) {
 }
 
 /**
+ * A field for several lines of JSON, below its label.
+ * @param {string} label
+ * @param {string} name
+ * @param {string} text
+ */
+export function jsonField(label, name, text) {
+  const area = html("textarea", { name, rows: "5", spellcheck: "false", autocapitalize: "off" }, text);
+  return box("label", "field", html("span", {}, label), area);
+}
+
+/**
  * An error in full, and where it was thrown.
  * @param {{ error?: string | undefined, stack?: string | undefined }} failure
  */

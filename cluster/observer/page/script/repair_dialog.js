@@ -20,6 +20,9 @@ import { problemOf, readRoute, sendRepair } from "./requests.js";
  * @property {string} effect What will happen.
  * @property {Record<string, unknown>} body The request, apart from the fields.
  * @property {Part[]} [fields] Inputs that are named like the fields of the request.
+ * @property {(typed: Record<string, string>) => Record<string, unknown>} [request] Turns the inputs that are not empty
+ *   into fields of the request, if their names differ.
+ * @property {(body: Record<string, unknown>, result: RepairProgress) => string} [news] The confirmation afterwards.
  * @property {URLSearchParams} [filter] The workflows, if it is for all that match.
  * @property {boolean} [isFinal] Whether it cannot be taken back.
  * @property {(body: Record<string, unknown>) => void} [done] Called when it has been made.
@@ -107,9 +110,12 @@ class RepairDialog {
   }
 
   #body() {
-    const { body, filter } = this.#repair;
+    const { body, filter, request } = this.#repair;
     const typed = [...new FormData(this.#form)].filter(([, value]) => value !== "");
-    const fields = typed.map(([name, value]) => [name, name === "result" ? parseResult(`${value}`) : value]);
+    if (request !== undefined) return { ...body, ...request(Object.fromEntries(typed.map(([k, v]) => [k, `${v}`]))) };
+    const fields = typed.map((
+      [name, value],
+    ) => [name, name === "result" ? parseJson(`${value}`, "The result") : value]);
     const names = [...filter?.keys() ?? []].filter((name) => name !== "kind");
     const given = Object.fromEntries(names.map((name) => [name, filter?.getAll(name)]));
     const many = filter && { filter: { until: this.#countedAt, ...given }, count: this.#count };
@@ -125,7 +131,7 @@ class RepairDialog {
       this.#setRunning(true);
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
       if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
-      if (this.#repair.filter === undefined) this.#succeed(body);
+      if (this.#repair.filter === undefined) this.#succeed(body, progress);
     } catch (error) {
       const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
       if (progress === undefined) this.#status.replaceChildren();
@@ -166,22 +172,34 @@ class RepairDialog {
     );
   }
 
-  /** @param {Record<string, unknown>} body */
-  #succeed(body) {
-    const { verb, subject, done } = this.#repair;
+  /**
+   * @param {Record<string, unknown>} body
+   * @param {RepairProgress} result
+   */
+  #succeed(body, result) {
+    const { verb, subject, news, done } = this.#repair;
     this.#dialog.close();
-    const toast = box("p", "toast", `Done: ${verb.toLowerCase()} ${subject}`);
+    const toast = box("p", "toast", news?.(body, result) ?? `Done: ${verb.toLowerCase()} ${subject}`);
     byId("toasts").append(toast);
     setTimeout(() => toast.remove(), TOAST_MS);
     done?.(body);
   }
 }
 
-/** @param {string} text */
-function parseResult(text) {
+/**
+ * @param {string} text
+ * @param {string} what Names the text in an error.
+ * @returns {unknown}
+ */
+export function parseJson(text, what) {
   try {
-    return JSON.parse(text);
-  } catch {
-    throw new Error(`The result must be JSON. Put a text into quotes, as in ${JSON.stringify(text.slice(0, 40))}.`);
+    return JSON.parse(text, (_, value) => {
+      // It would be sent as null.
+      if (Math.abs(typeof value === "number" ? value : 0) === Infinity) throw new Error("a number is too large");
+      return value;
+    });
+  } catch (error) {
+    const advice = /^\s*[[{"\d-]/.test(text) ? "" : ` Put text in quotes, as in ${JSON.stringify(text.slice(0, 40))}.`;
+    throw new Error(`${what} must be JSON (${problemOf(error)}).${advice}`);
   }
 }

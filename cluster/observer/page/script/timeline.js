@@ -7,16 +7,16 @@
 /** @import { StoredKinds, TimelineEntry, WorkflowDocument } from "../../stored/documents.ts" */
 
 import { currentAddress } from "./address.js";
-import { html, svg } from "./dom.js";
-import { count, dateAndTime, duration, plural, timeOrDay } from "./format.js";
+import { sendButton } from "./admin_buttons.js";
+import { html } from "./dom.js";
+import { count, dateAndTime, dayAndTime, duration, plural, span, timeOrDay } from "./format.js";
 import { badge, box, card, errorBlock, facts, hasEnded, keyed, linkTo, pageLink, toneOf, when } from "./parts.js";
 import { workflowButton } from "./repairs.js";
+import { TimeAxis } from "./time_axis.js";
 import { valueLine, valueTree } from "./value_view.js";
 
 /** The entries that the route gives unless it is asked for another number. */
 const TIMELINE_PAGE = 50;
-/** The width of the shortest bar, in percent. */
-const BAR_MIN = 0.8;
 
 /**
  * @param {WorkflowDocument} workflow
@@ -26,16 +26,16 @@ export function drawTimeline(workflow, known) {
   const { entries, total, isForgotten, endedAt = known.at } = workflow;
   const first = entries[0]?.index ?? 0;
   const start = Math.min(...entries.map(({ startedAt }) => startedAt ?? Infinity));
-  const length = Math.max(1, ...entries.map((entry) => (entry.endedAt ?? endedAt) - start));
+  // An earlier release may have recorded no times.
+  const hasTimes = start !== Infinity;
+  const ends = entries.map((entry) => (entry.kind === "cancelled" ? entry.startedAt : entry.endedAt) ?? endedAt);
+  const axis = new TimeAxis(start, Math.max(...ends));
   const rows = entries.map((entry) => {
     const { startedAt } = entry;
     const ms = startedAt === undefined || entry.kind === "cancelled"
       ? undefined
       : Math.max(0, (entry.endedAt ?? endedAt) - startedAt);
-    const left = Math.min(100 - BAR_MIN, ((startedAt ?? start) - start) / length * 100);
-    const size = { x: `${left}%`, width: `${Math.max(BAR_MIN, (ms ?? 0) / length * 100)}%`, height: "100%", rx: "2" };
-    const bar = svg("svg", { class: `bar ${toneOf(statusOfEntry(entry, workflow))}`, "aria-hidden": "true" });
-    if (ms !== undefined) bar.append(svg("rect", size));
+    const bar = axis.drawBar(toneOf(statusOfEntry(entry, workflow)), startedAt, ms);
     const time = box("span", "took", ms !== undefined && duration(ms));
     const summary = box("summary", "", ...drawLabel(entry, workflow, known), bar, time);
     return keyed(`${entry.index}`, box("details", "entry", summary, drawEntry(entry, workflow, known)));
@@ -48,8 +48,46 @@ export function drawTimeline(workflow, known) {
   return card(
     "Timeline",
     [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
-    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", ...rows),
+    rows.length === 0 ? box("p", "empty", empty) : box("div", "timeline", hasTimes && drawAxis(axis, start), ...rows),
   );
+}
+
+/**
+ * @param {TimeAxis} axis
+ * @param {number} start
+ */
+function drawAxis(axis, start) {
+  const attributes = { class: "axis", title: `Time since ${dateAndTime(start)}`, "aria-hidden": "true" };
+  const heads = ["Started", "Step", "Status"].map((title) => box("span", "", title));
+  return html("div", attributes, ...heads, axis.drawLabels(), box("span", "took", "Duration"));
+}
+
+/**
+ * Says when a failing step is attempted next. A node of an earlier release reports only a backoff of over a minute.
+ * @param {TimelineEntry["nextAttempt"]} next
+ * @param {boolean} isPaused
+ * @param {number} now
+ */
+export function nextAttemptText(next, isPaused, now) {
+  if (next === "running") return "An attempt is running now";
+  if (isPaused) return "Next attempt after the workflow is resumed";
+  if (next === undefined) return undefined;
+  const leftMs = next - now;
+  if (leftMs < 1_000) return "Next attempt is due now";
+  return `Next attempt in ${span(leftMs)}${leftMs < 60_000 ? "" : `, at ${dayAndTime(next, now)}`}`;
+}
+
+/**
+ * A button for each message type that a pending `receive` accepts.
+ * @param {TimelineEntry} entry
+ * @param {WorkflowDocument} workflow
+ * @param {boolean} isPrimary
+ */
+export function sendButtons({ types, match }, workflow, isPrimary) {
+  // A match that is cut short, hidden in part, or more than JSON would not be sent as it is stored.
+  const isExact = match?.omitted.length === 0 && !match.types && !JSON.stringify(match.value).includes('"[hidden]"');
+  const awaited = { match: isExact ? match.value : undefined, isPrimary };
+  return (types ?? [undefined]).map((type) => sendButton(workflow, { ...awaited, type }));
 }
 
 /**
@@ -76,6 +114,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
   const note = error === undefined || shown === "done"
     ? valueLine(result)
     : box("span", shown === "cancelled" ? "preview" : "preview step-error", error);
+  const next = /^(failing|undoing)$/.test(status) && nextAttemptText(entry.nextAttempt, workflow.isPaused, at);
   const staysDone = workflow.status === "undone" && status === "done" && entry.hasUndo === false;
   const undo = entry.isUndoSkipped ? "undo skipped" : staysDone && "has no undo";
   return [
@@ -89,6 +128,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       tries > 1 && box("span", "tag", `${count(tries)} tries`),
       undo && box("span", "tag", undo),
       note,
+      next && box("span", "next-attempt", next),
     ),
     badge(shown),
   ];
@@ -99,7 +139,9 @@ function drawLabel(entry, workflow, { at, kinds }) {
  * @param {WorkflowDocument} workflow
  * @param {StoredKinds} known
  */
-function drawEntry(entry, { kind, key, status, entries }, known) {
+function drawEntry(entry, workflow, known) {
+  const { kind, key, status, entries } = workflow;
+  const isAwaited = entry.kind === "receive" && entry.status === "pending";
   const { name, startedAt, endedAt, undoneAt, until, error, failures = [], result } = entry;
   const isSkippable = !hasEnded(status) && /^(step|call)$/.test(entry.kind) &&
     /^(pending|failing|held|undoing)$/.test(entry.status);
@@ -133,7 +175,9 @@ function drawEntry(entry, { kind, key, status, entries }, known) {
     error !== undefined && !failures.some((failure) => failure.error === error) && errorBlock({ error }),
     (result !== undefined || entry.status === "done" && entry.kind === "step") &&
       box("div", "", html("h4", {}, "Result"), valueTree(result, known)),
+    entry.match !== undefined && box("div", "", html("h4", {}, "Required fields"), valueLine(entry.match)),
     known.control && box("div", "actions", ...buttons),
+    known.admin && isAwaited && box("div", "actions", ...sendButtons(entry, workflow, false)),
   );
 }
 

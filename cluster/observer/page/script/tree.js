@@ -42,7 +42,7 @@ export class Tree {
   #filter = "";
   #troubledOnly = false;
   /** @type {Order} */
-  #order = "spawned";
+  #order = "activity";
   /** The figures by which the rows are sorted. @type {Map<string, number>} */
   #ranks = new Map();
   /** The figures by which they will be sorted next. @type {Map<string, number>} */
@@ -128,6 +128,8 @@ export class Tree {
       filter: this.#filter,
       troubledOnly: this.#troubledOnly,
       order: this.#order,
+      // A row below an opened fold is in sight already, and must not jump out of it.
+      pinned: [this.#selected, focused].filter((key) => !this.#isInFold(key)),
       opened: this.#openedHere,
       ranks: this.#ranks,
       peaks: this.#peaks,
@@ -144,6 +146,17 @@ export class Tree {
       this.#focus(index >= 0 ? index : Math.min(focusedIndex, rows.length - 1), false);
     }
     this.#showEmpty(fitting, Math.max(0, this.#state.system.actors - seen));
+  }
+
+  /**
+   * Whether a row is shown below the row that stands for idle actors.
+   * @param {string | null | undefined} key
+   * @returns {boolean}
+   */
+  #isInFold(key) {
+    const parent = this.#rows.find((row) => row.key === key)?.parent;
+    if (parent === undefined || parent === null) return false;
+    return parent.startsWith("idle ") ? this.#opened.get(parent) === true : this.#isInFold(parent);
   }
 
   /**
@@ -225,8 +238,9 @@ export class Tree {
     if (row === undefined) return;
     // Selecting text must not select a row.
     if (document.getSelection()?.type === "Range") return;
-    if (target instanceof Element && target.closest(".chevron") !== null) this.#open(row, !row.isOpen);
-    else if (row.actor !== null) this.select(row.key === this.#selected ? undefined : row.key);
+    const isOnChevron = target instanceof Element && target.closest(".chevron") !== null;
+    if (isOnChevron || row.actor === null) this.#open(row, !row.isOpen);
+    else this.select(row.key === this.#selected ? undefined : row.key);
   }
 
   /**
@@ -275,6 +289,7 @@ export class Tree {
     else if (key === "ArrowLeft" && row.isOpen) this.#open(row, false);
     else if (key === "ArrowLeft" && row.parent !== null) this.focus(row.parent);
     else if (key === "*") this.#openSiblings(row);
+    else if ((key === "Enter" || key === " ") && row.actor === null && row.isBranch) this.#open(row, !row.isOpen);
     else if (key === "Enter" || key === " ") {
       this.select(row.actor === null || row.key === this.#selected ? undefined : row.key);
     } else return false;

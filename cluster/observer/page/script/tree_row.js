@@ -59,7 +59,7 @@ export class RowView {
     const row = this.#row;
     if (row === undefined || row === this.#drawn) return;
     this.#drawn = row;
-    if (row.actor === null) this.#showOmitted(row.omitted);
+    if (row.actor === null) this.#showOmitted(row);
     else this.#showActor(row, row.actor);
   }
 
@@ -75,10 +75,10 @@ export class RowView {
     node.classList.toggle("context", row.isContext);
   }
 
-  /** @param {number} omitted */
-  #showOmitted(omitted) {
+  /** @param {Row} row */
+  #showOmitted({ omitted, isBranch }) {
     this.node.classList.add("omitted");
-    setText(this.#label, `${plural(omitted, "more actor", "more actors")}, not shown here`);
+    setText(this.#label, isBranch ? plural(omitted, "idle actor") : `${plural(omitted, "more actor")}, not shown here`);
     for (const cell of [this.#state, this.#mailbox, this.#rate, this.#restarts, this.#failure]) cell.remove();
     for (const part of [this.#className, this.#below, this.#flag]) part.remove();
     this.#actor.setAttribute("aria-colspan", "6");

@@ -8,17 +8,20 @@
 /** @import { Part, StoredView } from "./parts.js" */
 
 import { addressOf, queryOf } from "./address.js";
+import { sendButton } from "./admin_buttons.js";
 import { html } from "./dom.js";
 import { count, duration, plural } from "./format.js";
 import { box, card, errorBlock, facts, hasEnded, keyed, linkTo, readOnlyNote, viewHead, when } from "./parts.js";
 import { workflowButton } from "./repairs.js";
 import { readRoute } from "./requests.js";
-import { drawTimeline } from "./timeline.js";
+import { drawTimeline, nextAttemptText, sendButtons } from "./timeline.js";
 import { valueTree } from "./value_view.js";
 import { statusBadges, tagLinks } from "./workflows_view.js";
 
 /** Pending children whose status is read with each refresh. In a wider fan-out, the overview lists those in trouble. */
 const CHILDREN_ASKED_MAX = 3;
+/** Pending `receive` calls that get a button above the timeline. */
+const WAITS_LISTED_MAX = 4;
 
 /** @type {StoredView} */
 export async function workflowView(query, known) {
@@ -36,6 +39,7 @@ export async function workflowView(query, known) {
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
     drawReason(workflow, known) || await drawChildTrouble(workflow, known),
+    drawAwaited(workflow, known),
     box("div", "panel", drawFacts(workflow, known)),
     box("div", "columns", drawTimeline(workflow, known), box("div", "aside", ...values)),
   ];
@@ -49,9 +53,11 @@ export async function workflowView(query, known) {
  */
 function actionsOf(workflow, known) {
   const { kind, key, status, isPaused, parent } = workflow;
-  if (!known.control) return [readOnlyNote(known)];
+  const send = known.admin && !hasEnded(status) && status !== "undoing" && sendButton({ kind, key });
+  if (!known.control) return [send || readOnlyNote(known)];
   if (hasEnded(status)) return [workflowButton("fork", { kind, key }), workflowButton("delete", { kind, key })];
   return [
+    send,
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }, {
@@ -87,7 +93,7 @@ function cancelNotes({ entries, total, parent, isFailing, step }) {
  * @param {StoredKinds} known
  * @returns {Part}
  */
-function drawReason(workflow, { control }) {
+function drawReason(workflow, { at, control }) {
   const { kind, key, status, step, tries, error, held, isFailing, isPaused, isTerminated, entries } = workflow;
   const entry = entries.find(({ name, status }) => name === step && /^(failing|held|undoing)$/.test(status));
   const mayBeUndo = entry === undefined
@@ -114,9 +120,8 @@ function drawReason(workflow, { control }) {
     return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
   }
   if (isFailing) {
-    const title = `${what} has failed ${plural(tries ?? 0, "time")}, and is tried again${
-      isPaused ? " once resumed" : ""
-    }.`;
+    const next = nextAttemptText(entry?.nextAttempt ?? workflow.retryAt, isPaused, at) ?? "It will be retried";
+    const title = `${what} has failed ${plural(tries ?? 0, "time")}. ${next}.`;
     const blocks = status === "undoing" && entry?.status === "failing" &&
       box(
         "p",
@@ -131,6 +136,29 @@ function drawReason(workflow, { control }) {
     : "Its steps that have an undo were undone.";
   const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
+}
+
+/**
+ * The messages that it waits for, with buttons to send them.
+ * @param {WorkflowDocument} workflow
+ * @param {StoredKinds} known
+ * @returns {Part}
+ */
+function drawAwaited(workflow, known) {
+  const waits = workflow.entries.filter(({ kind, status }) => kind === "receive" && status === "pending");
+  if (waits.length === 0) return false;
+  // Among many similar waits, each has its own button in the timeline.
+  const isFew = waits.length <= WAITS_LISTED_MAX;
+  const types = [...new Set(waits.flatMap(({ types = [] }) => types))].map((type) => `"${type}"`);
+  const title = !isFew
+    ? `Waiting for ${count(waits.length)} messages.`
+    : `Waiting for ${types.length === 0 ? "a message" : `the message ${types.join(" or ")}`}.`;
+  const note = !known.admin
+    ? box("p", "soft", "To send messages from here, pass ", box("code", "", "admin: true"), " to the observer.")
+    : isFew
+    ? box("div", "actions", ...waits.flatMap((entry) => sendButtons(entry, workflow, true)))
+    : box("p", "soft", "Open an entry of the timeline to send its message.");
+  return keyed("awaited", box("section", "reason awaited accent", html("h3", {}, title), note));
 }
 
 /**
@@ -159,15 +187,13 @@ async function drawChildTrouble({ entries }, { kinds }) {
  * @param {StoredKinds} known
  */
 function drawFacts(workflow, { at, kinds }) {
-  const { kind, startedAt, endedAt, retryAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } =
-    workflow;
+  const { kind, startedAt, endedAt, waits, since, until, version, round, parent, forkOf, forks, tags = {} } = workflow;
   const child = workflow.entries.find(({ name, target }) => target !== undefined && name === waits)?.target;
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
   return facts({
     "Started": when(startedAt, at),
     "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
     "Steps done": count(workflow.done),
-    "Next try": retryAt !== undefined && when(retryAt, at),
     "Waits for": child === undefined ? waits : linkTo("workflow", child),
     "Waiting since": since !== undefined && when(since, at),
     "Deadline": until !== undefined && when(until, at),

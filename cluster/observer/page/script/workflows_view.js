@@ -8,6 +8,7 @@
 /** @import { StoredView } from "./parts.js" */
 
 import { addressOf, addressWith, queryOf } from "./address.js";
+import { startButton } from "./admin_buttons.js";
 import { FAILING_FILTER } from "./attention.js";
 import { html } from "./dom.js";
 import { count, duration, plural } from "./format.js";
@@ -85,7 +86,7 @@ export async function workflowsView(given, known) {
   const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
   const note = matches !== undefined && box("p", "note", `${plural(matches, "match", "matches")}, the newest first`);
   const parts = [
-    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind)]),
+    viewHead(["Workflows"], [kindLinks("workflows", kinds, kind), known.admin && startButton(kind)]),
     box(
       "div",
       "narrowing",

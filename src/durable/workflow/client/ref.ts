@@ -24,6 +24,7 @@ import type { StepResult } from "../history/commands.ts";
 import { hasResult, outcomeOf } from "../history/lifecycle.ts";
 import { rejectionFrom } from "../history/refusal.ts";
 import type { Summary } from "../history/summary.ts";
+import { WITH_OUTLOOK } from "../index/outlook.ts";
 import { readTimeline } from "../index/timeline_pages.ts";
 import type { StartReply } from "../journal/requests.ts";
 import { outputStream } from "../output/reader.ts";
@@ -123,7 +124,8 @@ export function workflowRef(
     }),
     history: guarded(async (options = {}) => {
       refuseUnknown(OPTIONS.history, options);
-      return await readTimeline((range) => client.operate(stream, { name: "history", ...range }, options), options);
+      const operation = { name: "history", withOutlook: WITH_OUTLOOK in options || undefined } as const;
+      return await readTimeline((range) => client.operate(stream, { ...operation, ...range }, options), options);
     }),
     pause: guarded(async () => repaired("pause", await client.operate(stream, { name: "pause" }))),
     resume: guarded(async () => repaired("resume", await client.operate(stream, { name: "resume" }))),

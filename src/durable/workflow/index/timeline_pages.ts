@@ -24,15 +24,17 @@ import { isOpen, withWaits } from "../history/open.ts";
 import { textOfRefusal } from "../history/refusal.ts";
 import { wasForgotten } from "../history/retention.ts";
 import { taskKey } from "../history/tries.ts";
+import { type EntryWithOutlook, storedOutlook } from "./outlook.ts";
 
 /** Which entries a page has at most; see {@linkcode HistoryOptions}. */
 export interface TimelineRange {
   readonly from: number;
   readonly limit: number;
+  readonly withOutlook?: true | undefined;
 }
 
 /** An entry whose `result` and `saved` are still texts of `encodeValue`, because it may travel as JSON. */
-type EncodedEntry = HistoryEntry & { readonly result?: string; readonly saved?: string };
+type EncodedEntry = EntryWithOutlook & { readonly result?: string; readonly saved?: string };
 
 /** A part of a history. `input` and `result` are such texts, too. */
 export interface TimelinePage extends WorkflowHistory<string | undefined, string> {
@@ -42,7 +44,7 @@ export interface TimelinePage extends WorkflowHistory<string | undefined, string
 type Settled = Extract<Entry, { settled: unknown }>;
 
 /** A page of the history; `null` if the workflow has not begun. It takes one pass over the stored entries. */
-export function timelinePage(history: HistoryView, { from, limit }: TimelineRange): TimelinePage | null {
+export function timelinePage(history: HistoryView, { from, limit, withOutlook }: TimelineRange): TimelinePage | null {
   if (phaseOf(history) === "unstarted") return null;
   const all = rowsOf(history);
   const first = from < 0 ? Math.max(0, all.length + from) : from;
@@ -59,7 +61,9 @@ export function timelinePage(history: HistoryView, { from, limit }: TimelineRang
     const described = "asked" in entry
       ? describeCommand(history, entry, outcomes.get(entry.asked.name), undone.has(entry.asked.name))
       : describeOther(entry);
-    entries.push(defined<EncodedEntry>({ index: first + entries.length, startedAt: entry.at, ...described }));
+    const outlook = withOutlook && "asked" in entry ? storedOutlook(history, entry.asked, described.status) : undefined;
+    entries.push(defined<EncodedEntry>({ index: first + entries.length, startedAt: entry.at, ...described, outlook }));
+    length += outlook?.match?.length ?? 0;
     if ((length += ENTRY_LENGTH + JSON.stringify(described).length) >= PAGE_LENGTH) break;
   }
   const { input, startedAt, endedAt, round } = history;

@@ -125,6 +125,11 @@ export class Run implements StepRunnerOwner {
     return this.#steps.undoing;
   }
 
+  /** See {@linkcode StepRunner.nextAttemptOf}. */
+  nextAttemptOf(step: string): number | "running" | undefined {
+    return this.#steps.nextAttemptOf(step);
+  }
+
   /** Whether it works on a stored workflow that has no result yet. It will then report the result. */
   get isBeforeResult(): boolean {
     const isConfirmed = this.#position > 0 && this.#unconfirmed === undefined;

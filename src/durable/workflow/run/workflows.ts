@@ -34,7 +34,9 @@ import { DELETED_ID, deletedError } from "../history/retention.ts";
 import { statusOf } from "../history/status.ts";
 import { RUNNING, type Summary } from "../history/summary.ts";
 import { versionNamed } from "../history/versions.ts";
+import { withNextAttempts } from "../index/outlook.ts";
 import { RunIndex } from "../index/run_index.ts";
+import type { TimelinePage } from "../index/timeline_pages.ts";
 import type { StoredCalls } from "../journal/fork_calls.ts";
 import { Journal } from "../journal/journal.ts";
 import { type JournalMessage, type Progress, replyIdOf } from "../journal/requests.ts";
@@ -188,7 +190,11 @@ export class Workflows implements RunHost, ShardWorkflows {
       case "history": {
         // A hold is stored a moment after it is reported.
         if (this.#runs.get(key)?.held !== undefined) await this.#runs.get(key)!.caughtUp();
-        return await this.#send(key, { type: "readTimeline", from: operation.from, limit: operation.limit });
+        const { from, limit, withOutlook } = operation;
+        const page = await this.#send<TimelinePage | null>(key, { type: "readTimeline", from, limit, withOutlook });
+        const run = withOutlook && this.#runs.get(key);
+        if (page === null || run === undefined) return page;
+        return { ...page, entries: withNextAttempts(page.entries, (step) => run.nextAttemptOf(step)) };
       }
       case "pause":
       case "resume":

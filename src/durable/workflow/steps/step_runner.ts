@@ -208,6 +208,11 @@ export class StepRunner implements TaskHost {
     return names.length === 0 ? undefined : names;
   }
 
+  /** See {@linkcode Task.nextAttempt}. */
+  nextAttemptOf(step: string): number | "running" | undefined {
+    return this.#tasks.get(step)?.nextAttempt;
+  }
+
   /** Whether `takeEnded` has outcomes. */
   get hasEnded(): boolean {
     return this.#ended.length > 0;

@@ -163,6 +163,14 @@ export class Task implements TryOwner, Pausing {
     return this.work.command.name;
   }
 
+  /** When the next attempt is due, in ms since 1970, or that one is running. A due attempt may wait for a permit. */
+  get nextAttempt(): number | "running" | undefined {
+    if (this.isOver || this.#phase === "giving up") return undefined;
+    if (this.#awake?.try !== undefined) return "running";
+    const leftMs = this.order === 0 ? 0 : this.dueAt - this.#host.clock.now();
+    return this.#tries.retryAt ?? Math.ceil(this.#host.now() + leftMs);
+  }
+
   get isUndo(): boolean {
     return this.#undo !== undefined;
   }

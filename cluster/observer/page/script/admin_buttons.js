@@ -1,0 +1,101 @@
+// @ts-check
+/**
+ * The buttons that need the option `admin`: start a workflow, send it a message, and backfill a schedule.
+ * @module
+ */
+
+import { addressOf } from "./address.js";
+import { plural } from "./format.js";
+import { actionButton, box, field, jsonField } from "./parts.js";
+import { confirmRepair, parseJson } from "./repair_dialog.js";
+
+/** @param {string} kind */
+export function startButton(kind) {
+  const open = () => {
+    const keyFor = idempotencyKeys();
+    confirmRepair({
+      verb: "Start",
+      subject: `a new "${kind}" workflow`,
+      effect: "The workflow runs as if your application had started it. The input is not checked against its type.",
+      body: { action: "start", kind },
+      fields: [
+        field("Key", { name: "key", required: "" }),
+        jsonField("Input as JSON (leave empty for none)", "input", ""),
+      ],
+      request: ({ key, input }) => keyFor({ key, input: input === undefined ? input : parseJson(input, "The input") }),
+      news: ({ key }) => `Started ${kind}/${key}`,
+      done: ({ key }) => location.hash = addressOf("workflow", { kind, key: `${key}` }),
+    });
+  };
+  return actionButton("Start workflow", open);
+}
+
+/**
+ * @param {{ kind: string, key: string }} workflow
+ * @param {{ type?: string | undefined, match?: unknown, isPrimary?: boolean }} [awaited] What the workflow waits for.
+ */
+export function sendButton({ kind, key }, { type, match, isPrimary } = {}) {
+  const open = () => {
+    const keyFor = idempotencyKeys();
+    const matched = match === undefined ? "" : JSON.stringify(match, null, 2);
+    confirmRepair({
+      verb: "Send",
+      subject: `a message to ${kind}/${key}`,
+      effect: "The workflow gets the message as if your application had sent it. Its fields are not checked, and " +
+        "it cannot be taken back.",
+      body: { action: "send", kind, key },
+      fields: [
+        field("Message type", { name: "type", value: type ?? "", required: "" }),
+        jsonField("Other fields as a JSON object (optional)", "fields", matched),
+        match !== undefined && box("p", "soft", "The workflow waits for a message that has these fields."),
+      ],
+      request: ({ type, fields = "{}" }) => keyFor({ message: { type, ...parseFields(fields) } }),
+      news: ({ message }) => `Sent "${/** @type {{ type: string }} */ (message).type}" to ${kind}/${key}`,
+    });
+  };
+  return actionButton(type === undefined ? "Send message" : `Send "${type}"`, open, isPrimary ? "primary" : "");
+}
+
+/**
+ * @param {string} kind
+ * @param {string} schedule
+ */
+export function backfillButton(kind, schedule) {
+  const placeholder = "2026-12-24 06:00, or 7d for 7 days ago";
+  const open = () =>
+    confirmRepair({
+      verb: "Backfill",
+      subject: `the schedule ${schedule}`,
+      effect: "Starts a run for each scheduled time in this range that has not run yet, up to 1,000. Both ends are " +
+        "included. Dates are in UTC unless they have an offset, such as +01:00.",
+      body: { action: "backfill", kind, schedule },
+      fields: [
+        field("From", { name: "from", placeholder, required: "" }),
+        field("To (the present time if empty)", { name: "to", placeholder }),
+      ],
+      news: (_, { keys = [] }) => `Backfilling ${schedule}: the range has ${plural(keys.length, "scheduled time")}`,
+    });
+  return actionButton("Backfill", open);
+}
+
+/** @param {string} text */
+function parseFields(text) {
+  const fields = parseJson(text, "The other fields");
+  if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
+    throw new Error('The other fields must be a JSON object, such as {"amount": 12}.');
+  }
+  if ("type" in fields) throw new Error('Enter the type above, and remove "type" from the other fields.');
+  return fields;
+}
+
+/** Adds the same key to equal requests, so that confirming again after a lost response has no second effect. */
+function idempotencyKeys() {
+  /** @type {Map<string, string>} */
+  const keys = new Map();
+  return (/** @type {Record<string, unknown>} */ request) => {
+    const text = JSON.stringify(request);
+    // `randomUUID` is missing on pages that are served over plain HTTP.
+    if (!keys.has(text)) keys.set(text, `observer-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`);
+    return { ...request, idempotencyKey: keys.get(text) };
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * What an unfinished entry of a history is waiting for. Only the observer asks for it, and a node of an earlier release
+ * ignores that request.
+ * @module
+ */
+
+import { encodeValue } from "../../value/values.ts";
+import type { HistoryEntry } from "../api/timeline.ts";
+import type { Command } from "../history/commands.ts";
+import type { HistoryView } from "../history/lifecycle.ts";
+import { taskKey } from "../history/tries.ts";
+
+/** An internal option of `history()`: adds an `outlook` to the entries that have one. */
+export const WITH_OUTLOOK: unique symbol = Symbol("with outlook");
+
+/** It travels as JSON. */
+export interface Outlook {
+  /** For a failing step or undo: when its next attempt is due, in ms since 1970, or that an attempt is running. */
+  readonly nextAttempt?: number | "running" | undefined;
+  /** For a pending `receive`: the message types that it accepts. */
+  readonly types?: readonly string[] | undefined;
+  /** Its `match`, as a text of `encodeValue`. */
+  readonly match?: string | undefined;
+}
+
+/** An entry that was read with {@linkcode WITH_OUTLOOK}. */
+export interface EntryWithOutlook extends HistoryEntry {
+  readonly outlook?: Outlook | undefined;
+}
+
+/** The part of the outlook that is stored. A short backoff is known only to the running workflow. */
+export function storedOutlook(
+  history: HistoryView,
+  asked: Command,
+  status: HistoryEntry["status"],
+): Outlook | undefined {
+  if (status === "failing" || status === "undoing") {
+    return { nextAttempt: history.tries?.[taskKey(asked.name, status === "undoing")]?.retryAt };
+  }
+  if (asked.kind !== "receive" || status !== "pending") return undefined;
+  return { types: [asked.type ?? []].flat(), match: encodeValue(asked.match, "the match") };
+}
+
+/** Adds the next attempts that the running workflow knows to the entries of its failing steps. */
+export function withNextAttempts<E extends EntryWithOutlook>(
+  entries: readonly E[],
+  nextAttemptOf: (step: string) => Outlook["nextAttempt"],
+): E[] {
+  return entries.map((entry) => {
+    const nextAttempt = entry.outlook && entry.kind === "step" ? nextAttemptOf(entry.name) : undefined;
+    return nextAttempt === undefined ? entry : { ...entry, outlook: { nextAttempt } };
+  });
+}

@@ -1,0 +1,157 @@
+/**
+ * Starting workflows, sending messages and backfilling; the time axis; and what leads the overview.
+ * @module
+ */
+
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
+import { gateway } from "@cinema/cinema/web";
+import type { Page } from "playwright-core";
+import type { Check } from "./check.ts";
+import { contrastProblems } from "./contrast.ts";
+import type { World } from "./world.ts";
+
+const TOKEN = "a-token-for-the-tests";
+
+type Verdict = { type: "approve" | "reject"; round: number; by?: unknown };
+const Reviews = workflow<unknown, unknown, Verdict>("review");
+const Reports = workflow<undefined, void>("report");
+
+async function openEntities({ system }: World): Promise<Entities> {
+  const entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
+  entities.host(Reviews, async (input, { receive, step }) => {
+    if (input === "fails") await step("publish", () => Promise.reject(new Error("503")), { backoff: () => 50_000 });
+    return [input, await receive(["approve", "reject"], { match: { round: 2 } })];
+  }, { strict: true });
+  entities.host(Reports, async () => {}, { strict: true });
+  return entities;
+}
+
+async function enter(world: World, view: string): Promise<Page> {
+  await world.page.goto(`${world.url}?token=${TOKEN}#/${view}`);
+  await world.pill("Live");
+  return world.page;
+}
+
+/** The checks. */
+export const ADMIN_CHECKS: readonly Check[] = [
+  {
+    name: "an admin starts a workflow, and sends the message that it waits for",
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      const page = await enter(world, "workflows?kind=review");
+      const dialog = page.getByRole("dialog");
+      await page.getByRole("button", { name: "Start workflow" }).click();
+      await dialog.getByLabel("Key").fill("17");
+      for (const [text, problem] of [["draft", "Put text in quotes"], ["[1e999]", "too large"]] as const) {
+        await dialog.getByLabel("Input").fill(text);
+        await dialog.getByRole("button", { name: "Start" }).click();
+        await dialog.getByText(problem).waitFor();
+      }
+      await dialog.getByLabel("Input").fill('{ "$Date": 0 }');
+      await dialog.getByRole("button", { name: "Start" }).click();
+
+      await page.getByRole("button", { name: 'Send "reject"' }).click();
+      assertEquals(await contrastProblems(page), []);
+      const fields = dialog.getByLabel("Other fields");
+      assertEquals(JSON.parse(await fields.inputValue()), { round: 2 });
+      await fields.fill('{ "round": 2, "by": "ada" }');
+      await dialog.getByRole("button", { name: "Send" }).click();
+      await page.getByText('Sent "reject" to review/17').waitFor();
+      assertEquals(await entities.at(Reviews, "17").result(), [{ $Date: 0 }, { type: "reject", round: 2, by: "ada" }]);
+    },
+  },
+  {
+    name: "a message that is confirmed again after a lost response arrives once",
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      await entities.at(Reviews, "17").start(1);
+      const page = await enter(world, "workflow?kind=review&key=17");
+      await page.route("**/repair.json", async (route) => {
+        await route.fetch();
+        await route.abort("connectionreset");
+      }, { times: 1 });
+      await page.getByRole("button", { name: "Send message" }).click();
+      const dialog = page.getByRole("dialog");
+      await dialog.getByLabel("Message type").fill("remind");
+      await dialog.getByRole("button", { name: "Send" }).click();
+      await dialog.getByText("cannot be reached").waitFor();
+      await dialog.getByRole("button", { name: "Send" }).click();
+      await dialog.waitFor({ state: "detached" });
+      assertEquals((await entities.at(Reviews, "17").history())?.inbox, ["remind"]);
+    },
+  },
+  {
+    name: "an admin backfills and triggers a schedule",
+    observer: { token: TOKEN, admin: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      await entities.schedule(Reports, "daily").set({ cron: "0 0 * * *", input: undefined, busy: "allow" });
+      const page = await enter(world, "schedules");
+      const dialog = page.getByRole("dialog");
+      await page.getByRole("button", { name: "Backfill" }).click();
+      await dialog.getByLabel("From").fill("2026-01-01");
+      await dialog.getByLabel("To").fill("2026-01-03 12:00");
+      await dialog.getByRole("button", { name: "Backfill" }).click();
+      await page.getByText("3 scheduled times").waitFor();
+      await page.getByRole("button", { name: "Trigger" }).click();
+      await dialog.getByRole("button", { name: "Trigger" }).click();
+      await page.goto(`${world.url}#/workflows?kind=report&status=done`);
+      await page.getByText("4 matches").waitFor();
+    },
+  },
+  {
+    name: "without admin, a timeline has its axis and its next attempt, but nothing can be started or sent",
+    observer: { token: TOKEN, control: true, data: true },
+    async run(world) {
+      await using entities = await openEntities(world);
+      await entities.at(Reviews, "waits").start(1);
+      await entities.at(Reviews, "fails").start("fails");
+      const page = await enter(world, "workflow?kind=review&key=fails");
+      assertMatch(await page.locator(".next-attempt").innerText(), /^Next attempt in [34]\d s$/);
+      for (const width of [1_280, 390]) {
+        await page.setViewportSize({ width, height: 800 });
+        const [axis, bar] = await page.locator(".axis-labels, .bar").evaluateAll((nodes) =>
+          nodes.map((node) => node.getBoundingClientRect()).map(({ left, right }) => [left, right])
+        );
+        assertEquals(axis, bar);
+        assertMatch((await page.locator(".axis text").allTextContents()).join("|"), /^0(\|\d+ m?s){1,4}$/);
+      }
+      await page.goto(`${world.url}#/workflow?kind=review&key=waits`);
+      await page.getByText('Waiting for the message "approve" or "reject"').waitFor();
+      assertEquals(await page.getByRole("button", { name: /^Send/ }).count(), 0);
+      await page.goto(`${world.url}#/workflows?kind=review`);
+      await page.getByText("2 matches").waitFor();
+      assertEquals(await page.getByRole("button", { name: /^Start/ }).count(), 0);
+    },
+  },
+  {
+    name: "the overview begins with troubled and busy actors, folds the idle ones, and has the gateway's sockets",
+    async run(world) {
+      await using entities = await openEntities(world);
+      await using _api = gateway(entities, { origins: [], authenticate: () => null, kinds: () => ({}) });
+      const workers = await world.spawnTeam("team", Array.from({ length: 300 }, (_, i) => `w${i}`));
+      const timer = setInterval(() => workers[40]!.trySend({ type: "unblock" }), 100);
+      using _timer = { [Symbol.dispose]: () => clearInterval(timer) };
+      const page = await world.look();
+      await workers[290]!.doSend({ type: "fail", text: "boom" });
+      await world.row("/team/w290").waitFor();
+      await world.row("/team/w40").waitFor();
+      const labels = page.locator("#rows .label");
+      assertEquals(await labels.allTextContents(), [
+        "team",
+        "w290",
+        "w40",
+        "198 idle actors",
+        "100 more actors, not shown here",
+      ]);
+      await page.getByText("198 idle actors").click();
+      await world.row("/team/w7").click();
+      await world.states(1);
+      assertEquals((await labels.allTextContents()).indexOf("w7"), 11);
+      assert((await page.locator(".sockets-figure").innerText()).includes("of 10,000"));
+    },
+  },
+];
