@@ -146,7 +146,9 @@ function troubleOf(
         error: `${event.source} "${event.messageType}": ${errorText(event.error)}`,
       };
     case "step-failed": {
-      const error = `${event.isUndo ? "undo" : "step"} "${event.step}", try ${event.tries}: ${errorText(event.error)}`;
+      const error = `${event.isUndo ? "undo" : "step"} "${event.step}", attempt ${event.tries}: ${
+        errorText(event.error)
+      }`;
       return { kind, about: idText(`/${event.workflow}/${event.key}`), error };
     }
     case "held":

@@ -341,7 +341,7 @@ function isSwitchedOn(options: ObserverOptions, name: "admin" | "control" | "dat
   // The text "false" of an environment variable must not switch it on.
   if (typeof isOn !== "boolean") throw new TypeError(`${name} must be true or false, but is of type ${typeof isOn}`);
   if (isOn && token === undefined) {
-    throw new TypeError(`Cannot switch on ${name} without a token: set one, also on loopback`);
+    throw new TypeError(`Cannot enable ${name} without a token: set the token option, even on localhost`);
   }
   return isOn;
 }

@@ -34,9 +34,12 @@ export class OtherNodes implements Disposable {
     try {
       const shown = await this.#ask(id, route);
       if (shown !== null) return json(shown);
-      return text(502, `${id} shares no observer: call observer(system, { cluster: node }) there, too`);
+      return text(
+        502,
+        `${id} has no observer or does not share it: call observer(system, { cluster: node }) on that node`,
+      );
     } catch (error) {
-      return text(502, `${id} does not answer (${errorText(error)})`);
+      return text(502, `${id} is not responding (${errorText(error)})`);
     }
   }
 

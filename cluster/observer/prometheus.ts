@@ -66,7 +66,7 @@ export class PrometheusText {
       for (const { kind, name, [which]: ms } of schedules) {
         if (ms !== undefined) series.set(`{kind=${quoted(kind)},schedule=${quoted(name)}}`, ms / 1_000);
       }
-      return metric(`schedule_${which}_run_timestamp_seconds`, `The instant of the ${which} run.`, [...series]);
+      return metric(`schedule_${which}_run_timestamp_seconds`, `The scheduled time of the ${which} run.`, [...series]);
     });
   }
 
@@ -76,13 +76,13 @@ export class PrometheusText {
     yield metric("actors", "Actors that are alive.", inspection.living);
     yield metric("turns_total", "Messages, ticks, stream items, starts and ends that were handled.", inspection.turns);
     yield metric("queued_messages", "Messages in all mailboxes.", queued);
-    yield metric("full_mailboxes", "Mailboxes without room.", full);
+    yield metric("full_mailboxes", "Mailboxes that are full.", full);
     yield metric("waiting_senders", "Senders that wait for room in a mailbox.", waiting);
     yield metric("failures_total", "Failures of actors.", troubles.failures.total);
     yield metric("restarts_total", "Restarts of actors.", troubles.restarts);
     yield metric(
       "dead_letters_total",
-      "Messages that were not handled, or not to the end.",
+      "Messages that were not fully handled.",
       troubles.deadLetters.total,
     );
     const lags = history.samples.slice(-60).map(({ lagMs }) => Math.round(lagMs) / 1_000);

@@ -13,7 +13,7 @@ export function errorText(error: unknown): string {
     return keepStart(text === "[object Object]" ? textOf(error) : text, ERROR_CHARS_MAX);
   } catch {
     // Any value can be thrown, including one that cannot be converted to a string.
-    return "(what was thrown cannot be shown)";
+    return "(the thrown value cannot be shown)";
   }
 }
 

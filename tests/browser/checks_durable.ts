@@ -89,18 +89,18 @@ export const DURABLE_CHECKS: readonly Check[] = [
       assertEquals(texts[0], "/order/breaks held reserve, 1 done its code has failed: A bug in <b>the code</b>");
       assertMatch(
         texts[1]!,
-        /^\/order\/fails failing charge, \d+ (?:try|tries), 1 done The card processor answered 503$/,
+        /^\/order\/fails failing charge, \d+ attempts?, 1 done The card processor answered 503$/,
       );
       assertEquals(texts.slice(2), [
         "/order/refused undoing reserve, 1 done No money",
         "/order/sleeps waiting sleep, 1 done",
       ]);
-      assertEquals(await page.locator("#workflows-note").innerText(), "4 under way, 1 held");
+      assertEquals(await page.locator("#workflows-note").innerText(), "4 in progress, 1 held");
       // The projection is stuck too.
       await page.locator("#troubled-count", { hasText: /^3$/ }).waitFor();
       await page.getByRole("link", { name: "/order/fails" }).click();
       // Without options there is neither stored data nor a button.
-      await page.locator("#view-problem", { hasText: "that needs its option data or control" }).waitFor();
+      await page.locator("#view-problem", { hasText: "pass data: true or control: true" }).waitFor();
       world.expectStatus(403);
       assertEquals(await page.locator("#view button").count(), 0);
       await page.goBack();
@@ -120,7 +120,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
       await projection.filter({ hasText: "The index is full" }).waitFor();
       assertMatch(
         await projection.innerText(),
-        /^search\s.*m?s\s+event \d+, \d+ (?:try|tries): Error: The index is full$/s,
+        /^search\s.*m?s\s+event \d+, \d+ attempts?: Error: The index is full$/s,
       );
       const troubles = page.getByRole("table", { name: "Latest troubles of durable actors" });
       await troubles.locator("tr", { hasText: "held: /order/breaks" }).waitFor();

@@ -210,7 +210,10 @@ export const LOAD_CHECKS: readonly Check[] = [
       assertMatch(await details.innerText(), /gateway-1\s+Gateway[^]*Restarts\s+5/);
       await page.getByRole("button", { name: "Show /gone in the tree" }).click();
       const text = await details.innerText();
-      assertMatch(text, /^\/gone\s+It has ended, or is not among[^]*Last failure, [^]*Error: the end\s*$/);
+      assertMatch(
+        text,
+        /^\/gone\s+This actor has ended, or is no longer among[^]*Last failure, [^]*Error: the end\s*$/,
+      );
       // Of one that ends while it is looked at, what was seen stays.
       await page.locator("[data-key='/checkout/gateway-1']").click();
       await feed(page, { ...state, actors: [] });

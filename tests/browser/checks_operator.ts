@@ -93,13 +93,13 @@ export const OPERATOR_CHECKS: readonly Check[] = [
 
       const page = await world.look();
       await page.locator(".members").getByRole("link", { name: "node-2" }).click();
-      await page.locator("#other-node", { hasText: "node-2 shares no observer" }).waitFor();
+      await page.locator("#other-node", { hasText: "node-2 has no observer" }).waitFor();
       await page.locator(".node", { hasText: "node-3" }).locator("use").click();
       await world.row("/far").waitFor();
       assertEquals(await page.locator("h1").innerText(), "node-3");
 
       world.cluster!.cutAfter(0);
-      await page.locator("#other-node", { hasText: "node-3 is down. Its actors and figures are from" }).waitFor();
+      await page.locator("#other-node", { hasText: "node-3 is down. Its actors and metrics are from" }).waitFor();
       await page.locator(".entries tr", { hasText: /printer.*node-3.*lost/ }).waitFor();
       await world.row("/far").waitFor();
       for (const theme of ["Light", "Dark"]) {

@@ -80,7 +80,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       await fill(world);
       const page = await world.look();
       await world.row("/team-with-a-rather-long-name/stuck").waitFor();
-      for (const name of ["Failures", "Dead letters", "Cluster", "Directory", "Actors", "Key figures"]) {
+      for (const name of ["Failures", "Dead letters", "Cluster", "Directory", "Actors", "Key metrics"]) {
         assertEquals(await page.getByRole("region", { name, exact: true }).count(), 1, name);
       }
       const grid = page.getByRole("treegrid", { name: "Actors" });
@@ -119,7 +119,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       const banner = page.locator("#banner");
       assertMatch(
         await banner.innerText(),
-        /^The connection is lost\. What you see is from \d\d:\d\d:\d\d, \d+ s ago\./,
+        /^The connection is lost\. The data shown is from \d\d:\d\d:\d\d, \d+ s ago\./,
       );
       assertEquals(await world.row("/before").count(), 1);
       world.spawn("after");
@@ -128,7 +128,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       await world.row("/after").waitFor();
       assertEquals(await banner.isVisible(), false);
       const news = await page.locator("#news").innerText();
-      assertStringIncludes(news, "The connection is lost. Trying again.");
+      assertStringIncludes(news, "The connection is lost. Reconnecting.");
       assertStringIncludes(news, "The connection is back.");
     },
   },
@@ -159,7 +159,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       const page = await world.look();
       await world.system[Symbol.asyncDispose]();
       await world.pill("Ended");
-      assertMatch(await page.locator("#banner").innerText(), /^The system has ended\. What you see is from/);
+      assertMatch(await page.locator("#banner").innerText(), /^The system has ended\. The data shown is from/);
       // The page asks again, is told the same, and does not flicker.
       await page.evaluate(() => {
         const changes: string[] = [];

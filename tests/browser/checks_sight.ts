@@ -115,13 +115,13 @@ export const SIGHT_CHECKS: readonly Check[] = [
     },
   },
   {
-    name: "the filter tells of the actors that it has not looked at",
+    name: "the filter tells of the actors that it has not searched",
     async run(world) {
       for (let i = 0; i < 205; i++) world.spawn(`actor-${i}`);
       const page = await world.look();
       await page.locator("#filter").fill("actor-204");
-      assertEquals(await page.locator("#actors-note").innerText(), "0 of 200, 5 more actors not looked at");
-      assertMatch(await page.locator("#tree-empty").innerText(), / 5 more actors not looked at\.$/);
+      assertEquals(await page.locator("#actors-note").innerText(), "0 of 200, 5 more actors not searched");
+      assertMatch(await page.locator("#tree-empty").innerText(), / 5 more actors not searched\.$/);
     },
   },
   {

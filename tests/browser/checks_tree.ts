@@ -34,7 +34,7 @@ export const TREE_CHECKS: readonly Check[] = [
       for (let i = 0; i < 3; i++) await fragile!.send({ type: "count" });
       await fragile!.doSend({ type: "fail", text: "no more" });
       await world.row("/team/fragile").locator(".failure-text", { hasText: "Error: no more" }).waitFor();
-      assertEquals(await rows(world), ["/team", "/team/calm", "/team/stuck", "/team/fragile"]);
+      assertEquals(await rows(world), ["/team", "/team/stuck", "/team/fragile", "/team/calm"]);
       const text = async (id: string, cell: string) => await world.row(id).locator(cell).innerText();
       assertEquals(await text("/team", ".class-name"), "Team");
       assertEquals(await text("/team/calm", ".c-mailbox"), "0 / 8");
@@ -148,7 +148,7 @@ export const TREE_CHECKS: readonly Check[] = [
       const page = await world.look();
       const button = page.getByRole("button", { name: /Troubled/ });
       await button.click();
-      assertMatch(await page.locator("#tree-empty").innerText(), /^All is well/);
+      assertMatch(await page.locator("#tree-empty").innerText(), /^All clear/);
       await slow!.doSend({ type: "fail", text: "oh" });
       await world.row("/team/slow").waitFor();
       assertEquals(await rows(world), ["/team", "/team/slow"]);
@@ -206,7 +206,7 @@ export const TREE_CHECKS: readonly Check[] = [
       for (let i = 0; i < 5; i++) {
         await world.spawnTeam(`team-${i}`, Array.from({ length: 190 }, (_, j) => `member-${j}`));
       }
-      const page = await world.look();
+      const page = await world.look("spawned");
       await world.row("/team-0").focus();
       await page.keyboard.press("*");
       assertEquals((await rows(world)).length, 955);

@@ -71,10 +71,11 @@ export class World implements AsyncDisposable {
     return `http://127.0.0.1:${this.relay.port}/`;
   }
 
-  /** Opens the page, and waits for the first state. */
-  async look(): Promise<Page> {
+  /** Opens the page, and waits for the first state. The order `"spawned"` shows idle actors without folding them. */
+  async look(order?: "spawned"): Promise<Page> {
     await this.page.goto(this.url);
     await this.pill("Live");
+    if (order !== undefined) await this.page.locator("#order").selectOption(order);
     return this.page;
   }
 

@@ -159,7 +159,7 @@ export const ASSETS: Readonly<
         </button>
         <fieldset class="segments" id="theme">
           <legend class="hidden">Theme</legend>
-          <label title="Theme of the system"
+          <label title="System theme"
           ><input type="radio" name="theme" value="system" checked><span class="hidden">System</span><svg
               class="icon"
               aria-hidden="true"
@@ -203,75 +203,76 @@ export const ASSETS: Readonly<
     </div>
 
     <div id="keys" popover class="keys">
-      <h2>Figures</h2>
+      <h2>Metrics</h2>
       <dl id="glossary">
         <dt>Nodes</dt>
-        <dd>Members of the cluster that are up, as this node sees it. A suspect one does not answer; a down one was given
-          up. Those that have left are not counted.</dd>
+        <dd>The cluster members that this node sees as up. A suspect member is not responding, and a down member is
+          considered dead. Members that have left are not counted.</dd>
         <dt>Sockets</dt>
         <dd>Clients that are connected to this process's gateway, and their subscriptions. Open requests to its HTTP
           routes count towards the same limit.</dd>
         <dt>Actors</dt>
-        <dd>Actors that live. A troubled one is restarting, has failed in the last minute, has a mailbox that is 80 % full
-          and more, or a handler that has run for more than a second; or it is listed under “Needs attention”. That also
-          has what is not in memory, and so has no row in the tree.</dd>
+        <dd>The actors that are running in this process. An actor is troubled if it is restarting, has failed in the
+          last minute, has a mailbox that is at least 80 % full, or has a handler that has been running for over a
+          second. The count of troubled actors also includes everything under “Needs attention”, even if it is not in
+          memory.</dd>
         <dt>Throughput</dt>
-        <dd>What all actors have done each second since the last look: messages, ticks, items of streams, starts and ends.</dd>
+        <dd>Messages, timer ticks, stream items, starts and stops that all actors handle per second.</dd>
         <dt>Queued</dt>
         <dd>Messages in the mailboxes of the actors that are shown.</dd>
         <dt>Event-loop lag</dt>
-        <dd>By how much a timer was late at most since the last look: so long, nothing else could run.</dd>
+        <dd>The longest delay of a timer since the last update. Nothing else could run during that time.</dd>
         <dt>Failures</dt>
-        <dd>What actors have thrown since the observer was made.</dd>
+        <dd>Errors that actors have thrown since the observer started.</dd>
         <dt>Dead letters</dt>
-        <dd>Messages that nobody handled, since the observer was made.</dd>
+        <dd>Messages that were not handled, since the observer started.</dd>
         <dt>Mailbox</dt>
-        <dd>Messages in it, and how many fit; a share where it counts something else, as bytes. “5 wait”: so many senders
-          wait for room.</dd>
+        <dd>The number of queued messages, and the capacity. A mailbox that measures something else, such as bytes,
+          shows a percentage. “5 wait” means that five senders are waiting for space.</dd>
         <dt>Per second</dt>
-        <dd>Messages that were taken out of its mailbox each second, since the last look.</dd>
+        <dd>Messages that the actor takes from its mailbox per second.</dd>
         <dt>Restarts</dt>
-        <dd>How often its supervisor has put a fresh actor in its place.</dd>
+        <dd>How many times its supervisor has restarted the actor.</dd>
         <dt>By cause</dt>
-        <dd>Errors that differ only in numbers and ids are one row, which shows the last of them. So are dead letters of
-          one type and reason.</dd>
+        <dd>Groups errors that differ only in numbers and ids into one row, which shows the latest. Dead letters are
+          grouped by message type and reason.</dd>
         <dt>Shards</dt>
-        <dd>The parts into which the keys of a kind are divided. A strip has a place for each: filled where the node has
-          it, green where it has just arrived. Click a node to see its actors.</dd>
+        <dd>The keys of each kind are divided into shards. A strip has one cell per shard: filled if the node owns it,
+          and green if it has just moved there. Click a node to see its actors.</dd>
         <dt>Commits</dt>
-        <dd>What the store of the durable actors has confirmed each second, since the last look. One commit takes the
-          changes of many turns.</dd>
+        <dd>Transactions that the store commits per second. One commit can contain the changes of many turns.</dd>
         <dt>Stored turns</dt>
-        <dd>Messages that have changed a durable actor and whose change was stored, each second.</dd>
+        <dd>A turn is the handling of one message by a durable actor. This counts the turns whose changes are stored,
+          per second.</dd>
         <dt>Waiting turns</dt>
-        <dd>Changes that wait for the store, with everybody who waits for an answer.</dd>
+        <dd>Turns whose changes are not committed yet. Their senders are still waiting for a reply.</dd>
         <dt>Recoveries</dt>
-        <dd>Durable actors that are being read from the store.</dd>
+        <dd>Durable actors that are being loaded from the store.</dd>
         <dt>Deliveries</dt>
-        <dd>Messages between durable actors, and timers that are due, that are on their way or are tried again later.</dd>
+        <dd>Messages between durable actors, and due timers, that are being delivered or are waiting for a retry.</dd>
         <dt>Held</dt>
-        <dd>A workflow that cannot go on before code that fits is deployed, or a person helps.</dd>
+        <dd>A workflow that cannot continue until you deploy compatible code or repair it.</dd>
       </dl>
-      <p class="keys-note">The page looks once a second. Of more than 100 rows, those out of sight may be ten seconds
-        old. Rows that are in order of a figure change places every five seconds. Each curve is that of the last two minutes.</p>
+      <p class="keys-note">The page updates once a second, and each chart covers the last two minutes. Sorted rows are
+        reordered every five seconds. In a list of more than 100 rows, those off screen may be ten seconds old.</p>
       <h2>Keyboard</h2>
       <dl>
         <dt><kbd>P</kbd> or <kbd>Space</kbd></dt>
-        <dd>Pause and go on</dd>
+        <dd>Pause or resume updates</dd>
         <dt><kbd>/</kbd></dt>
         <dd>Filter the actors; in other views, find a key</dd>
         <dt><kbd>↑</kbd> <kbd>↓</kbd> <kbd>Home</kbd> <kbd>End</kbd></dt>
-        <dd>Walk through the tree</dd>
+        <dd>Move through the tree</dd>
         <dt><kbd>→</kbd> <kbd>←</kbd></dt>
-        <dd>Open and close a branch</dd>
+        <dd>Expand or collapse a branch</dd>
         <dt><kbd>*</kbd></dt>
-        <dd>Open all branches beside this one</dd>
+        <dd>Expand all sibling branches</dd>
         <dt><kbd>Enter</kbd></dt>
-        <dd>Details of an actor</dd>
+        <dd>Show the details of an actor</dd>
         <dt><kbd>Esc</kbd></dt>
         <dd>Close the details, clear the filter</dd>
       </dl>
-      <label class="check"><input type="checkbox" id="single-keys" checked> Use the single keys <kbd>P</kbd>, <kbd
+      <label class="check"><input type="checkbox" id="single-keys" checked> Enable the shortcuts <kbd>P</kbd>, <kbd
         >Space</kbd>, <kbd>/</kbd></label>
     </div>
 
@@ -290,7 +291,7 @@ export const ASSETS: Readonly<
 
     <section class="panel attention" id="attention" aria-labelledby="attention-title" hidden></section>
 
-    <section class="figures" aria-label="Key figures" id="figures"></section>
+    <section class="figures" aria-label="Key metrics" id="figures"></section>
 
     <main class="main" id="main">
       <section class="panel actors" aria-labelledby="actors-title">
@@ -414,7 +415,7 @@ export const ASSETS: Readonly<
         </section>
       </div>
     </main>
-    <noscript><p class="banner">This page needs JavaScript. What it shows is also to be had as JSON, at <code
+    <noscript><p class="banner">This page needs JavaScript. Its data is also available as JSON, at <code
         >state</code>.</p></noscript>
   </body>
 </html>
@@ -2327,7 +2328,7 @@ body:not(.in-view) .view {
   overflow-wrap: anywhere;
 }
 
-.listing :is(time, [data-title="Took"], [data-title="Status"]) {
+.listing :is(time, [data-title="Duration"], [data-title="Status"]) {
   white-space: nowrap;
 }
 
@@ -3495,10 +3496,10 @@ class OtherNode {
     try {
       const state = await fetchJson("state");
       this.#cameAt = Date.now();
-      this.#say(\`These are the actors and figures of \${CHOSEN_NODE}.\`, false);
+      this.#say(\`These are the actors and metrics of \${CHOSEN_NODE}.\`, false);
       this.#onState(state);
     } catch (error) {
-      const since = this.#cameAt === 0 ? "" : \` Its actors and figures are from \${timeOfDay(this.#cameAt)}.\`;
+      const since = this.#cameAt === 0 ? "" : \` Its actors and metrics are from \${timeOfDay(this.#cameAt)}.\`;
       this.#say(\`\${error instanceof Error ? error.message : error}.\${since}\`, true);
     } finally {
       this.#isAsking = false;
@@ -3958,7 +3959,7 @@ class Cluster {
   #directory = new Table({
     name: "entries",
     caption: "Directory of the cluster: names of actors, and the nodes that have them",
-    empty: "No names. An actor that a node registers can be found here by all others.",
+    empty: "No names. Actors appear here when a node registers them.",
     keyOf: ({ name, node }) => JSON.stringify([name, node]),
     columns: [
       { title: "Name", name: "name", isHead: true, text: ({ name }) => name },
@@ -4051,15 +4052,15 @@ const RETRY_MS = 3_000;
 
 /** What it means when there is no stream, by how the server answers to a plain request. */
 const REFUSALS = new Map([
-  [200, "The server has no stream left: too many pages look at this system already."],
-  [401, "The server asks who you are. Open the page again, with its token."],
-  [403, "The server does not let you look any more. Open the page again."],
+  [200, "Too many pages are connected to this observer. Close one of them."],
+  [401, "You are signed out. Reload the page and enter the token."],
+  [403, "The server has denied access. Reload the page."],
   [404, "There is no observer at this address any more."],
-  [503, "The observer there has ended."],
+  [503, "The observer has ended."],
 ]);
 
 /** The reason for an end that leaves the system running. */
-const ONLY_OBSERVER = "The observer has ended; the system may go on.";
+const ONLY_OBSERVER = "The observer has ended; the system may still be running.";
 
 /** The stream of states. */
 class Connection {
@@ -4125,7 +4126,7 @@ class Connection {
   #listen() {
     clearTimeout(this.#silence);
     this.#silence = setTimeout(() => {
-      this.#become("lost", "Nothing has come for a while.");
+      this.#become("lost", "No data has arrived for a while.");
       this.#close();
       this.#again();
     }, SILENCE_MS);
@@ -4372,11 +4373,11 @@ function troublesOf(actor, { at: now, durable }) {
   const troubles = [];
   const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
   if (workflow?.status === "held") troubles.push(\`It is held: \${workflow.error}\`);
-  else if (workflow?.tries) troubles.push(\`Its step "\${workflow.step}" fails: \${workflow.error}\`);
+  else if (workflow?.tries) troubles.push(\`Its step "\${workflow.step}" is failing: \${workflow.error}\`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
   if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(\`It failed \${ago(now - lastFailure.at)}.\`);
-  if (waiting > 0) troubles.push(\`\${plural(waiting, "sender waits", "senders wait")} for room in its mailbox.\`);
+  if (waiting > 0) troubles.push(\`\${plural(waiting, "sender is", "senders are")} waiting for space in its mailbox.\`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(\`Its mailbox is \${Math.round(full * 100)} % full.\`);
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(\`Its handler has been running for \${duration(busyMs)}.\`);
   return troubles;
@@ -4406,7 +4407,7 @@ class Details {
   #values = new Map();
   #failure = html("div", { class: "details-failure" });
   #failureTitle = html("h4", {}, "");
-  #failureText = html("pre", { tabindex: "0", dir: "auto", "aria-label": "What was thrown" }, "");
+  #failureText = html("pre", { tabindex: "0", dir: "auto", "aria-label": "The error" }, "");
   #rates = new History();
   #queues = new History();
   #rateSpark = new Sparkline();
@@ -4483,7 +4484,7 @@ class Details {
    * @param {ObserverState} state
    */
   #showGone(id, { at, failures }) {
-    setText(this.#troubles, "It has ended, or is not among those that are shown.");
+    setText(this.#troubles, "This actor has ended, or is no longer among the actors shown.");
     const isSeen = this.#drawn === id;
     show(this.#figures, isSeen);
     if (!isSeen) setText(this.#className, "");
@@ -4589,7 +4590,7 @@ class Durable {
   #kinds = new Table({
     name: "kinds",
     caption: "Kinds of durable actors",
-    empty: "No kinds. They appear here when this process hosts some.",
+    empty: "No kinds. Kinds appear here when this process hosts them.",
     keyOf: ({ name }) => name,
     columns: [
       { title: "Kind", name: "kind", isHead: true, text: ({ name }) => name },
@@ -4605,9 +4606,9 @@ class Durable {
     keyOf: ({ name }) => name,
     columns: [
       { title: "Projection", name: "projection", isHead: true, text: ({ name }) => name },
-      { title: "Behind", name: "behind", text: ({ behindMs }) => behindMs === 0 ? "–" : duration(behindMs) },
+      { title: "Lag", name: "behind", text: ({ behindMs }) => behindMs === 0 ? "–" : duration(behindMs) },
       {
-        title: "Fails on",
+        title: "Failing event",
         name: "failing",
         text: failingText,
         draw: (cell, projection) => drawLines(cell, failingText(projection)),
@@ -4617,8 +4618,8 @@ class Durable {
   /** @type {Table<DurableTroubleState>} */
   #troubles = new Table({
     name: "store-troubles",
-    caption: "Latest troubles of durable actors and their store, the newest first",
-    empty: "No troubles.",
+    caption: "Latest errors of durable actors and their store, newest first",
+    empty: "No errors.",
     keyOf: ({ at, kind, about, error }) => JSON.stringify([at, kind, about, error]),
     columns: [
       {
@@ -4642,8 +4643,8 @@ class Durable {
     /** @type {ConstructorParameters<typeof Table<WorkflowState>>[0]} */
     const workflows = {
       name: "workflows",
-      caption: "Workflows under way, held ones first",
-      empty: "No workflows are under way.",
+      caption: "Workflows in progress, held ones first",
+      empty: "No workflows are in progress.",
       keyOf: ({ id }) => id,
       columns: [
         {
@@ -4695,7 +4696,7 @@ class Durable {
     setAttribute(byId("durable-note"), "title", durable.stores.join("\\n"));
     this.#kinds.update(kinds);
     const held = kinds.reduce((sum, kind) => sum + (kind.held ?? 0), 0);
-    const all = \`\${count(workflows.length + workflowsOmitted)} under way\`;
+    const all = \`\${count(workflows.length + workflowsOmitted)} in progress\`;
     setText(byId("workflows-note"), held === 0 ? all : \`\${all}, \${count(held)} held\`);
     this.#workflows.update(workflows);
     setText(byId("projections-note"), count(projections.length + projectionsOmitted));
@@ -4717,7 +4718,7 @@ function drawWorkflowLink(cell, { id }) {
 
 /** @param {ProjectionState} projection */
 function failingText({ failing }) {
-  return failing === null ? "" : \`event \${failing.id}, \${plural(failing.tries, "try", "tries")}: \${failing.error}\`;
+  return failing === null ? "" : \`event \${failing.id}, \${plural(failing.tries, "attempt")}: \${failing.error}\`;
 }
 
 /** @param {DurableTroubleState} trouble */
@@ -4727,7 +4728,7 @@ function whatText({ kind, about }) {
     "unreadable": "unreadable",
     "projection-failed": "projection failed",
     "projection-incomplete": "projection incomplete",
-    "follow-failed": "followers wait",
+    "follow-failed": "followers stalled",
     "delivery-failed": "delivery failed",
     "scan-failed": "scan failed",
     "step-failed": "step failed",
@@ -4739,7 +4740,7 @@ function whatText({ kind, about }) {
     "held": "held",
     "warning": "warning",
     "shard-lost": "shard lost",
-    "store-silent": "store silent",
+    "store-silent": "store not responding",
     "changes-lost": "changes lost",
     "strangers": "two clusters",
     "closed": "store lost",
@@ -4754,7 +4755,7 @@ function statusOf({ status, tries }) {
 
 /** @param {WorkflowState} workflow */
 function stepText({ step, done, error, tries }) {
-  const parts = [step ?? "", tries > 0 ? plural(tries, "try", "tries") : "", \`\${count(done)} done\`];
+  const parts = [step ?? "", tries > 0 ? plural(tries, "attempt") : "", \`\${count(done)} done\`];
   return [parts.filter(Boolean).join(", "), error ?? ""].filter(Boolean).join("\\n");
 }
 
@@ -4925,16 +4926,16 @@ class Figures {
     const [value = "", unit = ""] = duration(lagMs).split(" ");
     const peak = duration(this.#lag.peak);
     const isSlow = lagMs > LAG_HIGH_MS;
-    const lagNote = isSlow ? \`held up, peak \${peak}\` : \`peak \${peak} in 2 min\`;
+    const lagNote = isSlow ? \`blocked, peak \${peak}\` : \`peak \${peak} in 2 min\`;
     this.#lag.show({ value, unit, note: lagNote, level: isSlow ? "alarming" : "calm" });
     const [failure] = state.failures;
     this.#failures.show({
       value: count(failures),
-      note: failure === undefined ? "none" : \`last \${ago(state.at - failure.at)}\`,
+      note: failure === undefined ? "none" : \`latest: \${ago(state.at - failure.at)}\`,
       level: state.failures.some((one) => isRecent(one.id, one, state.at)) ? "alarming" : "calm",
     });
     const [letter] = state.deadLetters;
-    const lettersNote = letter === undefined ? "none" : \`last \${ago(state.at - letter.at)}\`;
+    const lettersNote = letter === undefined ? "none" : \`latest: \${ago(state.at - letter.at)}\`;
     this.#letters.show({ value: count(deadLetters), note: lettersNote });
     this.#showSockets(state);
   }
@@ -4963,7 +4964,7 @@ class Figures {
     this.#nodes.show({
       value: count(up),
       unit: \`of \${count(all)} up\`,
-      note: worst === undefined ? "all is well" : only,
+      note: worst === undefined ? "all healthy" : only,
       level: worst === undefined ? "calm" : worst.status === "down" ? "alarming" : "warning",
     });
   }
@@ -5043,14 +5044,14 @@ class Logs {
     this.#failures = new Log({
       name: "failures",
       title: "Failures",
-      empty: "No failures. What an actor throws appears here, with the actor that threw it.",
+      empty: "No failures. Errors that actors throw appear here.",
       fields: { Error: ({ error }) => error },
       onActor,
     });
     this.#letters = new Log({
       name: "letters",
       title: "Dead letters",
-      empty: "No dead letters. Messages that nobody handled appear here, with the reason.",
+      empty: "No dead letters. Messages that were not handled appear here, with the reason.",
       fields: { Message: ({ type }) => type, Reason: ({ reason }) => reason },
       onActor,
     });
@@ -5122,12 +5123,12 @@ class Log {
       hint: (cause) => \`\${plural(cause.count, "time")} since \${dateAndTime(cause.firstAt)}\`,
     };
     this.#causes = new Table({
-      ...{ name: \`\${name} causes\`, caption: \`\${title} by cause, the newest cause first\`, empty },
+      ...{ name: \`\${name} causes\`, caption: \`\${title} by cause, newest cause first\`, empty },
       keyOf: ({ cause }) => cause,
       columns: [{ ...when, title: "Last" }, { ...who, title: "Last actor" }, ...what, times],
     });
     this.#latest = new Table({
-      ...{ name, caption: \`Latest \${title.toLowerCase()}, the newest first\`, empty },
+      ...{ name, caption: \`Latest \${title.toLowerCase()}, newest first\`, empty },
       keyOf: ({ latest }) => JSON.stringify(latest),
       columns: [when, who, ...what],
     });
@@ -5234,7 +5235,7 @@ class News {
     this.#failuresTold = system.failures;
     this.#failuresToldAt = now;
     const [last] = failures;
-    const about = last === undefined ? "" : \`, the last of \${last.id}: \${startOf(last.error)}\`;
+    const about = last === undefined ? "" : \`, the latest in \${last.id}: \${startOf(last.error)}\`;
     this.tell(\`\${plural(fresh, "new failure")}\${about}.\`);
   }
 }
@@ -5249,9 +5250,9 @@ function changesOf(before, after) {
   const changed = after.cluster?.members.filter(({ id, status }) => known.has(id) && known.get(id) !== status) ?? [];
   return [...Map.groupBy(changed, ({ status }) => status)].flatMap(([status, members]) => {
     if (members.length > TOLD_NAMES_MAX) {
-      return [\`\${count(members.length)} nodes are \${status === "left" ? "gone: they have left" : status}.\`];
+      return [\`\${count(members.length)} nodes \${status === "left" ? "have left" : \`are \${status}\`}.\`];
     }
-    return members.map(({ id }) => \`Node \${id} is \${status === "left" ? "gone: it has left" : status}.\`);
+    return members.map(({ id }) => \`Node \${id} \${status === "left" ? "has left" : \`is \${status}\`}.\`);
   });
 }
 
@@ -5306,7 +5307,7 @@ class Shards {
       {
         title: "Node",
         name: "node",
-        text: ({ node }) => node ?? "Nobody has needed these yet, or they are being handed over",
+        text: ({ node }) => node ?? "These shards are not in use yet, or are moving to another node",
         draw: (cell, { node }) => node === null ? setText(cell, "free") : drawNodeLink(cell, node),
       },
       { title: "Which", name: "strip", text: ({ shards }) => numbersOf(shards), draw: drawStrip },
@@ -5324,8 +5325,8 @@ class Shards {
   /** @type {Table<ShardMoveState>} */
   #moves = new Table({
     name: "moves",
-    caption: "Latest moves of shards, the newest first",
-    empty: "No moves yet. Shards move when nodes come and go.",
+    caption: "Latest shard moves, newest first",
+    empty: "No moves yet. Shards move when nodes join or leave.",
     keyOf: ({ kind, from, to }) => JSON.stringify([kind, from, to]),
     columns: [
       { title: "Moved", name: "when", text: ({ at }) => timeOrDay(at, this.#now), hint: ({ at }) => dateAndTime(at) },
@@ -5523,12 +5524,12 @@ class Status {
     if (this.#status !== "lost" && this.#status !== "ended") return "";
     const age = span(performance.now() - this.#came);
     const since = this.#came === 0
-      ? "Nothing has come yet."
-      : \`What you see is from \${timeOfDay(this.#cameAt)}, \${age} ago.\`;
+      ? "No data has arrived yet."
+      : \`The data shown is from \${timeOfDay(this.#cameAt)}, \${age} ago.\`;
     if (this.#status === "ended") {
-      return \`\${this.#reason || SYSTEM_ENDED} \${since} A new one at this address will show up by itself.\`;
+      return \`\${this.#reason || SYSTEM_ENDED} \${since} This page reconnects when an observer starts at this address.\`;
     }
-    return ["The connection is lost.", this.#reason, since, "Trying again by itself."].filter(Boolean).join(" ");
+    return ["The connection is lost.", this.#reason, since, "Reconnecting automatically."].filter(Boolean).join(" ");
   }
 }
 
@@ -5539,7 +5540,7 @@ class Status {
  * @param {string} reason
  */
 function connectionNews(before, after, reason) {
-  if (after === "lost" && before === "live") return "The connection is lost. Trying again.";
+  if (after === "lost" && before === "live") return "The connection is lost. Reconnecting.";
   if (after === "ended") return reason || SYSTEM_ENDED;
   return after === "live" && before !== "connecting" ? "The connection is back." : "";
 }
@@ -6135,7 +6136,7 @@ class Tree {
   #showEmpty(fitting, unseen) {
     const { actors = 0 } = this.#state?.system ?? {};
     const empty = byId("tree-empty");
-    const left = unseen === 0 ? "" : \`\${plural(unseen, "more actor")} not looked at\`;
+    const left = unseen === 0 ? "" : \`\${plural(unseen, "more actor")} not searched\`;
     show(empty, this.#rows.length === 0);
     if (this.#rows.length === 0) setText(empty, this.#emptyText(actors) + (left && \` \${left}.\`));
     const shown = \`\${count(fitting)} of \${count(actors - unseen)}\`;
@@ -6144,11 +6145,11 @@ class Tree {
 
   /** @param {number} actors */
   #emptyText(actors) {
-    if (actors === 0) return "No actors. Each actor that is spawned appears here, below the one that spawned it.";
+    if (actors === 0) return "No actors. Each actor that is spawned appears here, below its parent.";
     if (this.#filter.trim() === "") {
       return isAnyListed()
-        ? "None of these actors is troubled. The troubles are listed under “Needs attention”."
-        : "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+        ? "None of these actors is troubled. See “Needs attention”."
+        : "All clear: no actor has failed recently, is stuck, or has a full mailbox.";
     }
     const among = this.#troubledOnly ? "troubled actor" : "actor";
     return \`No \${among} has “\${this.#filter.trim()}” in its name, its class or its state. Esc clears the filter.\`;
@@ -6537,7 +6538,7 @@ function errorLines(error) {
 /** Says why there are no buttons. @param {StoredKinds} known */
 function readOnlyNote({ control }) {
   return !control &&
-    box("p", "soft", "Read-only. Repairs need the observer's option ", box("code", "", "control"), ".");
+    box("p", "soft", "Read-only. To allow repairs, pass ", box("code", "", "control: true"), " to the observer.");
 }
 
 // requests.js
@@ -6689,7 +6690,7 @@ class RepairDialog {
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, \`\${plural(matches, "workflow matches", "workflows match")}.\`),
-        untagged === 0 ? "" : \` Left out: \${plural(untagged, "running workflow")} without tags, as in a queue.\`,
+        untagged === 0 ? "" : \` Not included: \${plural(untagged, "workflow")} with no tags yet, such as queued ones.\`,
       );
       setText(this.#confirm, \`\${this.#repair.verb} \${plural(matches, "workflow")}\`);
       this.#confirm.disabled = matches === 0;
@@ -6719,10 +6720,12 @@ class RepairDialog {
       const body = this.#body();
       this.#setRunning(true);
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
-      if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
+      if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
       if (this.#repair.filter === undefined) this.#succeed(body, progress);
     } catch (error) {
-      const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
+      const problem = this.#stop.signal.aborted
+        ? "Stopped. Changes that were in progress may still take effect."
+        : problemOf(error);
       if (progress === undefined) this.#status.replaceChildren();
       this.#status.append(errorBlock({ error: problem }));
     }
@@ -6751,7 +6754,7 @@ class RepairDialog {
     const handled = changed + unchanged + failed;
     const counts = [
       \`\${count(changed)} changed\`,
-      unchanged > 0 && \`\${count(unchanged)} left alone, because it does not apply to them\`,
+      unchanged > 0 && \`\${count(unchanged)} unchanged, because the action does not apply to them\`,
       failed > 0 && \`\${count(failed)} failed\`,
     ];
     this.#status.replaceChildren(
@@ -6804,7 +6807,7 @@ function parseJson(text, what) {
 const WORKFLOW_REPAIRS = {
   retry: {
     verb: "Retry",
-    effect: "The workflow goes on now from where it stopped. Completed steps are not repeated. Use this once the " +
+    effect: "The workflow continues now from where it stopped. Completed steps are not repeated. Use this once the " +
       "cause is fixed.",
   },
   skip: {
@@ -6820,15 +6823,15 @@ const WORKFLOW_REPAIRS = {
   },
   pause: {
     verb: "Pause",
-    effect: "Running steps finish, and no new ones begin. Messages, timers and a cancel wait until it is resumed.",
+    effect: "Running steps finish, and no new ones start. Messages, timers and cancellation wait until you resume it.",
   },
-  resume: { verb: "Resume", effect: "The paused workflow goes on." },
+  resume: { verb: "Resume", effect: "The paused workflow continues." },
   cancel: {
     verb: "Cancel",
     confirm: "Cancel workflow",
-    effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
-      "have an undo are undone, the last one first. A step that has begun is still retried, unless it has " +
-      "abortOnCancel, so it may yet take effect: skip it afterwards if it must not.",
+    effect: "The workflow stops, and the children that it is waiting for are cancelled. Completed steps that have an " +
+      "undo are undone in reverse order. A step that has already started may still be retried and take effect, " +
+      "unless it has abortOnCancel. To prevent that, skip the step after you cancel.",
     isFinal: true,
   },
   terminate: {
@@ -6838,13 +6841,12 @@ const WORKFLOW_REPAIRS = {
   },
   fork: {
     verb: "Fork",
-    effect:
-      "A new workflow gets the input and the results before the step, and runs from there with the newest code. " +
-      "That step and the later ones run again, with new idempotency keys.",
+    effect: "Starts a new workflow with the same input and the newest code. It keeps the results before the chosen " +
+      "step. That step and all later ones run again, with new idempotency keys.",
   },
   delete: {
     verb: "Delete",
-    effect: "The history and the result are removed for good, and the key can be started again.",
+    effect: "The history and the result are deleted permanently, and the key can be started again.",
     isFinal: true,
   },
 };
@@ -6902,8 +6904,8 @@ function fieldsOf(action, key, step) {
         box(
           "details",
           "",
-          box("summary", "", "With another version of the code"),
-          field("A version that is hosted", { name: "version" }),
+          box("summary", "", "Retry with another version of the code"),
+          field("Name of a hosted version", { name: "version" }),
         ),
       ];
     case "skipUndo":
@@ -6911,7 +6913,7 @@ function fieldsOf(action, key, step) {
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),
-        field("Its result, as JSON (empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
+        field("Its result, as JSON (leave empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
       ];
     case "cancel":
     case "terminate":
@@ -6919,9 +6921,9 @@ function fieldsOf(action, key, step) {
     case "fork":
       return [
         key === undefined
-          ? field("Added to each key", { name: "suffix", value: "-fork", required: "" })
+          ? field("Suffix for the new keys", { name: "suffix", value: "-fork", required: "" })
           : field("New key", { name: "to", value: \`\${key}-fork\`, required: "" }),
-        field("From the step (empty for the start)", { name: "from", value: step }),
+        field("From the step (leave empty to start over)", { name: "from", value: step }),
       ];
     default:
       return [];
@@ -6940,13 +6942,13 @@ function deliveryButtons({ kind, key, id, source, name, error }, { data }) {
   const noun = isEvent ? "event" : source === "tell" ? "message" : source;
   const retry = {
     verb: \`Retry \${noun}\`,
-    effect: "The next try begins now, instead of after its pause.",
+    effect: "The next attempt starts now, without waiting for the backoff.",
     body: { action: "retry", kind, key, id },
   };
   const drop = {
     verb: isEvent ? "Skip event" : \`Drop \${noun}\`,
     effect: isEvent
-      ? "The projection never gets this event, and goes on with the next one. The actor keeps the event."
+      ? "The projection skips this event permanently, and continues with the next one. The actor keeps the event."
       : "The message is removed, and the actor never handles it.",
     body: { action: "drop", kind, key, id },
     isFinal: true,
@@ -6959,21 +6961,24 @@ function deliveryButtons({ kind, key, id, source, name, error }, { data }) {
 
 /** A pending message, which is filled in once it has been read. @param {URLSearchParams} query */
 function drawMessage(query) {
-  const node = Object.assign(box("pre", "value message", "Reading it…"), { tabIndex: 0 });
+  const node = Object.assign(box("pre", "value message", "Loading…"), { tabIndex: 0 });
   readRoute("actor", query).then(
     ({ value, omitted }) =>
-      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\\n(cut short)" : ""),
-    (error) => node.textContent = \`It cannot be shown: \${problemOf(error)}\`,
+      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\\n(truncated)" : ""),
+    (error) => node.textContent = \`The message cannot be shown: \${problemOf(error)}\`,
   );
   return node;
 }
 
 const SCHEDULE_REPAIRS = {
-  pause: { verb: "Pause", effect: "No runs start until it is resumed. A run that has started goes on." },
-  resume: { verb: "Resume", effect: "Runs start again at their times." },
+  pause: { verb: "Pause", effect: "No runs start until you resume the schedule. Runs that have started continue." },
+  resume: {
+    verb: "Resume",
+    effect: "Runs start again at their scheduled times. The times during the pause do not run.",
+  },
   trigger: {
     verb: "Trigger",
-    effect: "One run starts now, beside the planned ones, by the schedule's rule for overlap.",
+    effect: "Starts one extra run now. If a run is still in progress, the schedule's busy option applies.",
   },
 };
 
@@ -7012,7 +7017,7 @@ const LITERALS = new Set(["undefined", "number", "bigint"]);
  */
 function valueTree(excerpt, { data }, path = [], from = 0) {
   if (!data) {
-    return box("p", "soft value", "Not shown. Stored data needs the observer's option ", box("code", "", "data"), ".");
+    return box("p", "soft value", "To see stored data, pass ", box("code", "", "data: true"), " to the observer.");
   }
   if (excerpt === undefined) return box("p", "soft value", "None.");
   const { id, omitted } = excerpt;
@@ -7110,7 +7115,7 @@ function shortened(text) {
 /** A part of a large value. @type {StoredView} */
 async function valueView(query, known) {
   const of = query.get("of") ?? "";
-  if (of !== "workflow" && of !== "actor") throw new Error("This address names no workflow or actor.");
+  if (of !== "workflow" && of !== "actor") throw new Error("This URL does not name a workflow or an actor.");
   const target = { kind: query.get("kind") ?? "", key: query.get("key") ?? "" };
   /** @type {Excerpt} */
   const excerpt = await readRoute(of, queryOf({ of: undefined }, query));
@@ -7118,7 +7123,7 @@ async function valueView(query, known) {
   const path = JSON.parse(query.get("path") ?? "[]");
   const from = Number(query.get("offset"));
   const name = [excerpt.id, ...path].join(" › ");
-  const start = from > 0 && html("a", { href: addressWith({ offset: undefined }) }, "Back to its start");
+  const start = from > 0 && html("a", { href: addressWith({ offset: undefined }) }, "Back to the start");
   const notes = [from > 0 && box("p", "note", \`from \${count(from)}\`), start];
   const parts = [viewHead([linkTo(of, target)]), card(name, notes, valueTree(excerpt, known, path, from))];
   return { title: \`\${name} of \${target.kind}/\${target.key}\`, parts };
@@ -7178,7 +7183,12 @@ async function actorView(query, known) {
   const list = html("a", { href: addressOf("actors", { kind }) }, kind);
   const mark = status === "held" ? badge("held") : box("span", "tag", isLoaded ? "in memory" : "not in memory");
   const held = status === "held" &&
-    box("section", "reason bad", html("h3", {}, "Held: this code cannot read its data."), errorBlock({ error }));
+    box(
+      "section",
+      "reason bad",
+      html("h3", {}, "Held: the deployed code cannot read this actor's data."),
+      errorBlock({ error }),
+    );
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), mark]),
     held,
@@ -7228,7 +7238,7 @@ function drawPending({ kind, key, pending }, known) {
       Due: ({ at }) => when(at, known.at),
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
-        (({ error, tries }) => error !== undefined && errorBlock({ error: \`Try \${tries}: \${error}\` })),
+        (({ error, tries }) => error !== undefined && errorBlock({ error: \`Attempt \${tries}: \${error}\` })),
       Actions: known.control && isFailing &&
         (({ id, source, projection, type, error }) =>
           error !== undefined &&
@@ -7253,7 +7263,7 @@ function drawCollections({ collections, rows, next }, query, known) {
     isChosen: name === chosen,
     parts: [name, box("span", "tally", count(size))],
   }));
-  const empty = rows === undefined ? "Its rows are not shown." : "No rows.";
+  const empty = rows === undefined ? "The observer's options do not allow showing these rows." : "No rows.";
   return collections.length > 0 && card(
     "Collections",
     [choiceLinks("Collection", links)],
@@ -7279,7 +7289,7 @@ function drawEvents({ events, seq }, known) {
   );
   return seq > 0 && card(
     "Events",
-    [box("p", "note", \`\${count(seq)} in all, the newest first\`), pages],
+    [box("p", "note", \`\${count(seq)} in total, newest first\`), pages],
     listing(events.toReversed(), { keyOf: ({ seq }) => \`\${seq}\`, empty: "The store no longer has these events." }, {
       Number: ({ seq }) => count(seq),
       When: ({ at }) => when(at, known.at),
@@ -7371,10 +7381,10 @@ function drawGroup(group, { control, data }) {
   const who = isMany ? \`\${count(group.count)} × \${kind}\` : \`\${kind}/\${key}\`;
   const what = {
     held: name === "" ? "held" : \`held at or after the step "\${name}"\`,
-    failing: \`step "\${name}" fails\`,
+    failing: \`step "\${name}" is failing\`,
     state: "its data cannot be read",
-    timer: \`timer "\${name}" fails\`,
-    tell: \`message "\${name}" fails\`,
+    timer: \`timer "\${name}" is failing\`,
+    tell: \`message "\${name}" is failing\`,
     projection: \`its event blocks the projection "\${name}"\`,
   }[/** @type {Exclude<typeof source, "unhosted">} */ (source)];
   const others = isMany &&
@@ -7402,7 +7412,7 @@ function drawGroup(group, { control, data }) {
         "",
         html("a", { href, dir: "auto" }, who),
         " ",
-        box("span", "soft", cause === undefined ? "with other errors, such as this" : what),
+        box("span", "soft", cause === undefined ? "with other errors, for example" : what),
       ),
       others,
       origin,
@@ -7535,11 +7545,12 @@ async function queuesView(query) {
         facts({
           "Running": limit === null ? count(running) : \`\${count(running)} of \${count(limit)}\`,
           "Waiting": count(waiting),
-          "Oldest has waited": waiting > 0 && duration(oldestMs),
-          "Limit of a group": groupLimit !== null && count(groupLimit),
+          "Longest wait": waiting > 0 && duration(oldestMs),
+          "Limit per group": groupLimit !== null && count(groupLimit),
           "Rate": rate && \`\${count(rate.count)} in \${duration(rate.per)}\`,
         }),
-        links.length > 0 && box("p", "empty", running > links.length ? "Some of those that run:" : "Those that run:"),
+        links.length > 0 &&
+          box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
         links.length > 0 && box("ul", "key-list", ...links),
         groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
           Group: ({ name }) => html("bdi", {}, name),
@@ -7560,7 +7571,7 @@ async function schedulesView(query, known) {
   const empty = nothingFound("There are no schedules.", hint);
   const table = listing(schedules, { keyOf: ({ kind, name }) => \`\${kind}/\${name}\`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
-    "Starts": ({ kind }) => kind,
+    "Workflow": ({ kind }) => kind,
     "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
     "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
     "Next run": ({ next }) => when(next, known.at),
@@ -7605,10 +7616,10 @@ async function projectionsView(_query, known) {
     card(
       name,
       [badge(stuck.length > 0 ? "stuck" : "active")],
-      facts({ "Events of": kind, "Behind": behindMs === 0 ? "up to date" : duration(behindMs) }),
+      facts({ "Events of": kind, "Lag": behindMs === 0 ? "up to date" : duration(behindMs) }),
       stuck.length > 0 && listing(stuck, { keyOf: ({ key, id }) => \`\${key} \${id}\`, empty: "" }, {
         "Stuck on an event of": (trouble) => linkTo("actor", trouble),
-        "Tries": ({ tries }) => count(tries),
+        "Attempts": ({ tries }) => count(tries),
         "Error": errorBlock,
         "Actions": known.control &&
           (({ key, id = "", source, error }) =>
@@ -7783,7 +7794,7 @@ function drawTimeline(workflow, known) {
   const range = isWhole
     ? plural(total, "entry", "entries")
     : \`\${count(first + 1)} to \${count(first + entries.length)} of \${count(total)}\`;
-  const empty = isForgotten ? "Its history was removed, because it ended long ago." : "Nothing yet.";
+  const empty = isForgotten ? "The history was deleted, because the workflow ended long ago." : "Nothing yet.";
   return card(
     "Timeline",
     [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
@@ -7864,7 +7875,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       "span",
       "what",
       box("strong", "", ...label),
-      tries > 1 && box("span", "tag", \`\${count(tries)} tries\`),
+      tries > 1 && box("span", "tag", \`\${count(tries)} attempts\`),
       undo && box("span", "tag", undo),
       note,
       next && box("span", "next-attempt", next),
@@ -7896,7 +7907,7 @@ function drawEntry(entry, workflow, known) {
     const title = box(
       "h4",
       "",
-      \`\${failure.isUndo ? "Undo, try" : "Try"} \${failure.attempt}, \`,
+      \`\${failure.isUndo ? "Undo attempt" : "Attempt"} \${failure.attempt}, \`,
       when(failure.at, known.at),
     );
     return box("div", "", title, errorBlock(failure));
@@ -7905,7 +7916,7 @@ function drawEntry(entry, workflow, known) {
     "div",
     "entry-body",
     facts({
-      Began: startedAt !== undefined && dateAndTime(startedAt),
+      Started: startedAt !== undefined && dateAndTime(startedAt),
       Ended: endedAt !== undefined && dateAndTime(endedAt),
       Undone: undoneAt !== undefined && dateAndTime(undoneAt),
       Deadline: until !== undefined && dateAndTime(until),
@@ -8031,7 +8042,7 @@ async function workflowsView(given, known) {
     ? (chosen ?? choices[0])?.actions ?? []
     : [];
   const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
-  const note = matches !== undefined && box("p", "note", \`\${plural(matches, "match", "matches")}, the newest first\`);
+  const note = matches !== undefined && box("p", "note", \`\${plural(matches, "match", "matches")}, newest first\`);
   const parts = [
     viewHead(["Workflows"], [kindLinks("workflows", kinds, kind), known.admin && startButton(kind)]),
     box(
@@ -8079,7 +8090,7 @@ function drawWorkflows({ workflows, hint }, kind, { at }) {
     Key: ({ key }) => linkTo("workflow", { kind, key }, key),
     Status: statusBadges,
     Started: ({ startedAt }) => when(startedAt, at),
-    Took: workflows.some(({ endedAt }) => endedAt !== undefined) &&
+    Duration: workflows.some(({ endedAt }) => endedAt !== undefined) &&
       (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
@@ -8130,7 +8141,7 @@ async function workflowView(query, known) {
     card("Input", [], valueTree(input, known)),
     workflow.status === "done" && card("Result", [], valueTree(result, known)),
     shown !== undefined && card("Progress", [], valueTree(shown, known)),
-    inbox.length > 0 && card("Inbox", [box("p", "note", "not taken yet")], box("p", "value", inbox.join(", "))),
+    inbox.length > 0 && card("Inbox", [box("p", "note", "not received yet")], box("p", "value", inbox.join(", "))),
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
@@ -8157,7 +8168,10 @@ function actionsOf(workflow, known) {
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }, {
-      notes: [parent && box("p", "", "If ", linkTo("workflow", parent), " waits for it, that fails and is undone.")],
+      notes: [
+        parent &&
+        box("p", "", "If ", linkTo("workflow", parent), " is waiting for this workflow, it gets a Rejection."),
+      ],
     }),
   ];
 }
@@ -8176,10 +8190,11 @@ function cancelNotes({ entries, total, parent, isFailing, step }) {
   };
   return [
     list("Will be undone:", true),
-    list("No undo, so these stay:", false),
-    entries.length < total && box("p", "soft", "This names only the steps on this page of its timeline."),
-    isFailing && box("p", "", \`The undoing may have to wait until "\${step}" ends or is skipped.\`),
-    parent && box("p", "", "It is a child. To undo the whole, cancel ", linkTo("workflow", parent), " instead."),
+    list("Will not be undone (no undo):", false),
+    entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
+    isFailing && box("p", "", \`The undos may not start until "\${step}" finishes or is skipped.\`),
+    parent &&
+    box("p", "", "This is a child workflow. To undo everything, cancel ", linkTo("workflow", parent), " instead."),
   ];
 }
 
@@ -8208,11 +8223,11 @@ function drawReason(workflow, { at, control }) {
     mayBeUndo && workflowButton("skipUndo", { kind, key }, { step }),
   );
   if (isPaused && !isFailing && status !== "held") {
-    return reason("warn", "Paused: nothing goes on until it is resumed.");
+    return reason("warn", "Paused. The workflow does nothing until you resume it.");
   }
   if (status === "held") {
-    const title = entry === undefined ? "Held: its code cannot go on." : \`Held at the step "\${step}".\`;
-    const advice = box("p", "soft", "Nothing is lost. It waits until it is retried, or other code is deployed.");
+    const title = entry === undefined ? "Held: the workflow's code cannot continue." : \`Held at the step "\${step}".\`;
+    const advice = box("p", "soft", "Nothing is lost. The workflow waits until you retry it or deploy a fix.");
     return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
   }
   if (isFailing) {
@@ -8222,14 +8237,15 @@ function drawReason(workflow, { at, control }) {
       box(
         "p",
         "soft",
-        "Nothing is undone before this step has ended, because it may have had an effect. If you skip it, it counts as done, and is undone too.",
+        "The undos start after this step has finished, because it may have had an effect. " +
+          "If you skip the step, it counts as done and is also undone.",
       );
     return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
   const ended = entries.some(({ isUndoSkipped }) => isUndoSkipped)
-    ? "It has ended, but an undo was skipped."
-    : "Its steps that have an undo were undone.";
+    ? "The workflow has ended, but an undo was skipped."
+    : "All completed steps that have an undo were undone.";
   const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
 }
@@ -8274,7 +8290,7 @@ async function drawChildTrouble({ entries }, { kinds }) {
   const child = children.find((child) => child?.status === "held" || child?.isFailing || child?.isPaused);
   if (child === undefined) return false;
   const how = child.status === "held" ? "held" : child.isFailing ? \`failing at the step "\${child.step}"\` : "paused";
-  const title = box("h3", "", "It waits for its child ", linkTo("workflow", child), \`, which is \${how}.\`);
+  const title = box("h3", "", "Waiting for the child workflow ", linkTo("workflow", child), \`, which is \${how}.\`);
   return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
 }
 
@@ -8288,9 +8304,9 @@ function drawFacts(workflow, { at, kinds }) {
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
   return facts({
     "Started": when(startedAt, at),
-    "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
+    "Duration": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
     "Steps done": count(workflow.done),
-    "Waits for": child === undefined ? waits : linkTo("workflow", child),
+    "Waiting for": child === undefined ? waits : linkTo("workflow", child),
     "Waiting since": since !== undefined && when(since, at),
     "Deadline": until !== undefined && when(until, at),
     "Version": version !== "0" && version,

@@ -54,14 +54,14 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   },
   skip: {
     names: ["step", "result", "isVoid", "isUndo"],
-    unless: 'it is not stuck at that step. To skip an undo, and only then, add "isUndo": true',
+    unless: 'it is not stuck at that step. Pass "isUndo": true if you mean the undo, and omit it otherwise',
     mustApply: true,
     prepare({ query, result, matched }) {
       const step = query.required("step");
       const isUndo = query.flag("isUndo") ?? false;
       if (isUndo && result !== undefined) throw new RouteError(400, 'An undo has no "result"');
       if (!isUndo && (result === undefined) !== (query.flag("isVoid") ?? false)) {
-        throw new RouteError(400, 'A skip needs either the "result" that the code gets, or "isVoid": true for none');
+        throw new RouteError(400, 'To skip a step, pass its "result", or "isVoid": true if it has no result');
       }
       return async (ref) => {
         const stuck = matched === undefined ? undefined : await stuckSteps(ref);
@@ -77,7 +77,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   },
   cancel: {
     names: ["reason"],
-    unless: "it has ended, or is being undone already",
+    unless: "it has ended, or is already being undone",
     stops: true,
     prepare: ({ kind, query }) => async (ref) => {
       const reason = query.text("reason");
@@ -97,7 +97,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
   },
   pause: {
     names: [],
-    unless: "it is paused already, or has ended",
+    unless: "it is already paused, or has ended",
     prepare: () => (ref) => ref.pause(),
   },
   resume: { names: [], unless: "it is not paused", prepare: () => (ref) => ref.resume() },
@@ -107,7 +107,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
     prepare({ query, matched }) {
       const suffix = query.text("suffix");
       if (query.text("key") === undefined ? query.text("to") !== undefined || !suffix : suffix !== undefined) {
-        throw new RouteError(400, 'A fork takes the new key as "to" with a key, or a "suffix" for it with a filter');
+        throw new RouteError(400, 'To fork one workflow, pass the new key as "to". With a filter, pass a "suffix"');
       }
       const to = suffix === undefined ? query.required("to") : undefined;
       return async (ref) => {
@@ -116,7 +116,7 @@ export const ACTIONS: Readonly<Record<string, Action>> = {
       };
     },
   },
-  delete: { names: [], unless: "it has not begun", prepare: () => (ref) => ref.delete() },
+  delete: { names: [], unless: "it has not started", prepare: () => (ref) => ref.delete() },
 };
 
 /** The names of the steps and undos that are held or failing, and of the calls that are pending. */
@@ -131,9 +131,12 @@ async function stuckSteps(ref: Ref): Promise<string[]> {
 async function refuseRepeatedFork(ref: Ref, to: string, matched: ReadonlySet<string>): Promise<void> {
   const { forks = [], forkOf } = await ref.history({ limit: 0, timeout: READ_TIMEOUT_MS }) ?? {};
   if (forks.length > 0 && !forks.includes(to)) {
-    throw new RouteError(409, `It was forked to ${quoted(forks[0]!)} before. To run it once more, fork it by its key`);
+    throw new RouteError(409, `It was already forked to ${quoted(forks[0]!)}. To fork it again, pass its "key"`);
   }
   if (forkOf !== undefined && matched.has(forkOf)) {
-    throw new RouteError(409, `It is a fork of ${quoted(forkOf)}, which matches too. To fork the forks, add "since"`);
+    throw new RouteError(
+      409,
+      `It is a fork of ${quoted(forkOf)}, which also matches. To select only forks, add "since"`,
+    );
   }
 }

@@ -67,7 +67,7 @@ export class Census {
       troubles,
       gaps: troubles.length < TROUBLES_READ_MAX
         ? []
-        : [`Only ${TROUBLES_READ_MAX} troubled actors of a node are listed`],
+        : [`Only the first ${TROUBLES_READ_MAX} troubled actors of each node are listed`],
     };
   }
 
@@ -114,10 +114,10 @@ export class Census {
         try {
           const text = await answer;
           return text === null
-            ? { gaps: [`${id} shares no observer, so its troubled actors are not listed`] }
+            ? { gaps: [`${id} has no observer or does not share it, so its troubled actors are not listed`] }
             : JSON.parse(text);
         } catch (error) {
-          return { gaps: [`${id} does not answer, so its troubled actors are not listed (${textOf(error)})`] };
+          return { gaps: [`${id} is not responding, so its troubled actors are not listed (${textOf(error)})`] };
         }
       }) ?? [],
     );

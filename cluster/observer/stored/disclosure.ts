@@ -74,10 +74,10 @@ export class Disclosure {
 
   /** Refuses a request unless it may see what has these names. */
   demand(...names: readonly unknown[]): void {
-    if (!this.isOn) throw new RouteError(403, "This observer shows no stored data: that needs its option data");
+    if (!this.isOn) throw new RouteError(403, "This observer does not show stored data: pass data: true to observer()");
     const hidden = names.find((name) => this.hides(name));
     if (hidden !== undefined) {
-      throw new RouteError(403, `${quoted(`${hidden}`)} is hidden by the observer's option hide`);
+      throw new RouteError(403, `${quoted(`${hidden}`)} is hidden by the observer's hide option`);
     }
   }
 
@@ -106,7 +106,10 @@ export class Disclosure {
       const pair = await read({ path: path.slice(0, at), from: 0, maxLength: EXCERPT_CHARS });
       const isCut = pair.omitted.some((cut) => cut.path.length === at);
       if (isCut || this.#isNamedHidden(pair.value)) {
-        throw new RouteError(403, `The observer's option hide may apply to this ${quoted(name)}`);
+        throw new RouteError(
+          403,
+          `Cannot show this ${quoted(name)}: it may belong to a field that the hide option names`,
+        );
       }
     }
     const excerpt = this.screen(id, await read({ path, from, maxLength: EXCERPT_CHARS }), { path, from });

@@ -92,7 +92,7 @@ export class Filter {
       straySpaceIn("error text", this.#error),
       straySpaceIn("cause", this.#cause),
       Number(since) >= Number(until) &&
-      '"since" is not before "until": "since" takes the earlier time, or the greater age.',
+      '"since" is not before "until": "since" must be the earlier time, as in since=7d and until=2h.',
     ];
     return hints.filter(Boolean).join(" ") || undefined;
   }
@@ -108,7 +108,7 @@ export class Filter {
       if (++read > MATCHES_MAX) {
         throw new RouteError(
           400,
-          `Cannot search the errors of more than ${MATCHES_MAX} workflows: add a status or a time`,
+          `Cannot search the errors of more than ${MATCHES_MAX} workflows: filter by status or time as well`,
         );
       }
       if (this.#matchesAny([row.error, ...row.otherErrors ?? []]) && found.push(row) === limit) break;

@@ -77,13 +77,13 @@ async function repairDelivery({ name, view }: ReachedKind, body: unknown): Promi
   const action = chosen({ retry: "retry", drop: "drop" } as const, query.required("action"), "an actor");
   const id = query.required("id");
   if (await view.entities.inspect(entity<{ type: "any" }>(name), query.required("key"))[action](id)) return;
-  throw new RouteError(409, `Cannot ${action} ${quoted(id)}: it is gone, or is a timer that is not due`);
+  throw new RouteError(409, `Cannot ${action} ${quoted(id)}: it no longer exists, or is a timer that is not due yet`);
 }
 
 async function repairSchedule({ name: kind, view }: ReachedKind, body: unknown): Promise<void> {
   const query = Query.of(body, ["action", "kind", "schedule"]);
   const [action, name] = [query.required("action"), query.required("schedule")];
-  const reasons = { pause: "it is paused already", resume: "it is not paused", trigger: "its last run has not ended" };
+  const reasons = { pause: "it is already paused", resume: "it is not paused", trigger: "its last run has not ended" };
   const unless = chosen(reasons, action, "a schedule");
   const outcome = await view.entities.schedule(workflow<unknown>(kind), name)[action as keyof typeof reasons]();
   if (!outcome) {
@@ -102,7 +102,7 @@ async function confirmedKeys(filter: Filter, confirmed: number | undefined, unta
   }
   if (confirmed !== undefined && keys.length <= confirmed) return keys.reverse();
   const why = confirmed === undefined ? "" : `, more than the ${confirmed} that were confirmed`;
-  const missed = untagged === 0 ? "" : ` ${untagged} running workflows have no tags yet, and would be left out.`;
+  const missed = untagged === 0 ? "" : ` ${untagged} running workflows have no tags yet, so the filter misses them.`;
   const message =
     `Nothing was changed.${missed} ${keys.length} workflows match${why}: confirm with "count": ${keys.length}`;
   throw new RouteError(409, withHint(message, keys.length === 0 ? filter.hint : undefined));
@@ -148,7 +148,10 @@ async function* changeAll(
   }
   if (mustApply && counts.total > 0 && counts.unchanged === counts.total) {
     Object.assign(counts, { unchanged: 0, failed: counts.total });
-    errors.push({ key: keys[0]!, error: `Like all the others, ${unless}` });
+    errors.push({
+      key: keys[0]!,
+      error: `The action applies to none of the matching workflows. For this one, ${unless}`,
+    });
   }
   yield { ...counts, errors, isOver: true };
 }

@@ -97,7 +97,7 @@ export class StoredRoutes implements Disposable {
     if (STORE_ROUTES.includes(segment) && !control && !disclosure.isOn) {
       throw new RouteError(
         403,
-        "This observer does not show what is in its store: that needs its option data or control",
+        "This observer does not show the contents of its store: pass data: true or control: true to observer()",
       );
     }
     switch (segment) {
@@ -133,7 +133,7 @@ export class StoredRoutes implements Disposable {
     if (!admin && !control) throw new RouteError(403, READ_ONLY);
     // No form can send this type, and a script of another origin needs a permission that the observer never gives.
     if (!/^application\/json\s*(?:;|$)/i.test(request.headers.get("content-type") ?? "")) {
-      throw new RouteError(415, "A repair must be sent with Content-Type: application/json");
+      throw new RouteError(415, "The request must have Content-Type: application/json");
     }
     const body = await bodyOf(request);
     const needsAdmin = isAdminAction(body["action"]);
@@ -164,12 +164,14 @@ async function bodyOf({ body }: Request): Promise<Record<string, unknown>> {
   let [text, bytes] = ["", 0];
   for await (const chunk of body ?? []) {
     bytes += chunk.length;
-    if (bytes > REPAIR_BYTES_MAX) throw new RouteError(413, `A repair can have at most ${REPAIR_BYTES_MAX} bytes`);
+    if (bytes > REPAIR_BYTES_MAX) {
+      throw new RouteError(413, `The request body can have at most ${REPAIR_BYTES_MAX} bytes`);
+    }
     text += decoder.decode(chunk, { stream: true });
   }
   const value: unknown = JSON.parse(text);
   if (typeof value === "object" && value !== null && "action" in value && "kind" in value) return value;
-  throw new RouteError(400, 'A repair must be a JSON object with an "action" and a "kind"');
+  throw new RouteError(400, 'The request body must be a JSON object with an "action" and a "kind"');
 }
 
 function statusOf(error: unknown): number {

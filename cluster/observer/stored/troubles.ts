@@ -112,13 +112,13 @@ async function unhostedWorkflows(census: Census): Promise<Part> {
   for (const kind of await census.unhostedKinds()) {
     const { name, view: { entities, isClustered } } = kind;
     if (isClustered && !hasAllKinds) {
-      gaps.push(`The workflows of ${name} are not listed, because no node that the observer can ask hosts them`);
+      gaps.push(`The workflows of ${name} are not listed, because no node with a reachable observer hosts that kind`);
       continue;
     }
     const rows = await Array.fromAsync(entities.list(kind, { ...UNFINISHED, limit: NAMED_MAX }));
     if (rows.length === 0) continue;
     const count = rows.length < NAMED_MAX ? rows.length : await entities.count(kind, UNFINISHED);
-    const error = `No node hosts the kind "${name}". Host it again, to let its workflows go on or to terminate them`;
+    const error = `No node hosts the kind "${name}". Host it again to continue or terminate its workflows`;
     groups.push({ source: "unhosted", kind: name, error, cause: error, count, some: rows.map(({ key }) => ({ key })) });
   }
   return { total: groups.reduce((sum, { count }) => sum + count, 0), groups, gaps };

@@ -49,7 +49,7 @@ export function rowOf(
 
 /** The error for a key that has no workflow. */
 export function unknownWorkflow({ name }: ReachedKind, key: string): RouteError {
-  const message = `The workflow ${quoted(`${name}/${key}`)} has not begun, or was deleted`;
+  const message = `The workflow ${quoted(`${name}/${key}`)} has not started, or was deleted`;
   return new RouteError(404, withHint(message, straySpaceIn("key", key)));
 }
 

@@ -123,17 +123,17 @@ Deno.test("any node shows the actors and the history of another, or says why it 
   using page = a.observe();
   assertMatch(await ask(page, "/state?node=a"), /^200 .*room-of-a/);
   assertEquals(await ask(page, "/state?node=c"), "404 There is no such node in this cluster");
-  assertMatch(await ask(page, "/state?node=b"), /^502 b shares no observer/);
+  assertMatch(await ask(page, "/state?node=b"), /^502 b has no observer/);
   using _private = b.observe({ share: false });
   b.observe()[Symbol.dispose]();
-  assertMatch(await ask(page, "/state?node=b"), /^502 b shares no observer/);
+  assertMatch(await ask(page, "/state?node=b"), /^502 b has no observer/);
   using _shared = b.observe();
   await sim.advance(1_000);
   // More often than a connection has credit for.
   for (let n = 0; n < 40; n++) assertMatch(await ask(page, "/state?node=b"), /^200 .*room-of-b/);
   assertMatch(await ask(page, "/history?node=b"), /^200 \[.*"nodesUp":2/);
   sim.crash("b", { isFast: false });
-  assertMatch(await ask(page, "/state?node=b"), /^502 b does not answer/);
+  assertMatch(await ask(page, "/state?node=b"), /^502 b is not responding/);
   await sim.advance(30_000);
   assertEquals(await ask(page, "/state?node=b"), "502 b is down");
 });

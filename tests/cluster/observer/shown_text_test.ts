@@ -18,7 +18,7 @@ pure("errorText of what has no text says so", () => {
       throw new Error("no");
     },
   };
-  const none = "(what was thrown cannot be shown)";
+  const none = "(the thrown value cannot be shown)";
   assertEquals([errorText(hostile), errorText(Object.create(null)), errorText({ toString: () => ({}) })], [
     none,
     none,

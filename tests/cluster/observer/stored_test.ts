@@ -286,7 +286,7 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     "count.json?kind=order&since=20261225": /400 .*not seconds/,
     "count.json?kind=order&until=2026-02-31": /400 .*ISO date/,
     "count.json?kind=order&tags=a": /400 .*use tag,/,
-    "workflow.json?kind=order&key=2": /404 .*has not begun/,
+    "workflow.json?kind=order&key=2": /404 .*has not started/,
     "workflow.json?kind=order&key=1&value=input&path=x": /400 .*JSON list/,
     "actor.json?kind=order&key=1": /400 .*kind of workflow/,
   };
@@ -306,8 +306,8 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     [{ ...cancel, kind: "cart", key: "1", id: "x" }, /400 .*no action .*cancel.* for an actor/],
     [{ ...cancel, action: "resume", key: "1" }, /409 .*not paused/],
     [{ ...cancel, key: "2" }, /404 .*has not begun, or was deleted/],
-    [{ ...cancel, action: "retry", key: "2" }, /404 .*has not begun/],
-    [{ ...cancel, action: "fork", key: "2", to: "3" }, /404 .*has not begun/],
+    [{ ...cancel, action: "retry", key: "2" }, /404 .*has not started/],
+    [{ ...cancel, action: "fork", key: "2", to: "3" }, /404 .*has not started/],
     [{ ...cancel, filter: { error: "" }, count: 1 }, /400 .*would match any error/],
     [{ ...cancel, action: "skip", key: "1", step: "charge" }, /400 .*result.*isVoid/],
     [{ ...cancel, action: "skip", key: "1", step: "charge", isVoid: true }, /409 .*not stuck at that step/],
@@ -555,7 +555,7 @@ Deno.test("a node that hosts nothing shows and repairs the troubles of another, 
     "projection ada",
     "tell bob",
   ]);
-  assertMatch(gaps.join(), /^c shares no observer/);
+  assertMatch(gaps.join(), /^c has no observer/);
   assertEquals((await read("projections.json")).projections[0].stuck[0].key, "ada");
   assertEquals((await read("actor.json?kind=cart&key=ada")).state.value.items, ["poison"]);
   assertEquals((await read("keys.json?prefix=ad")).keys, [{ kind: "cart", key: "ada" }]);
@@ -675,7 +675,7 @@ Deno.test("texts match exactly, and an empty result points out a stray space or 
     "keys.json?kind=order&prefix=1%20": /prefix .* ends with/,
     "keys.json?prefix=%201": /prefix .* begins with/,
     "schedules.json?prefix=a%20": /prefix .* ends with/,
-    "workflow.json?kind=order&key=1%20": /has not begun.* key .* ends with/,
+    "workflow.json?kind=order&key=1%20": /has not started.* key .* ends with/,
     "workflow.json?kind=order%20&key=1": /kind .* ends with/,
     "actor.json?kind=cart&key=1%20": /key .* ends with/,
   };

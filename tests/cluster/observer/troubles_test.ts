@@ -59,7 +59,7 @@ pure("Troubles throws at nobody, whatever is thrown or sent", () => {
   troubles.heard({ kind: "dead-letter", addr: at("/a"), message: hostile, reason: "refused" });
   troubles.heard({ kind: "dead-letter", addr: at("/a"), message: undefined as never, reason: "refused" });
   assertEquals(troubles.deadLetters.list().map(({ type }) => type), ["undefined", "(unreadable)"]);
-  assertEquals(troubles.failures.list().map(({ error }) => error), ["(what was thrown cannot be shown)"]);
+  assertEquals(troubles.failures.list().map(({ error }) => error), ["(the thrown value cannot be shown)"]);
 });
 
 pure("Troubles keeps no more than its bounds, and counts all", () => {

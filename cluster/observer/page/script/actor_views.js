@@ -80,7 +80,12 @@ export async function actorView(query, known) {
   const list = html("a", { href: addressOf("actors", { kind }) }, kind);
   const mark = status === "held" ? badge("held") : box("span", "tag", isLoaded ? "in memory" : "not in memory");
   const held = status === "held" &&
-    box("section", "reason bad", html("h3", {}, "Held: this code cannot read its data."), errorBlock({ error }));
+    box(
+      "section",
+      "reason bad",
+      html("h3", {}, "Held: the deployed code cannot read this actor's data."),
+      errorBlock({ error }),
+    );
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), mark]),
     held,
@@ -130,7 +135,7 @@ function drawPending({ kind, key, pending }, known) {
       Due: ({ at }) => when(at, known.at),
       Message: known.data && (({ message }) => foldedValue(message, known)),
       Error: isFailing &&
-        (({ error, tries }) => error !== undefined && errorBlock({ error: `Try ${tries}: ${error}` })),
+        (({ error, tries }) => error !== undefined && errorBlock({ error: `Attempt ${tries}: ${error}` })),
       Actions: known.control && isFailing &&
         (({ id, source, projection, type, error }) =>
           error !== undefined &&
@@ -155,7 +160,7 @@ function drawCollections({ collections, rows, next }, query, known) {
     isChosen: name === chosen,
     parts: [name, box("span", "tally", count(size))],
   }));
-  const empty = rows === undefined ? "Its rows are not shown." : "No rows.";
+  const empty = rows === undefined ? "The observer's options do not allow showing these rows." : "No rows.";
   return collections.length > 0 && card(
     "Collections",
     [choiceLinks("Collection", links)],
@@ -181,7 +186,7 @@ function drawEvents({ events, seq }, known) {
   );
   return seq > 0 && card(
     "Events",
-    [box("p", "note", `${count(seq)} in all, the newest first`), pages],
+    [box("p", "note", `${count(seq)} in total, newest first`), pages],
     listing(events.toReversed(), { keyOf: ({ seq }) => `${seq}`, empty: "The store no longer has these events." }, {
       Number: ({ seq }) => count(seq),
       When: ({ at }) => when(at, known.at),

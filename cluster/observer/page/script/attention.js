@@ -87,10 +87,10 @@ function drawGroup(group, { control, data }) {
   const who = isMany ? `${count(group.count)} × ${kind}` : `${kind}/${key}`;
   const what = {
     held: name === "" ? "held" : `held at or after the step "${name}"`,
-    failing: `step "${name}" fails`,
+    failing: `step "${name}" is failing`,
     state: "its data cannot be read",
-    timer: `timer "${name}" fails`,
-    tell: `message "${name}" fails`,
+    timer: `timer "${name}" is failing`,
+    tell: `message "${name}" is failing`,
     projection: `its event blocks the projection "${name}"`,
   }[/** @type {Exclude<typeof source, "unhosted">} */ (source)];
   const others = isMany &&
@@ -118,7 +118,7 @@ function drawGroup(group, { control, data }) {
         "",
         html("a", { href, dir: "auto" }, who),
         " ",
-        box("span", "soft", cause === undefined ? "with other errors, such as this" : what),
+        box("span", "soft", cause === undefined ? "with other errors, for example" : what),
       ),
       others,
       origin,

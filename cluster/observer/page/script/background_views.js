@@ -44,11 +44,12 @@ export async function queuesView(query) {
         facts({
           "Running": limit === null ? count(running) : `${count(running)} of ${count(limit)}`,
           "Waiting": count(waiting),
-          "Oldest has waited": waiting > 0 && duration(oldestMs),
-          "Limit of a group": groupLimit !== null && count(groupLimit),
+          "Longest wait": waiting > 0 && duration(oldestMs),
+          "Limit per group": groupLimit !== null && count(groupLimit),
           "Rate": rate && `${count(rate.count)} in ${duration(rate.per)}`,
         }),
-        links.length > 0 && box("p", "empty", running > links.length ? "Some of those that run:" : "Those that run:"),
+        links.length > 0 &&
+          box("p", "empty", running > links.length ? "Some of the running workflows:" : "Running workflows:"),
         links.length > 0 && box("ul", "key-list", ...links),
         groups.some(({ name }) => name !== "") && listing(groups, { keyOf: ({ name }) => name, empty: "" }, {
           Group: ({ name }) => html("bdi", {}, name),
@@ -69,7 +70,7 @@ export async function schedulesView(query, known) {
   const empty = nothingFound("There are no schedules.", hint);
   const table = listing(schedules, { keyOf: ({ kind, name }) => `${kind}/${name}`, empty }, {
     "Schedule": ({ name }) => box("strong", "", html("bdi", {}, name)),
-    "Starts": ({ kind }) => kind,
+    "Workflow": ({ kind }) => kind,
     "Status": ({ isPaused }) => badge(isPaused ? "paused" : "active"),
     "Cron": ({ cron, timeZone }) => [box("code", "", cron), " ", box("span", "soft", timeZone)],
     "Next run": ({ next }) => when(next, known.at),
@@ -114,10 +115,10 @@ export async function projectionsView(_query, known) {
     card(
       name,
       [badge(stuck.length > 0 ? "stuck" : "active")],
-      facts({ "Events of": kind, "Behind": behindMs === 0 ? "up to date" : duration(behindMs) }),
+      facts({ "Events of": kind, "Lag": behindMs === 0 ? "up to date" : duration(behindMs) }),
       stuck.length > 0 && listing(stuck, { keyOf: ({ key, id }) => `${key} ${id}`, empty: "" }, {
         "Stuck on an event of": (trouble) => linkTo("actor", trouble),
-        "Tries": ({ tries }) => count(tries),
+        "Attempts": ({ tries }) => count(tries),
         "Error": errorBlock,
         "Actions": known.control &&
           (({ key, id = "", source, error }) =>

@@ -49,7 +49,7 @@ export class Cluster {
   #directory = new Table({
     name: "entries",
     caption: "Directory of the cluster: names of actors, and the nodes that have them",
-    empty: "No names. An actor that a node registers can be found here by all others.",
+    empty: "No names. Actors appear here when a node registers them.",
     keyOf: ({ name, node }) => JSON.stringify([name, node]),
     columns: [
       { title: "Name", name: "name", isHead: true, text: ({ name }) => name },

@@ -21,15 +21,15 @@ const RETRY_MS = 3_000;
 
 /** What it means when there is no stream, by how the server answers to a plain request. */
 const REFUSALS = new Map([
-  [200, "The server has no stream left: too many pages look at this system already."],
-  [401, "The server asks who you are. Open the page again, with its token."],
-  [403, "The server does not let you look any more. Open the page again."],
+  [200, "Too many pages are connected to this observer. Close one of them."],
+  [401, "You are signed out. Reload the page and enter the token."],
+  [403, "The server has denied access. Reload the page."],
   [404, "There is no observer at this address any more."],
-  [503, "The observer there has ended."],
+  [503, "The observer has ended."],
 ]);
 
 /** The reason for an end that leaves the system running. */
-const ONLY_OBSERVER = "The observer has ended; the system may go on.";
+const ONLY_OBSERVER = "The observer has ended; the system may still be running.";
 
 /** The stream of states. */
 export class Connection {
@@ -95,7 +95,7 @@ export class Connection {
   #listen() {
     clearTimeout(this.#silence);
     this.#silence = setTimeout(() => {
-      this.#become("lost", "Nothing has come for a while.");
+      this.#become("lost", "No data has arrived for a while.");
       this.#close();
       this.#again();
     }, SILENCE_MS);

@@ -29,7 +29,7 @@ export class Details {
   #values = new Map();
   #failure = html("div", { class: "details-failure" });
   #failureTitle = html("h4", {}, "");
-  #failureText = html("pre", { tabindex: "0", dir: "auto", "aria-label": "What was thrown" }, "");
+  #failureText = html("pre", { tabindex: "0", dir: "auto", "aria-label": "The error" }, "");
   #rates = new History();
   #queues = new History();
   #rateSpark = new Sparkline();
@@ -106,7 +106,7 @@ export class Details {
    * @param {ObserverState} state
    */
   #showGone(id, { at, failures }) {
-    setText(this.#troubles, "It has ended, or is not among those that are shown.");
+    setText(this.#troubles, "This actor has ended, or is no longer among the actors shown.");
     const isSeen = this.#drawn === id;
     show(this.#figures, isSeen);
     if (!isSeen) setText(this.#className, "");

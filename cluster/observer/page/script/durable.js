@@ -32,7 +32,7 @@ export class Durable {
   #kinds = new Table({
     name: "kinds",
     caption: "Kinds of durable actors",
-    empty: "No kinds. They appear here when this process hosts some.",
+    empty: "No kinds. Kinds appear here when this process hosts them.",
     keyOf: ({ name }) => name,
     columns: [
       { title: "Kind", name: "kind", isHead: true, text: ({ name }) => name },
@@ -48,9 +48,9 @@ export class Durable {
     keyOf: ({ name }) => name,
     columns: [
       { title: "Projection", name: "projection", isHead: true, text: ({ name }) => name },
-      { title: "Behind", name: "behind", text: ({ behindMs }) => behindMs === 0 ? "–" : duration(behindMs) },
+      { title: "Lag", name: "behind", text: ({ behindMs }) => behindMs === 0 ? "–" : duration(behindMs) },
       {
-        title: "Fails on",
+        title: "Failing event",
         name: "failing",
         text: failingText,
         draw: (cell, projection) => drawLines(cell, failingText(projection)),
@@ -60,8 +60,8 @@ export class Durable {
   /** @type {Table<DurableTroubleState>} */
   #troubles = new Table({
     name: "store-troubles",
-    caption: "Latest troubles of durable actors and their store, the newest first",
-    empty: "No troubles.",
+    caption: "Latest errors of durable actors and their store, newest first",
+    empty: "No errors.",
     keyOf: ({ at, kind, about, error }) => JSON.stringify([at, kind, about, error]),
     columns: [
       {
@@ -85,8 +85,8 @@ export class Durable {
     /** @type {ConstructorParameters<typeof Table<WorkflowState>>[0]} */
     const workflows = {
       name: "workflows",
-      caption: "Workflows under way, held ones first",
-      empty: "No workflows are under way.",
+      caption: "Workflows in progress, held ones first",
+      empty: "No workflows are in progress.",
       keyOf: ({ id }) => id,
       columns: [
         {
@@ -138,7 +138,7 @@ export class Durable {
     setAttribute(byId("durable-note"), "title", durable.stores.join("\n"));
     this.#kinds.update(kinds);
     const held = kinds.reduce((sum, kind) => sum + (kind.held ?? 0), 0);
-    const all = `${count(workflows.length + workflowsOmitted)} under way`;
+    const all = `${count(workflows.length + workflowsOmitted)} in progress`;
     setText(byId("workflows-note"), held === 0 ? all : `${all}, ${count(held)} held`);
     this.#workflows.update(workflows);
     setText(byId("projections-note"), count(projections.length + projectionsOmitted));
@@ -160,7 +160,7 @@ function drawWorkflowLink(cell, { id }) {
 
 /** @param {ProjectionState} projection */
 function failingText({ failing }) {
-  return failing === null ? "" : `event ${failing.id}, ${plural(failing.tries, "try", "tries")}: ${failing.error}`;
+  return failing === null ? "" : `event ${failing.id}, ${plural(failing.tries, "attempt")}: ${failing.error}`;
 }
 
 /** @param {DurableTroubleState} trouble */
@@ -170,7 +170,7 @@ function whatText({ kind, about }) {
     "unreadable": "unreadable",
     "projection-failed": "projection failed",
     "projection-incomplete": "projection incomplete",
-    "follow-failed": "followers wait",
+    "follow-failed": "followers stalled",
     "delivery-failed": "delivery failed",
     "scan-failed": "scan failed",
     "step-failed": "step failed",
@@ -182,7 +182,7 @@ function whatText({ kind, about }) {
     "held": "held",
     "warning": "warning",
     "shard-lost": "shard lost",
-    "store-silent": "store silent",
+    "store-silent": "store not responding",
     "changes-lost": "changes lost",
     "strangers": "two clusters",
     "closed": "store lost",
@@ -197,7 +197,7 @@ function statusOf({ status, tries }) {
 
 /** @param {WorkflowState} workflow */
 function stepText({ step, done, error, tries }) {
-  const parts = [step ?? "", tries > 0 ? plural(tries, "try", "tries") : "", `${count(done)} done`];
+  const parts = [step ?? "", tries > 0 ? plural(tries, "attempt") : "", `${count(done)} done`];
   return [parts.filter(Boolean).join(", "), error ?? ""].filter(Boolean).join("\n");
 }
 

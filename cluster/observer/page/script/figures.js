@@ -144,16 +144,16 @@ export class Figures {
     const [value = "", unit = ""] = duration(lagMs).split(" ");
     const peak = duration(this.#lag.peak);
     const isSlow = lagMs > LAG_HIGH_MS;
-    const lagNote = isSlow ? `held up, peak ${peak}` : `peak ${peak} in 2 min`;
+    const lagNote = isSlow ? `blocked, peak ${peak}` : `peak ${peak} in 2 min`;
     this.#lag.show({ value, unit, note: lagNote, level: isSlow ? "alarming" : "calm" });
     const [failure] = state.failures;
     this.#failures.show({
       value: count(failures),
-      note: failure === undefined ? "none" : `last ${ago(state.at - failure.at)}`,
+      note: failure === undefined ? "none" : `latest: ${ago(state.at - failure.at)}`,
       level: state.failures.some((one) => isRecent(one.id, one, state.at)) ? "alarming" : "calm",
     });
     const [letter] = state.deadLetters;
-    const lettersNote = letter === undefined ? "none" : `last ${ago(state.at - letter.at)}`;
+    const lettersNote = letter === undefined ? "none" : `latest: ${ago(state.at - letter.at)}`;
     this.#letters.show({ value: count(deadLetters), note: lettersNote });
     this.#showSockets(state);
   }
@@ -182,7 +182,7 @@ export class Figures {
     this.#nodes.show({
       value: count(up),
       unit: `of ${count(all)} up`,
-      note: worst === undefined ? "all is well" : only,
+      note: worst === undefined ? "all healthy" : only,
       level: worst === undefined ? "calm" : worst.status === "down" ? "alarming" : "warning",
     });
   }

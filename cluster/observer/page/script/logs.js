@@ -23,14 +23,14 @@ export class Logs {
     this.#failures = new Log({
       name: "failures",
       title: "Failures",
-      empty: "No failures. What an actor throws appears here, with the actor that threw it.",
+      empty: "No failures. Errors that actors throw appear here.",
       fields: { Error: ({ error }) => error },
       onActor,
     });
     this.#letters = new Log({
       name: "letters",
       title: "Dead letters",
-      empty: "No dead letters. Messages that nobody handled appear here, with the reason.",
+      empty: "No dead letters. Messages that were not handled appear here, with the reason.",
       fields: { Message: ({ type }) => type, Reason: ({ reason }) => reason },
       onActor,
     });
@@ -102,12 +102,12 @@ class Log {
       hint: (cause) => `${plural(cause.count, "time")} since ${dateAndTime(cause.firstAt)}`,
     };
     this.#causes = new Table({
-      ...{ name: `${name} causes`, caption: `${title} by cause, the newest cause first`, empty },
+      ...{ name: `${name} causes`, caption: `${title} by cause, newest cause first`, empty },
       keyOf: ({ cause }) => cause,
       columns: [{ ...when, title: "Last" }, { ...who, title: "Last actor" }, ...what, times],
     });
     this.#latest = new Table({
-      ...{ name, caption: `Latest ${title.toLowerCase()}, the newest first`, empty },
+      ...{ name, caption: `Latest ${title.toLowerCase()}, newest first`, empty },
       keyOf: ({ latest }) => JSON.stringify(latest),
       columns: [when, who, ...what],
     });

@@ -53,7 +53,7 @@ export class News {
     this.#failuresTold = system.failures;
     this.#failuresToldAt = now;
     const [last] = failures;
-    const about = last === undefined ? "" : `, the last of ${last.id}: ${startOf(last.error)}`;
+    const about = last === undefined ? "" : `, the latest in ${last.id}: ${startOf(last.error)}`;
     this.tell(`${plural(fresh, "new failure")}${about}.`);
   }
 }
@@ -68,9 +68,9 @@ function changesOf(before, after) {
   const changed = after.cluster?.members.filter(({ id, status }) => known.has(id) && known.get(id) !== status) ?? [];
   return [...Map.groupBy(changed, ({ status }) => status)].flatMap(([status, members]) => {
     if (members.length > TOLD_NAMES_MAX) {
-      return [`${count(members.length)} nodes are ${status === "left" ? "gone: they have left" : status}.`];
+      return [`${count(members.length)} nodes ${status === "left" ? "have left" : `are ${status}`}.`];
     }
-    return members.map(({ id }) => `Node ${id} is ${status === "left" ? "gone: it has left" : status}.`);
+    return members.map(({ id }) => `Node ${id} ${status === "left" ? "has left" : `is ${status}`}.`);
   });
 }
 

@@ -35,10 +35,10 @@ export class OtherNode {
     try {
       const state = await fetchJson("state");
       this.#cameAt = Date.now();
-      this.#say(`These are the actors and figures of ${CHOSEN_NODE}.`, false);
+      this.#say(`These are the actors and metrics of ${CHOSEN_NODE}.`, false);
       this.#onState(state);
     } catch (error) {
-      const since = this.#cameAt === 0 ? "" : ` Its actors and figures are from ${timeOfDay(this.#cameAt)}.`;
+      const since = this.#cameAt === 0 ? "" : ` Its actors and metrics are from ${timeOfDay(this.#cameAt)}.`;
       this.#say(`${error instanceof Error ? error.message : error}.${since}`, true);
     } finally {
       this.#isAsking = false;

@@ -271,5 +271,5 @@ export function errorLines(error) {
 /** Says why there are no buttons. @param {StoredKinds} known */
 export function readOnlyNote({ control }) {
   return !control &&
-    box("p", "soft", "Read-only. Repairs need the observer's option ", box("code", "", "control"), ".");
+    box("p", "soft", "Read-only. To allow repairs, pass ", box("code", "", "control: true"), " to the observer.");
 }

@@ -100,7 +100,7 @@ class RepairDialog {
       this.#status.replaceChildren(
         ...problems,
         html("strong", {}, `${plural(matches, "workflow matches", "workflows match")}.`),
-        untagged === 0 ? "" : ` Left out: ${plural(untagged, "running workflow")} without tags, as in a queue.`,
+        untagged === 0 ? "" : ` Not included: ${plural(untagged, "workflow")} with no tags yet, such as queued ones.`,
       );
       setText(this.#confirm, `${this.#repair.verb} ${plural(matches, "workflow")}`);
       this.#confirm.disabled = matches === 0;
@@ -130,10 +130,12 @@ class RepairDialog {
       const body = this.#body();
       this.#setRunning(true);
       for await (progress of sendRepair(body, this.#stop.signal)) this.#showProgress(progress);
-      if (!progress?.isOver) throw new Error("The connection ended before the repair did.");
+      if (!progress?.isOver) throw new Error("The connection was lost before the action finished.");
       if (this.#repair.filter === undefined) this.#succeed(body, progress);
     } catch (error) {
-      const problem = this.#stop.signal.aborted ? "Stopped. A few more may have been changed." : problemOf(error);
+      const problem = this.#stop.signal.aborted
+        ? "Stopped. Changes that were in progress may still take effect."
+        : problemOf(error);
       if (progress === undefined) this.#status.replaceChildren();
       this.#status.append(errorBlock({ error: problem }));
     }
@@ -162,7 +164,7 @@ class RepairDialog {
     const handled = changed + unchanged + failed;
     const counts = [
       `${count(changed)} changed`,
-      unchanged > 0 && `${count(unchanged)} left alone, because it does not apply to them`,
+      unchanged > 0 && `${count(unchanged)} unchanged, because the action does not apply to them`,
       failed > 0 && `${count(failed)} failed`,
     ];
     this.#status.replaceChildren(

@@ -15,7 +15,7 @@ import { problemOf, readRoute } from "./requests.js";
 const WORKFLOW_REPAIRS = {
   retry: {
     verb: "Retry",
-    effect: "The workflow goes on now from where it stopped. Completed steps are not repeated. Use this once the " +
+    effect: "The workflow continues now from where it stopped. Completed steps are not repeated. Use this once the " +
       "cause is fixed.",
   },
   skip: {
@@ -31,15 +31,15 @@ const WORKFLOW_REPAIRS = {
   },
   pause: {
     verb: "Pause",
-    effect: "Running steps finish, and no new ones begin. Messages, timers and a cancel wait until it is resumed.",
+    effect: "Running steps finish, and no new ones start. Messages, timers and cancellation wait until you resume it.",
   },
-  resume: { verb: "Resume", effect: "The paused workflow goes on." },
+  resume: { verb: "Resume", effect: "The paused workflow continues." },
   cancel: {
     verb: "Cancel",
     confirm: "Cancel workflow",
-    effect: "The workflow stops, the children that it waits for are cancelled, and the completed steps that " +
-      "have an undo are undone, the last one first. A step that has begun is still retried, unless it has " +
-      "abortOnCancel, so it may yet take effect: skip it afterwards if it must not.",
+    effect: "The workflow stops, and the children that it is waiting for are cancelled. Completed steps that have an " +
+      "undo are undone in reverse order. A step that has already started may still be retried and take effect, " +
+      "unless it has abortOnCancel. To prevent that, skip the step after you cancel.",
     isFinal: true,
   },
   terminate: {
@@ -49,13 +49,12 @@ const WORKFLOW_REPAIRS = {
   },
   fork: {
     verb: "Fork",
-    effect:
-      "A new workflow gets the input and the results before the step, and runs from there with the newest code. " +
-      "That step and the later ones run again, with new idempotency keys.",
+    effect: "Starts a new workflow with the same input and the newest code. It keeps the results before the chosen " +
+      "step. That step and all later ones run again, with new idempotency keys.",
   },
   delete: {
     verb: "Delete",
-    effect: "The history and the result are removed for good, and the key can be started again.",
+    effect: "The history and the result are deleted permanently, and the key can be started again.",
     isFinal: true,
   },
 };
@@ -113,8 +112,8 @@ function fieldsOf(action, key, step) {
         box(
           "details",
           "",
-          box("summary", "", "With another version of the code"),
-          field("A version that is hosted", { name: "version" }),
+          box("summary", "", "Retry with another version of the code"),
+          field("Name of a hosted version", { name: "version" }),
         ),
       ];
     case "skipUndo":
@@ -122,7 +121,7 @@ function fieldsOf(action, key, step) {
     case "skip":
       return [
         field("Step", { name: "step", value: step, required: "" }),
-        field("Its result, as JSON (empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
+        field("Its result, as JSON (leave empty for none)", { name: "result", ...step !== "" && { autofocus: "" } }),
       ];
     case "cancel":
     case "terminate":
@@ -130,9 +129,9 @@ function fieldsOf(action, key, step) {
     case "fork":
       return [
         key === undefined
-          ? field("Added to each key", { name: "suffix", value: "-fork", required: "" })
+          ? field("Suffix for the new keys", { name: "suffix", value: "-fork", required: "" })
           : field("New key", { name: "to", value: `${key}-fork`, required: "" }),
-        field("From the step (empty for the start)", { name: "from", value: step }),
+        field("From the step (leave empty to start over)", { name: "from", value: step }),
       ];
     default:
       return [];
@@ -151,13 +150,13 @@ export function deliveryButtons({ kind, key, id, source, name, error }, { data }
   const noun = isEvent ? "event" : source === "tell" ? "message" : source;
   const retry = {
     verb: `Retry ${noun}`,
-    effect: "The next try begins now, instead of after its pause.",
+    effect: "The next attempt starts now, without waiting for the backoff.",
     body: { action: "retry", kind, key, id },
   };
   const drop = {
     verb: isEvent ? "Skip event" : `Drop ${noun}`,
     effect: isEvent
-      ? "The projection never gets this event, and goes on with the next one. The actor keeps the event."
+      ? "The projection skips this event permanently, and continues with the next one. The actor keeps the event."
       : "The message is removed, and the actor never handles it.",
     body: { action: "drop", kind, key, id },
     isFinal: true,
@@ -170,21 +169,24 @@ export function deliveryButtons({ kind, key, id, source, name, error }, { data }
 
 /** A pending message, which is filled in once it has been read. @param {URLSearchParams} query */
 function drawMessage(query) {
-  const node = Object.assign(box("pre", "value message", "Reading it…"), { tabIndex: 0 });
+  const node = Object.assign(box("pre", "value message", "Loading…"), { tabIndex: 0 });
   readRoute("actor", query).then(
     ({ value, omitted }) =>
-      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\n(cut short)" : ""),
-    (error) => node.textContent = `It cannot be shown: ${problemOf(error)}`,
+      node.textContent = JSON.stringify(value, null, 2) + (omitted.length > 0 ? "\n(truncated)" : ""),
+    (error) => node.textContent = `The message cannot be shown: ${problemOf(error)}`,
   );
   return node;
 }
 
 const SCHEDULE_REPAIRS = {
-  pause: { verb: "Pause", effect: "No runs start until it is resumed. A run that has started goes on." },
-  resume: { verb: "Resume", effect: "Runs start again at their times." },
+  pause: { verb: "Pause", effect: "No runs start until you resume the schedule. Runs that have started continue." },
+  resume: {
+    verb: "Resume",
+    effect: "Runs start again at their scheduled times. The times during the pause do not run.",
+  },
   trigger: {
     verb: "Trigger",
-    effect: "One run starts now, beside the planned ones, by the schedule's rule for overlap.",
+    effect: "Starts one extra run now. If a run is still in progress, the schedule's busy option applies.",
   },
 };
 

@@ -36,7 +36,7 @@ export class Shards {
       {
         title: "Node",
         name: "node",
-        text: ({ node }) => node ?? "Nobody has needed these yet, or they are being handed over",
+        text: ({ node }) => node ?? "These shards are not in use yet, or are moving to another node",
         draw: (cell, { node }) => node === null ? setText(cell, "free") : drawNodeLink(cell, node),
       },
       { title: "Which", name: "strip", text: ({ shards }) => numbersOf(shards), draw: drawStrip },
@@ -54,8 +54,8 @@ export class Shards {
   /** @type {Table<ShardMoveState>} */
   #moves = new Table({
     name: "moves",
-    caption: "Latest moves of shards, the newest first",
-    empty: "No moves yet. Shards move when nodes come and go.",
+    caption: "Latest shard moves, newest first",
+    empty: "No moves yet. Shards move when nodes join or leave.",
     keyOf: ({ kind, from, to }) => JSON.stringify([kind, from, to]),
     columns: [
       { title: "Moved", name: "when", text: ({ at }) => timeOrDay(at, this.#now), hint: ({ at }) => dateAndTime(at) },

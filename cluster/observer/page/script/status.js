@@ -104,12 +104,12 @@ export class Status {
     if (this.#status !== "lost" && this.#status !== "ended") return "";
     const age = span(performance.now() - this.#came);
     const since = this.#came === 0
-      ? "Nothing has come yet."
-      : `What you see is from ${timeOfDay(this.#cameAt)}, ${age} ago.`;
+      ? "No data has arrived yet."
+      : `The data shown is from ${timeOfDay(this.#cameAt)}, ${age} ago.`;
     if (this.#status === "ended") {
-      return `${this.#reason || SYSTEM_ENDED} ${since} A new one at this address will show up by itself.`;
+      return `${this.#reason || SYSTEM_ENDED} ${since} This page reconnects when an observer starts at this address.`;
     }
-    return ["The connection is lost.", this.#reason, since, "Trying again by itself."].filter(Boolean).join(" ");
+    return ["The connection is lost.", this.#reason, since, "Reconnecting automatically."].filter(Boolean).join(" ");
   }
 }
 
@@ -120,7 +120,7 @@ export class Status {
  * @param {string} reason
  */
 export function connectionNews(before, after, reason) {
-  if (after === "lost" && before === "live") return "The connection is lost. Trying again.";
+  if (after === "lost" && before === "live") return "The connection is lost. Reconnecting.";
   if (after === "ended") return reason || SYSTEM_ENDED;
   return after === "live" && before !== "connecting" ? "The connection is back." : "";
 }

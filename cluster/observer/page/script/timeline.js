@@ -44,7 +44,7 @@ export function drawTimeline(workflow, known) {
   const range = isWhole
     ? plural(total, "entry", "entries")
     : `${count(first + 1)} to ${count(first + entries.length)} of ${count(total)}`;
-  const empty = isForgotten ? "Its history was removed, because it ended long ago." : "Nothing yet.";
+  const empty = isForgotten ? "The history was deleted, because the workflow ended long ago." : "Nothing yet.";
   return card(
     "Timeline",
     [box("p", "note", range), !isWhole && drawPages(first, first + entries.length, total)],
@@ -125,7 +125,7 @@ function drawLabel(entry, workflow, { at, kinds }) {
       "span",
       "what",
       box("strong", "", ...label),
-      tries > 1 && box("span", "tag", `${count(tries)} tries`),
+      tries > 1 && box("span", "tag", `${count(tries)} attempts`),
       undo && box("span", "tag", undo),
       note,
       next && box("span", "next-attempt", next),
@@ -157,7 +157,7 @@ function drawEntry(entry, workflow, known) {
     const title = box(
       "h4",
       "",
-      `${failure.isUndo ? "Undo, try" : "Try"} ${failure.attempt}, `,
+      `${failure.isUndo ? "Undo attempt" : "Attempt"} ${failure.attempt}, `,
       when(failure.at, known.at),
     );
     return box("div", "", title, errorBlock(failure));
@@ -166,7 +166,7 @@ function drawEntry(entry, workflow, known) {
     "div",
     "entry-body",
     facts({
-      Began: startedAt !== undefined && dateAndTime(startedAt),
+      Started: startedAt !== undefined && dateAndTime(startedAt),
       Ended: endedAt !== undefined && dateAndTime(endedAt),
       Undone: undoneAt !== undefined && dateAndTime(undoneAt),
       Deadline: until !== undefined && dateAndTime(until),

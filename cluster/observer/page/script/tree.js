@@ -187,7 +187,7 @@ export class Tree {
   #showEmpty(fitting, unseen) {
     const { actors = 0 } = this.#state?.system ?? {};
     const empty = byId("tree-empty");
-    const left = unseen === 0 ? "" : `${plural(unseen, "more actor")} not looked at`;
+    const left = unseen === 0 ? "" : `${plural(unseen, "more actor")} not searched`;
     show(empty, this.#rows.length === 0);
     if (this.#rows.length === 0) setText(empty, this.#emptyText(actors) + (left && ` ${left}.`));
     const shown = `${count(fitting)} of ${count(actors - unseen)}`;
@@ -196,11 +196,11 @@ export class Tree {
 
   /** @param {number} actors */
   #emptyText(actors) {
-    if (actors === 0) return "No actors. Each actor that is spawned appears here, below the one that spawned it.";
+    if (actors === 0) return "No actors. Each actor that is spawned appears here, below its parent.";
     if (this.#filter.trim() === "") {
       return isAnyListed()
-        ? "None of these actors is troubled. The troubles are listed under “Needs attention”."
-        : "All is well: no actor has failed lately, is stuck, or has a full mailbox.";
+        ? "None of these actors is troubled. See “Needs attention”."
+        : "All clear: no actor has failed recently, is stuck, or has a full mailbox.";
     }
     const among = this.#troubledOnly ? "troubled actor" : "actor";
     return `No ${among} has “${this.#filter.trim()}” in its name, its class or its state. Esc clears the filter.`;

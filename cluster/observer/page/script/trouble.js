@@ -90,11 +90,11 @@ export function troublesOf(actor, { at: now, durable }) {
   const troubles = [];
   const workflow = actor.className === "Workflow" ? durable?.workflows.find((one) => one.id === id) : undefined;
   if (workflow?.status === "held") troubles.push(`It is held: ${workflow.error}`);
-  else if (workflow?.tries) troubles.push(`Its step "${workflow.step}" fails: ${workflow.error}`);
+  else if (workflow?.tries) troubles.push(`Its step "${workflow.step}" is failing: ${workflow.error}`);
   const full = fullness(actor);
   if (status === "restarting") troubles.push("It is restarting.");
   if (lastFailure !== null && isRecent(id, lastFailure, now)) troubles.push(`It failed ${ago(now - lastFailure.at)}.`);
-  if (waiting > 0) troubles.push(`${plural(waiting, "sender waits", "senders wait")} for room in its mailbox.`);
+  if (waiting > 0) troubles.push(`${plural(waiting, "sender is", "senders are")} waiting for space in its mailbox.`);
   else if (full !== null && full >= FULL_SHARE) troubles.push(`Its mailbox is ${Math.round(full * 100)} % full.`);
   if (busyMs !== null && busyMs > SLOW_MS) troubles.push(`Its handler has been running for ${duration(busyMs)}.`);
   return troubles;

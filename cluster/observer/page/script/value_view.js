@@ -31,7 +31,7 @@ const LITERALS = new Set(["undefined", "number", "bigint"]);
  */
 export function valueTree(excerpt, { data }, path = [], from = 0) {
   if (!data) {
-    return box("p", "soft value", "Not shown. Stored data needs the observer's option ", box("code", "", "data"), ".");
+    return box("p", "soft value", "To see stored data, pass ", box("code", "", "data: true"), " to the observer.");
   }
   if (excerpt === undefined) return box("p", "soft value", "None.");
   const { id, omitted } = excerpt;
@@ -129,7 +129,7 @@ function shortened(text) {
 /** A part of a large value. @type {StoredView} */
 export async function valueView(query, known) {
   const of = query.get("of") ?? "";
-  if (of !== "workflow" && of !== "actor") throw new Error("This address names no workflow or actor.");
+  if (of !== "workflow" && of !== "actor") throw new Error("This URL does not name a workflow or an actor.");
   const target = { kind: query.get("kind") ?? "", key: query.get("key") ?? "" };
   /** @type {Excerpt} */
   const excerpt = await readRoute(of, queryOf({ of: undefined }, query));
@@ -137,7 +137,7 @@ export async function valueView(query, known) {
   const path = JSON.parse(query.get("path") ?? "[]");
   const from = Number(query.get("offset"));
   const name = [excerpt.id, ...path].join(" › ");
-  const start = from > 0 && html("a", { href: addressWith({ offset: undefined }) }, "Back to its start");
+  const start = from > 0 && html("a", { href: addressWith({ offset: undefined }) }, "Back to the start");
   const notes = [from > 0 && box("p", "note", `from ${count(from)}`), start];
   const parts = [viewHead([linkTo(of, target)]), card(name, notes, valueTree(excerpt, known, path, from))];
   return { title: `${name} of ${target.kind}/${target.key}`, parts };

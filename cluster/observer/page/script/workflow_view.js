@@ -34,7 +34,7 @@ export async function workflowView(query, known) {
     card("Input", [], valueTree(input, known)),
     workflow.status === "done" && card("Result", [], valueTree(result, known)),
     shown !== undefined && card("Progress", [], valueTree(shown, known)),
-    inbox.length > 0 && card("Inbox", [box("p", "note", "not taken yet")], box("p", "value", inbox.join(", "))),
+    inbox.length > 0 && card("Inbox", [box("p", "note", "not received yet")], box("p", "value", inbox.join(", "))),
   ];
   const parts = [
     viewHead([list, " / ", html("bdi", {}, key), ...statusBadges(workflow)], actionsOf(workflow, known)),
@@ -61,7 +61,10 @@ function actionsOf(workflow, known) {
     workflowButton(isPaused ? "resume" : "pause", { kind, key }, { isPrimary: isPaused }),
     status !== "undoing" && workflowButton("cancel", { kind, key }, { notes: cancelNotes(workflow) }),
     workflowButton("terminate", { kind, key }, {
-      notes: [parent && box("p", "", "If ", linkTo("workflow", parent), " waits for it, that fails and is undone.")],
+      notes: [
+        parent &&
+        box("p", "", "If ", linkTo("workflow", parent), " is waiting for this workflow, it gets a Rejection."),
+      ],
     }),
   ];
 }
@@ -80,10 +83,11 @@ function cancelNotes({ entries, total, parent, isFailing, step }) {
   };
   return [
     list("Will be undone:", true),
-    list("No undo, so these stay:", false),
-    entries.length < total && box("p", "soft", "This names only the steps on this page of its timeline."),
-    isFailing && box("p", "", `The undoing may have to wait until "${step}" ends or is skipped.`),
-    parent && box("p", "", "It is a child. To undo the whole, cancel ", linkTo("workflow", parent), " instead."),
+    list("Will not be undone (no undo):", false),
+    entries.length < total && box("p", "soft", "These lists cover only the steps on this page of the timeline."),
+    isFailing && box("p", "", `The undos may not start until "${step}" finishes or is skipped.`),
+    parent &&
+    box("p", "", "This is a child workflow. To undo everything, cancel ", linkTo("workflow", parent), " instead."),
   ];
 }
 
@@ -112,11 +116,11 @@ function drawReason(workflow, { at, control }) {
     mayBeUndo && workflowButton("skipUndo", { kind, key }, { step }),
   );
   if (isPaused && !isFailing && status !== "held") {
-    return reason("warn", "Paused: nothing goes on until it is resumed.");
+    return reason("warn", "Paused. The workflow does nothing until you resume it.");
   }
   if (status === "held") {
-    const title = entry === undefined ? "Held: its code cannot go on." : `Held at the step "${step}".`;
-    const advice = box("p", "soft", "Nothing is lost. It waits until it is retried, or other code is deployed.");
+    const title = entry === undefined ? "Held: the workflow's code cannot continue." : `Held at the step "${step}".`;
+    const advice = box("p", "soft", "Nothing is lost. The workflow waits until you retry it or deploy a fix.");
     return reason("bad", title, errorBlock(held ?? { error }), advice, repairs);
   }
   if (isFailing) {
@@ -126,14 +130,15 @@ function drawReason(workflow, { at, control }) {
       box(
         "p",
         "soft",
-        "Nothing is undone before this step has ended, because it may have had an effect. If you skip it, it counts as done, and is undone too.",
+        "The undos start after this step has finished, because it may have had an effect. " +
+          "If you skip the step, it counts as done and is also undone.",
       );
     return reason("warn", title, errorBlock(entry?.failures?.at(-1) ?? { error }), blocks, repairs);
   }
   if (status !== "undoing" && status !== "undone") return false;
   const ended = entries.some(({ isUndoSkipped }) => isUndoSkipped)
-    ? "It has ended, but an undo was skipped."
-    : "Its steps that have an undo were undone.";
+    ? "The workflow has ended, but an undo was skipped."
+    : "All completed steps that have an undo were undone.";
   const ending = status === "undoing" ? "Its steps are being undone." : ended;
   return reason("calm", isTerminated ? "Terminated: its steps were not undone." : ending, errorBlock({ error }));
 }
@@ -178,7 +183,7 @@ async function drawChildTrouble({ entries }, { kinds }) {
   const child = children.find((child) => child?.status === "held" || child?.isFailing || child?.isPaused);
   if (child === undefined) return false;
   const how = child.status === "held" ? "held" : child.isFailing ? `failing at the step "${child.step}"` : "paused";
-  const title = box("h3", "", "It waits for its child ", linkTo("workflow", child), `, which is ${how}.`);
+  const title = box("h3", "", "Waiting for the child workflow ", linkTo("workflow", child), `, which is ${how}.`);
   return keyed("reason", box("section", "reason warn", title, child.error !== undefined && errorBlock(child)));
 }
 
@@ -192,9 +197,9 @@ function drawFacts(workflow, { at, kinds }) {
   const hasQueue = kinds.some(({ name, hasQueue }) => name === kind && hasQueue);
   return facts({
     "Started": when(startedAt, at),
-    "Took": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
+    "Duration": startedAt !== undefined && endedAt !== undefined && duration(endedAt - startedAt),
     "Steps done": count(workflow.done),
-    "Waits for": child === undefined ? waits : linkTo("workflow", child),
+    "Waiting for": child === undefined ? waits : linkTo("workflow", child),
     "Waiting since": since !== undefined && when(since, at),
     "Deadline": until !== undefined && when(until, at),
     "Version": version !== "0" && version,

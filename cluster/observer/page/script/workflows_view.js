@@ -84,7 +84,7 @@ export async function workflowsView(given, known) {
     ? (chosen ?? choices[0])?.actions ?? []
     : [];
   const buttons = actions.map((action) => workflowButton(action, { kind, filter, subject }));
-  const note = matches !== undefined && box("p", "note", `${plural(matches, "match", "matches")}, the newest first`);
+  const note = matches !== undefined && box("p", "note", `${plural(matches, "match", "matches")}, newest first`);
   const parts = [
     viewHead(["Workflows"], [kindLinks("workflows", kinds, kind), known.admin && startButton(kind)]),
     box(
@@ -132,7 +132,7 @@ function drawWorkflows({ workflows, hint }, kind, { at }) {
     Key: ({ key }) => linkTo("workflow", { kind, key }, key),
     Status: statusBadges,
     Started: ({ startedAt }) => when(startedAt, at),
-    Took: workflows.some(({ endedAt }) => endedAt !== undefined) &&
+    Duration: workflows.some(({ endedAt }) => endedAt !== undefined) &&
       (({ startedAt, endedAt }) => endedAt !== undefined && duration(endedAt - startedAt)),
     Version: workflows.some(({ version }) => version !== undefined) && (({ version }) => version),
     Tags: workflows.some(({ tags }) => Object.keys(tags ?? {}).length > 0) && (({ tags }) => tagLinks(kind, tags)),
