@@ -83,7 +83,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
     async run(world) {
       await using shop = await openShop(world);
       const page = await world.look();
-      const rows = page.getByRole("table", { name: "Workflows under way" }).locator("tbody tr");
+      const rows = page.getByRole("table", { name: "Workflows in progress" }).locator("tbody tr");
       await rows.filter({ hasText: "503" }).waitFor();
       const texts = (await rows.allInnerTexts()).map((text) => text.replaceAll(/\s+/g, " ").replace("/ ", "/").trim());
       assertEquals(texts[0], "/order/breaks held reserve, 1 done its code has failed: A bug in <b>the code</b>");
@@ -122,7 +122,7 @@ export const DURABLE_CHECKS: readonly Check[] = [
         await projection.innerText(),
         /^search\s.*m?s\s+event \d+, \d+ attempts?: Error: The index is full$/s,
       );
-      const troubles = page.getByRole("table", { name: "Latest troubles of durable actors" });
+      const troubles = page.getByRole("table", { name: "Latest errors of durable actors" });
       await troubles.locator("tr", { hasText: "held: /order/breaks" }).waitFor();
       await troubles.locator("tr", { hasText: "projection failed: search" }).first().waitFor();
       for (const theme of ["Light", "Dark"]) {

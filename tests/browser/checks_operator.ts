@@ -51,7 +51,7 @@ export const OPERATOR_CHECKS: readonly Check[] = [
     context: PHONE,
     async run(world) {
       for (let n = 0; n < 40; n++) world.spawn(`actor-${n}`);
-      const page = await world.look();
+      const page = await world.look("spawned");
       for (const id of ["/actor-0", "/actor-12", "/actor-39"]) {
         await world.row(id).tap();
         const [row, details] = [(await world.row(id).boundingBox())!, (await page.locator("#details").boundingBox())!];

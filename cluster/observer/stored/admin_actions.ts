@@ -5,7 +5,7 @@
  */
 
 import { type AnyMessage, MessageError, MessageRefusedError, Rejection, UnhandledMessageError } from "../../../mod.ts";
-import { entity, excerptOf, workflow } from "../../../src/durable/spi.ts";
+import { CHECKS_INPUT, entity, excerptOf, internalsOf, workflow } from "../../../src/durable/spi.ts";
 import { textOf, unixMs } from "../../../src/spi.ts";
 import { READ_TIMEOUT_MS, REPAIR_BYTES_MAX, VALUE_DEPTH_MAX } from "../limits.ts";
 import { errorText } from "../shown_text.ts";
@@ -53,10 +53,10 @@ export async function perform(body: Body, census: Census, shown: Disclosure): Pr
 async function start(body: Body, census: Census): Promise<RepairProgress> {
   const query = queryOf(body, "input");
   const kind = await census.kind(query.required("kind"), "workflow");
-  const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
+  const { key, idempotencyKey } = keysOf(query, kind);
   checkValue(body["input"], ["input"]);
   const ref = kind.view.entities.at(workflow<unknown>(kind.name), key, { idempotencyKey });
-  if (!await ref.start(body["input"], TIMED)) {
+  if (!await ref.start(body["input"], { ...TIMED, ...{ [CHECKS_INPUT]: true } })) {
     throw new RouteError(409, `Cannot start ${quoted(`${kind.name}/${key}`)}: a workflow with this key already exists`);
   }
   report(kind, "start", key, idempotencyKey === undefined ? {} : { idempotencyKey });
@@ -66,7 +66,7 @@ async function start(body: Body, census: Census): Promise<RepairProgress> {
 async function send(body: Body, census: Census, shown: Disclosure): Promise<RepairProgress> {
   const query = queryOf(body, "message");
   const kind = await census.kind(query.required("kind"));
-  const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
+  const { key, idempotencyKey } = keysOf(query, kind);
   const message = messageOf(body["message"]);
   const details = { type: message.type, ...idempotencyKey !== undefined && { idempotencyKey } };
   const { entities } = kind.view;
@@ -113,6 +113,17 @@ function mayTakeEffect(error: unknown): boolean {
 /** The parameters of a request whose field `valueName` may be any JSON. */
 function queryOf(body: Body, valueName: string): Query {
   return Query.of({ ...body, [valueName]: "" }, ["action", "kind", "key", valueName, "idempotencyKey"]);
+}
+
+/** Refuses keys that are too long for the store's indexes, because its error would look like an outage. */
+function keysOf(query: Query, { name, view }: ReachedKind): { key: string; idempotencyKey: string | undefined } {
+  const [key, idempotencyKey] = [query.required("key"), query.text("idempotencyKey")];
+  const bytesMax = internalsOf(view.entities)!.keyBytesMax();
+  // Some indexes have the name of the kind twice.
+  const bytes = new TextEncoder().encode(name + name + key + (idempotencyKey ?? "")).length;
+  if (bytes <= bytesMax) return { key, idempotencyKey };
+  const what = "the key, the kind and the idempotency key";
+  throw new RouteError(400, `Cannot store ${what}, which take ${bytes} bytes together: the limit is ${bytesMax}`);
 }
 
 function messageOf(value: unknown): AnyMessage {

@@ -35,10 +35,10 @@ export interface StoredKinds {
 /** Workflows or actors of one kind that are in trouble for one cause. */
 export interface TroubleGroup {
   /**
-   * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts, and
-   * `"state"` is an actor that cannot be read.
+   * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts,
+   * `"inbox"` is the oldest row of a kind whose rows stay in the inbox table, and `"state"` is an actor that cannot be read.
    */
-  readonly source: "held" | "failing" | "unhosted" | "state" | "timer" | "tell" | "projection";
+  readonly source: "held" | "failing" | "unhosted" | "inbox" | "state" | "timer" | "tell" | "projection";
   readonly kind: string;
   /** The step, the type of the message, or the projection, of the first of them. */
   readonly name?: string | undefined;

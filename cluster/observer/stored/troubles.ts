@@ -7,7 +7,7 @@ import { workflow } from "../../../src/durable/spi.ts";
 import { type Clock, ignore, keepStart, type ListOptions, textOf, unixMs } from "../../../src/spi.ts";
 import { CAUSES_MAX, CAUSES_OF_KIND_MAX, ERROR_CHARS_MAX, SURVEY_TIMEOUT_MS, TROUBLES_READ_MAX } from "../limits.ts";
 import type { Census, ReachedKind } from "./census.ts";
-import type { ProjectionRow, TroubleGroup, TroublesDocument } from "./documents.ts";
+import type { ActorTrouble, ProjectionRow, TroubleGroup, TroublesDocument } from "./documents.ts";
 import { failingSteps, readIndex, sharedCauseOf } from "./filter.ts";
 import { within } from "./within.ts";
 
@@ -30,6 +30,7 @@ const UNFINISHED = { status: ["running", "undoing", "held"], partial: true } as 
 /** The troubles that need a person come first. */
 const ORDER: readonly TroubleGroup["source"][] = [
   "unhosted",
+  "inbox",
   "held",
   "state",
   "projection",
@@ -41,7 +42,8 @@ const ORDER: readonly TroubleGroup["source"][] = [
 /** Reads `troubles.json`. */
 export async function readTroubles(census: Census, clock: Clock): Promise<TroublesDocument> {
   const at = unixMs();
-  const { troubles, gaps } = await census.reports.get();
+  const { troubles: reported, gaps } = await census.reports.get();
+  const troubles = withInboxRows(reported);
   const read = (what: string, part: Promise<Part>) =>
     within(clock, SURVEY_TIMEOUT_MS, part).catch((error): Part => {
       return { total: 0, groups: [], gaps: [`Cannot read ${what}: ${textOf(error)}`] };
@@ -63,6 +65,13 @@ export async function readTroubles(census: Census, clock: Clock): Promise<Troubl
     groups: await Promise.all(groups.slice(0, CAUSES_MAX).map((group) => withStep(group, kinds))),
     gaps: [...new Set(parts.flatMap(({ gaps }) => gaps)), ...more],
   };
+}
+
+/** A tell without an id is the oldest row of a kind in the inbox table. Every node reports it, but it counts once. */
+function withInboxRows(troubles: readonly ActorTrouble[]): Troubled[] {
+  const isRow = ({ source, id }: ActorTrouble) => source === "tell" && id === undefined;
+  const rows = new Map(troubles.filter(isRow).map((row) => [row.kind, { ...row, source: "inbox" } as const]));
+  return [...rows.values(), ...troubles.filter((trouble) => !isRow(trouble))];
 }
 
 /** By source, kind and cause. The group of the rare causes, which has no cause of its own, is the last of its kind. */
@@ -142,6 +151,7 @@ function groupOf(troubles: readonly Troubled[], cause: string | undefined): Trou
 
 /** The index does not have the step, so the first workflow of the group is asked. */
 async function withStep(group: TroubleGroup, kinds: readonly ReachedKind[]): Promise<TroubleGroup> {
+  if (group.source === "inbox") return group;
   const ref = kinds.find(({ name }) => name === group.kind)?.view.entities.at(workflow(group.kind), group.some[0]!.key);
   const status = await ref?.status({ timeout: SURVEY_TIMEOUT_MS }).catch(
     ignore("The group is of use without its step"),

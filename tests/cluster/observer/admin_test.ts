@@ -173,6 +173,13 @@ Deno.test("a value that would not arrive as it was typed is refused, and so is a
   assertEquals([await one.entities.count(Orders), one.record], [0, []]);
 });
 
+Deno.test("an input that would hold its workflow is refused, and leaves the key free", async () => {
+  await using one = await shop();
+  one.entities.host(workflow<string, void>("tagged"), async () => {}, { strict: true, tags: (name) => ({ name }) });
+  const start = async (input: unknown) => (await one.post({ ...START, kind: "tagged", input })).status;
+  assertEquals([await start(17), await start("ada")], [409, 200]);
+});
+
 Deno.test("a backfill runs the scheduled times of a range, and refuses a range without any", async () => {
   await using one = await shop();
   assertEquals((await one.post(BACKFILL)).status, 409);

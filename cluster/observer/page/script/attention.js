@@ -20,6 +20,7 @@ const STATUSES = {
   held: "held",
   state: "held",
   unhosted: "stuck",
+  inbox: "stuck",
   projection: "stuck",
   failing: "failing",
   timer: "failing",
@@ -56,7 +57,7 @@ export function drawAttention({ total, groups, gaps }, known) {
   const rows = groups.map((group) =>
     keyed(
       `${group.source} ${group.kind} ${group.name} ${group.cause}`,
-      group.source === "unhosted" ? drawUnhosted(group) : drawGroup(group, known),
+      group.source === "unhosted" || group.source === "inbox" ? drawUnhosted(group) : drawGroup(group, known),
     )
   );
   const notes = [...gaps.map((gap) => box("p", "soft", `${gap}.`)), total > 0 && readOnlyNote(known)];
@@ -64,8 +65,11 @@ export function drawAttention({ total, groups, gaps }, known) {
 }
 
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
-function drawUnhosted({ kind, error, some, count: total }) {
-  const what = box("p", "", box("strong", "", `${count(total)} × ${kind}`), " ", box("span", "soft", "not finished"));
+function drawUnhosted({ source, kind, error, some, count: total }) {
+  const [who, how] = source === "inbox"
+    ? [kind, "has undelivered rows in the inbox; the oldest is for:"]
+    : [`${count(total)} × ${kind}`, "not finished"];
+  const what = box("p", "", box("strong", "", who), " ", box("span", "soft", how));
   const keys = box("p", "some soft", ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
   return box("li", "", badge(STATUSES.unhosted), box("div", "who", what, keys), errorLines(error));
 }
@@ -92,7 +96,7 @@ function drawGroup(group, { control, data }) {
     timer: `timer "${name}" is failing`,
     tell: `message "${name}" is failing`,
     projection: `its event blocks the projection "${name}"`,
-  }[/** @type {Exclude<typeof source, "unhosted">} */ (source)];
+  }[/** @type {Exclude<typeof source, "unhosted" | "inbox">} */ (source)];
   const others = isMany &&
     box("p", "some", ...some.map(({ key }) => linkTo(view, { kind, key }, key)), group.count > some.length && "…");
   const origin = !isMany && parent && box("p", "some soft", "child of", linkTo("workflow", parent));
