@@ -168,8 +168,8 @@ export const LOAD_CHECKS: readonly Check[] = [
       await page.clock.runFor(11_000);
       await fail(3, SAMPLE.at - 3_600_000, "x".repeat(1_000));
       const news = (await page.locator("#news").textContent())!;
-      assert(news.includes("1 new failure, the last of /a: Error: two."), news);
-      assert(news.includes(`1 new failure, the last of /a: ${"x".repeat(200)}….`), news);
+      assert(news.includes("1 new failure, the latest in /a: Error: two."), news);
+      assert(news.includes(`1 new failure, the latest in /a: ${"x".repeat(200)}….`), news);
     },
   },
   {
@@ -217,7 +217,10 @@ export const LOAD_CHECKS: readonly Check[] = [
       // Of one that ends while it is looked at, what was seen stays.
       await page.locator("[data-key='/checkout/gateway-1']").click();
       await feed(page, { ...state, actors: [] });
-      assertMatch(await details.innerText(), /gateway-1\s+Gateway\s+It has ended[^]*Last failure[^]*Restarts\s+5/);
+      assertMatch(
+        await details.innerText(),
+        /gateway-1\s+Gateway\s+This actor has ended[^]*Last failure[^]*Restarts\s+5/,
+      );
     },
   },
 ];

@@ -90,8 +90,8 @@ export const PAGE_CHECKS: readonly Check[] = [
       assertEquals(await team.count(), 1);
       assertEquals(await grid.getByRole("row", { name: /stuck Worker/, level: 2 }).count(), 1);
       const tables = [
-        "Failures by cause, the newest cause first",
-        "Dead letters by cause, the newest cause first",
+        "Failures by cause, newest cause first",
+        "Dead letters by cause, newest cause first",
         "Members of the cluster",
       ];
       for (const name of tables) assertEquals(await page.getByRole("table", { name }).count(), 1, name);
@@ -139,7 +139,7 @@ export const PAGE_CHECKS: readonly Check[] = [
       const taken = Array.from({ length: 32 }, () => fetch(`${world.url}events`, { signal: others.signal }));
       for (const { status } of await Promise.all(taken)) assertEquals(status, 200);
       await world.page.goto(world.url);
-      await world.page.locator("#banner", { hasText: "too many pages look at this system already" }).waitFor();
+      await world.page.locator("#banner", { hasText: "Too many pages are connected" }).waitFor();
       others.abort();
       await world.pill("Live");
     },
@@ -202,11 +202,11 @@ export const PAGE_CHECKS: readonly Check[] = [
       const [fragile] = await world.spawnTeam("team", ["fragile"]);
       const page = await world.look();
       await fragile!.doSend({ type: "fail", text: "first" });
-      await page.locator("#news", { hasText: "1 new failure, the last of /team/fragile: Error: first." }).waitFor();
+      await page.locator("#news", { hasText: "1 new failure, the latest in /team/fragile: Error: first." }).waitFor();
       for (const text of ["second", "third"]) await fragile!.doSend({ type: "fail", text });
       await page.locator("#failures-body", { hasText: "third" }).waitFor();
       assertEquals(/third/.test(await page.locator("#news").textContent() ?? ""), false);
-      await page.locator("#news", { hasText: "2 new failures, the last of /team/fragile: Error: third." }).waitFor();
+      await page.locator("#news", { hasText: "2 new failures, the latest in /team/fragile: Error: third." }).waitFor();
     },
   },
   {

@@ -112,7 +112,7 @@ export const REPAIR_CHECKS: readonly Check[] = [
       await trouble("no such street").getByRole("link", { name: `order/${shop.troubled.undeliverable}` }).click();
       await page.getByRole("heading", { name: /Waiting for the child workflow parcel.* failing/ }).waitFor();
       await repair(page, "Cancel", { Reason: "No such street" });
-      await page.getByRole("heading", { name: "Its steps that have an undo were undone." }).waitFor();
+      await page.getByRole("heading", { name: "All completed steps that have an undo were undone." }).waitFor();
       await page.locator(".entry", { hasText: "call parcel" }).locator(".badge", { hasText: "cancelled" }).waitFor();
       await page.locator("#troubles-count").waitFor({ state: "hidden" });
       assertEquals(await shop.problems(), []);

@@ -305,7 +305,7 @@ Deno.test("a wrong request is refused with its reason, and changes nothing", asy
     [{ ...cancel, filter: null, count: 1 }, /400 .*JSON object/],
     [{ ...cancel, kind: "cart", key: "1", id: "x" }, /400 .*no action .*cancel.* for an actor/],
     [{ ...cancel, action: "resume", key: "1" }, /409 .*not paused/],
-    [{ ...cancel, key: "2" }, /404 .*has not begun, or was deleted/],
+    [{ ...cancel, key: "2" }, /404 .*has not started, or was deleted/],
     [{ ...cancel, action: "retry", key: "2" }, /404 .*has not started/],
     [{ ...cancel, action: "fork", key: "2", to: "3" }, /404 .*has not started/],
     [{ ...cancel, filter: { error: "" }, count: 1 }, /400 .*would match any error/],
