@@ -19,6 +19,7 @@ import { BUN, DENO, HOME, NODE, Project } from "./project.ts";
 import { Registry } from "./registries.ts";
 import { addStd, addTests, filesOf, internalModules, SUITES, SUITES_OF_NODE } from "./suites.ts";
 import { testThreads, testTools, toolFiles } from "./tools.ts";
+import { testTutorial } from "./tutorial.ts";
 
 const ALL = [DENO, NODE, { ...NODE, package: "node@26.10.0" }, BUN];
 
@@ -364,4 +365,10 @@ long("an older runtime is told which version it needs", async () => {
     await project.sh("npm install ../cinema.tgz");
     await assertRejects(() => project.run("old.mjs"), Error, `it needs ${RUNTIMES}`);
   }
+});
+
+Deno.test("the tutorial prints what it shows", async (t) => {
+  await clone();
+  await using server = await database();
+  await testTutorial(t, await Project.create(DENO), server?.url);
 });

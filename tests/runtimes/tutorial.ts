@@ -1,0 +1,118 @@
+// examples/guide/tutorial.md, word for word: its files are saved, and its commands must print what it shows.
+
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { delay } from "@std/async";
+import { freePort } from "../postgres/server.ts";
+import { blocks, read } from "./pages.ts";
+import type { Project } from "./project.ts";
+
+/** Ms after which a program has hung. */
+const LIMIT_MS = 120_000;
+
+/** Just enough of a browser for the bundled page. It prints each new text, and ends at the last. */
+const VISIT = `const [origin, hash, action] = Deno.args;
+  const element = { set value(text) {
+    if (text !== "") console.log(text);
+    if (text === "On its way") Deno.exit();
+  } };
+  Object.defineProperty(globalThis, "location", { value: Object.assign(new URL(origin), { hash }) });
+  globalThis.document = { querySelector: () => element };
+  import("./page.js");
+  while (action === "click" && !element.onclick) await new Promise((resolve) => setTimeout(resolve, 10));
+  await element.onclick?.call();`;
+
+type Served = ReturnType<Project["serve"]>;
+
+async function prints(program: Served, text: string): Promise<void> {
+  for (const end = Date.now() + LIMIT_MS; !program.output().includes(text); await delay(20)) {
+    assert(Date.now() < end, `It did not print "${text}", but:\n${program.output()}`);
+  }
+}
+
+/** A reader of the tutorial, with the servers that are running. */
+class Reader implements AsyncDisposable {
+  readonly servers: Served[] = [];
+  readonly #project: Project;
+
+  constructor(project: Project) {
+    this.#project = project;
+  }
+
+  async save(section: string): Promise<void> {
+    for (const code of blocks(section, "ts ignore")) {
+      await this.#project.write({ [/^\/\/ (\S+)/.exec(code)![1]!]: code });
+    }
+  }
+
+  async type(section: string): Promise<void> {
+    for (const entry of blocks(section, "console").join("").split(/^\$ /m).slice(1)) {
+      const [command, ...lines] = entry.trimEnd().split("\n");
+      await this.#run(command!, lines.join("\n"));
+    }
+  }
+
+  async #run(command: string, shown: string): Promise<void> {
+    const [, name, value] = /^export (\w+)=(.*)/.exec(command) ?? [];
+    if (name !== undefined) this.#project.env[name] = value!;
+    else if (shown.endsWith("\n^C")) {
+      await using program = this.#project.serve(command);
+      await prints(program, shown.slice(0, -"^C".length));
+      await delay(500); // A person is slower than the commit of the step.
+    } else if (shown.startsWith("Open ")) {
+      this.servers.push(this.#project.serve(command));
+      await prints(this.servers.at(-1)!, shown);
+    } else {
+      const pattern = shown.split("...").map((part) => RegExp.escape(part)).join("[^]*");
+      assertMatch(await this.#project.sh(command), new RegExp(`^${pattern}$`));
+    }
+  }
+
+  /** Orders on the page, and calls `interrupt` while the order is being packed. */
+  async order(port: number, interrupt: () => PromiseLike<void>): Promise<void> {
+    await using page = this.#project.serve(`deno run -A visit.js http://localhost:${port} ${port} click`);
+    await prints(page, "Packing");
+    await interrupt();
+    await prints(page, "On its way");
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const server of this.servers.splice(0)) await server[Symbol.asyncDispose]();
+  }
+}
+
+/** Follows the tutorial in an empty folder beside a clone. Its last stage needs the URL of a database. */
+export async function testTutorial(t: Deno.TestContext, project: Project, database?: string): Promise<void> {
+  const [first, second] = [freePort(), freePort()];
+  const page = (await read("examples/guide/tutorial.md"))
+    .replaceAll(/\b800[01]\b/g, (port) => `${port === "8000" ? first : second}`)
+    .replace(/postgres:\/\/\S+/, `${database}?schema=tutorial`);
+  const [start, ...stages] = page.split(/^## (?=\d)/m);
+  await using reader = new Reader(project);
+  const follow = (stage: string, andThen?: () => Promise<void>) =>
+    t.step(stage.slice(0, stage.indexOf("\n")), async () => {
+      await reader.save(stage);
+      await reader.type(stage);
+      await andThen?.();
+    });
+  const edit = async (file: string, from: RegExp, to: string) =>
+    await project.write({ [file]: (await Deno.readTextFile(`${project.folder}/${file}`)).replace(from, to) });
+
+  await project.sh(blocks(start!, "sh")[0]!.replace(/^mkdir.*\n/, ""));
+  await project.write({ "visit.js": VISIT });
+  assertEquals(stages.length, 7);
+  for (const stage of stages.slice(0, 4)) await follow(stage);
+  await follow(stages[4]!, () =>
+    reader.order(first, async () => {
+      await reader.servers.pop()![Symbol.asyncDispose]();
+      reader.servers.push(project.serve("deno run -A server.ts"));
+    }).finally(() => reader[Symbol.asyncDispose]()));
+  await follow(stages[5]!, async () => {
+    await project.sh("deno check --quiet *.ts && cp orders.ts orders.kept");
+    await edit("orders.ts", /undo: .*/, "");
+    await assertRejects(() => project.sh("deno test --no-check orders_test.ts"), Error, "1 failed");
+    await project.sh("mv orders.kept orders.ts");
+  });
+  if (database === undefined) return;
+  await edit("restock.ts", /"data\/shop.db"/, 'Deno.env.get("DATABASE_URL")!');
+  await follow(stages[6]!, () => reader.order(second, () => reader.servers.shift()![Symbol.asyncDispose]()));
+}
