@@ -30,8 +30,8 @@ export interface Story {
    * meanwhile, the repeated `send` resolves.
    */
   readonly run: (entities: Entities) => Promise<unknown>;
-  /** Checks the final result, and throws if it is wrong. */
-  readonly after: () => void | Promise<void>;
+  /** Checks external state when everything has ended, and throws if it is wrong. */
+  readonly after?: (() => void | Promise<void>) | undefined;
 }
 
 /** How many open workflows the error lists when a story does not end. */
@@ -108,7 +108,7 @@ export async function play(
     }
     await Promise.all([entities.close().then(() => system.shutdown()), clock.runUntilIdle()]);
     try {
-      await story.after();
+      await story.after?.();
     } catch (cause) {
       throw new Error(`The story's after() failed ${where()}`, { cause });
     }
