@@ -107,7 +107,9 @@ export async function testTutorial(t: Deno.TestContext, project: Project, databa
       reader.servers.push(project.serve("deno run -A server.ts"));
     }).finally(() => reader[Symbol.asyncDispose]()));
   await follow(stages[5]!, async () => {
-    await project.sh("deno check --quiet *.ts && cp orders.ts orders.kept");
+    // The gate has no time to check the types of the library twice.
+    if (!Deno.args.includes("--short")) await project.sh("deno check --quiet *.ts");
+    await project.sh("cp orders.ts orders.kept");
     await edit("orders.ts", /undo: .*/, "");
     await assertRejects(() => project.sh("deno test --no-check orders_test.ts"), Error, "1 failed");
     await project.sh("mv orders.kept orders.ts");
