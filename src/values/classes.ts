@@ -50,6 +50,9 @@ const ownByName: Map<string, Registration> = new Map();
 /** The prototypes that were found to have no type. The class of a state with events is asked for in every turn. */
 const untyped: WeakSet<object> = new WeakSet();
 
+/** See {@linkcode useStandIns}. */
+let standIns: ((name: string) => ValueType | undefined) | undefined;
+
 /**
  * The classes that the compiler accepts as values. Add each class with methods that you pass to
  * {@linkcode registerClass}: `declare module "@cinema/cinema" { interface RegisteredClasses { Money: Money } }`.
@@ -195,7 +198,25 @@ function registrationOf(tag: string): Registration | undefined {
 
 /** The type that a tag names, if this process knows it. */
 export function typeNamed(name: string): ValueType | undefined {
-  return byName.get(name) ?? registrationOf(name)?.type;
+  return standIns?.(name) ?? byName.get(name) ?? registrationOf(name)?.type;
+}
+
+/**
+ * From now on, reads an object of a type that this process lacks as a stand-in, which has only the type's name and its
+ * data. This is for a process that only shows values, and has none of the program's code.
+ */
+export function useStandIns(): void {
+  const made = new Map<string, ValueType>();
+  standIns = (name) => {
+    const isLacking = name.startsWith(CLASS_PREFIX) || (name.startsWith("Temporal.") && !globals["Temporal"]);
+    if (isLacking && !made.has(name)) {
+      const prototype = {};
+      const decode = (data: unknown) => Object.assign(Object.create(prototype), { data });
+      made.set(name, { name, hasCodec: true, encode: ({ data }: { data: unknown }) => data, decode });
+      byPrototype.set(prototype, made.get(name)!);
+    }
+    return made.get(name);
+  };
 }
 
 /**

@@ -198,6 +198,11 @@ export class PostgresEngine implements SharedStore {
     return { count, last: count === range.limit ? { startedAt, stream } : undefined };
   }
 
+  /** The kinds that a node has ever hosted. */
+  async kinds(): Promise<readonly string[]> {
+    return (await this.ask("list the kinds", sql.KINDS)).map(([kind]) => `${kind}`);
+  }
+
   async unfinishedKinds(): Promise<readonly string[]> {
     return (await this.ask("list the kinds of workflows", sql.UNFINISHED_KINDS)).map(([kind]) => `${kind}`);
   }

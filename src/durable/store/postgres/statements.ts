@@ -34,6 +34,9 @@ export const UNFINISHED_KINDS = `with recursive kinds(kind) as (select min(kind)
     lateral (select from cinema.run where kind = kinds.kind and status = s.wanted
       order by started_at, stream limit 1) as found`;
 
+/** The kinds that have a shard. */
+export const KINDS = "select distinct split_part(shard, '/', 1) from cinema.shard";
+
 // --------------------------------------------------------------------------------------------------- nodes
 /** A heartbeat is known by its time. The `select` still sees the row as it was before the statement. */
 export const RENEW_LEASE: string = statement(

@@ -250,6 +250,11 @@ export class SqliteEngine implements ExclusiveStore, SnapshotStore {
     return { count: Number(count), last: stream ? { startedAt: Number(startedAt), stream } : undefined };
   }
 
+  /** The kinds of which anything is stored. */
+  async kinds(): Promise<readonly string[]> {
+    return (await this.#read(["kinds", 0], 1)).map(([kind]) => kind!);
+  }
+
   async unfinishedKinds(): Promise<readonly string[]> {
     return (await this.#read(["unfinishedKinds", 0], 1)).map(([kind]) => kind!);
   }

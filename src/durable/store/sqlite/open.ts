@@ -19,19 +19,23 @@ export interface Opening {
   readonly locked: LockedFile;
   readonly file: HeldFile;
   readonly durability: "power-cut" | "crash";
+  /** Whether to refuse a file that would have to be initialized or migrated. */
+  readonly keepsFormat: boolean;
 }
 
 const MARKS = `select (select application_id from pragma_application_id),
   (select user_version from pragma_user_version), (select count(*) from sqlite_schema)`;
 
 /** Initializes an empty file, or migrates an old one. Rejects a file of another program or of an unknown format. */
-export async function openFile(thread: SqliteThread, { name, locked, file, durability }: Opening): Promise<void> {
+export async function openFile(thread: SqliteThread, opening: Opening): Promise<void> {
+  const { name, locked, file, durability, keepsFormat } = opening;
   const { path } = locked;
   if (locked.hasLog) {
     await thread.ask("checkLog", { path, head: withFileErrors(() => file.head(HEAD_BYTES)) });
   }
   await thread.open({ path, isReader: false });
   const format = await formatOf(thread, name);
+  if (keepsFormat && format < FORMAT_VERSION) throw unreadyError(name, format);
   // A copy may have another journal mode, as one from `VACUUM INTO` does.
   if (format > 0) await thread.ask("run", ["pragma journal_mode = wal"]);
   if (format < FORMAT_VERSION) await thread.ask("run", migrationFrom(format));
@@ -52,6 +56,13 @@ async function formatOf(thread: SqliteThread, name: string): Promise<number> {
   if (format >= 1 && format <= FORMAT_VERSION) return format;
   const known = `this version of Cinema reads formats 1 to ${FORMAT_VERSION}; upgrade Cinema`;
   throw new StoreError("version", `Cannot open ${name}: it has format ${format}, but ${known}`);
+}
+
+function unreadyError(name: string, format: number): StoreError {
+  if (format === 0) return new StoreError("foreign", `Cannot open ${name}: it is empty, and has no store yet`);
+  const why = `it has the earlier format ${format}, and only a service upgrades a file`;
+  const remedy = "Start the service with this version of Cinema, or copy the file with sqlite3's .backup";
+  return new StoreError("version", `Cannot open ${name}: ${why}. ${remedy}`);
 }
 
 /** The error for a file without Cinema's mark. Tools that copy a store row by row leave that mark out. */

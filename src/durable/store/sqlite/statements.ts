@@ -148,6 +148,13 @@ const SQL = {
   tallyRuns: tallyRuns("run") as string,
   tallyTagged: tallyRuns("tag") as string,
   // Skips through the index from one kind to the next, without reading the rows in between.
+  // It jumps from the first stream of one kind to that of the next: "0" is the character after "/".
+  kinds: `with recursive firsts(stream) as (select min(stream) from state union all
+      select (select min(stream) from state
+        where stream >= substr(firsts.stream, 1, instr(firsts.stream, '/') - 1) || '0')
+      from firsts where stream is not null)
+    select substr(stream, 1, instr(stream, '/') - 1) from firsts where stream is not null
+    union select kind from release`,
   unfinishedKinds: `with recursive kinds(kind) as (select min(kind) from run
       union all select (select min(kind) from run where kind > kinds.kind) from kinds where kind is not null)
     select kind from kinds

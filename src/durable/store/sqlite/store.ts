@@ -18,6 +18,9 @@ import { storeError } from "./store_error.ts";
 import { SqliteThread } from "./thread.ts";
 import { exportStream, importStream, type Transfer, writeBackup } from "./transfer.ts";
 
+/** An internal option of `open`: a file that would have to be initialized or migrated is refused. */
+export const KEEPS_FORMAT: unique symbol = Symbol("keeps format");
+
 /** Options of {@linkcode SqliteStore.open}. */
 export interface SqliteStoreOptions {
   /**
@@ -96,7 +99,7 @@ export class SqliteStore implements Store {
     try {
       const locked = await thread.lock(name);
       file = new HeldFile(locked.path);
-      await openFile(thread, { name, locked, file, durability });
+      await openFile(thread, { name, locked, file, durability, keepsFormat: KEEPS_FORMAT in (options ?? {}) });
       return new SqliteStore(locked, thread, file);
     } catch (cause) {
       const error = withReloadAdvice(storeError(`Cannot open ${name}`, cause), name);
