@@ -38,6 +38,7 @@ declare module "@cinema/cinema/observer" {
 declare module "@cinema/cinema/telemetry" {
   export * from "#source/cluster/telemetry/mod.ts";
 }
+declare module "@cinema/cinema/cli" {}
 declare module "@cinema/cinema/testing" {
   export * from "#source/cluster/testing/mod.ts";
 }

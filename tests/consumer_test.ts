@@ -239,6 +239,10 @@ import { CallError, connect } from "@cinema/cinema/client";
 connect("https://chat.example/api").close();
 console.log(new CallError("failed", "It has failed").name);`,
   ],
+  "./cli": [
+    "Importing it runs no command",
+    `import "@cinema/cinema/cli";\nconsole.log("Importing it runs no command");`,
+  ],
   "./telemetry": [
     "Hello! twice: false",
     `
@@ -340,7 +344,7 @@ function sources(folder: string, some: readonly string[]): Record<string, string
 }
 
 /** What no module imports and belongs nevertheless. */
-const PAPERS = /^(?:LICENSE|deno\.json|.+\/package\.json|.+\.(?:md|proto))$/;
+const PAPERS = /^(?:cluster\/cli\/bin\.ts|LICENSE|deno\.json|.+\/package\.json|.+\.(?:md|proto))$/;
 
 /** The files of the package that are needed by a program that imports all of it, and what these import. */
 async function modulesOf(consumer: Consumer): Promise<{ files: string[]; imports: string[] }> {

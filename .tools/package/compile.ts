@@ -44,7 +44,12 @@ export async function compile(folder: string, alsoKept: readonly string[] = []):
     ".",
     ...entries,
   ]);
-  for (const path of Object.values(bin)) await Deno.chmod(`${target}/${path}`, 0o755);
+  for (const path of Object.values(bin)) await makeExecutable(`${target}/${path}`);
+}
+
+async function makeExecutable(path: string): Promise<void> {
+  await Deno.writeTextFile(path, `#!/usr/bin/env node\n${await Deno.readTextFile(path)}`);
+  await Deno.chmod(path, 0o755);
 }
 
 /** The commands that the package installs, with their paths in it. The repository's `package.json` names them. */

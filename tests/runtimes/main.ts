@@ -12,6 +12,7 @@ import { whyNoServer } from "../postgres/binaries.ts";
 import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
 import { testBundle } from "./bundle.ts";
+import { testCommandLine } from "./command_line.ts";
 import { testGateway } from "./gateway.ts";
 import { testHotReload } from "./hot_reload.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
@@ -190,6 +191,11 @@ for (const runtime of isShort ? [NODE] : ALL) {
   long(`${label}: the chat of the manual is served through a gateway`, async () => {
     await archive();
     await testGateway(await follow(await Project.create(runtime, FIRST_FILES), `${runtime.name}, from the archive`));
+  });
+
+  long(`${label}: the command line works with a service, a SQLite file and PostgreSQL`, async () => {
+    await using server = await database();
+    await testCommandLine(await project(), server?.url);
   });
 
   long(`${label}: actors run in threads`, async () => {

@@ -34,6 +34,7 @@ const OWN_EXPORTS: Readonly<Record<string, string>> = {
   [`${OWN_NAME}/threads`]: "cluster/threads/mod.ts",
   [`${OWN_NAME}/observer`]: "cluster/observer/mod.ts",
   [`${OWN_NAME}/telemetry`]: "cluster/telemetry/mod.ts",
+  [`${OWN_NAME}/cli`]: "cluster/cli/main.ts",
 };
 
 /** The folders of `src/durable/`, from the bottom up. Each imports only those before it, types included. */
@@ -163,6 +164,12 @@ export const LAYERS: readonly Layer[] = [
     ],
     packages: ["node:v8", "node:worker_threads"],
   },
+  // A program, which reads stores without the code of their actors.
+  {
+    path: "cluster/cli/",
+    files: ["cluster/cli/", "src/", "cluster/observer/stored/"],
+    packages: ["node:"],
+  },
   // What `Entities.open` loads for a `postgres://` URL.
   ...["cluster/replica.ts", "cluster/replica/", "cluster/database_url.ts"].map((path) => ({
     path,
@@ -171,7 +178,7 @@ export const LAYERS: readonly Layer[] = [
   })),
   {
     path: "cluster/",
-    except: ["cluster/observer/", "cluster/telemetry/", "cluster/threads/"],
+    except: ["cluster/cli/", "cluster/observer/", "cluster/telemetry/", "cluster/threads/"],
     files: ["cluster/", "mod.ts", "src/spi.ts", "remote/mod.ts", "remote/spi.ts", "proto/gen/"],
     packages: ["@std/", "protobufjs", "node:dns"],
   },

@@ -1,0 +1,47 @@
+/**
+ * What a command declares, and what it is given.
+ * @module
+ */
+
+import type { Clock } from "../../src/clock.ts";
+import type { Arguments } from "./arguments.ts";
+import type { Terminal } from "./output/terminal.ts";
+import type { Target } from "./targets/target.ts";
+
+/** An option, as the parser and the help need it. */
+export interface Option {
+  /** What the help calls its value; undefined for a switch. */
+  readonly value?: string;
+  readonly isRepeatable?: boolean;
+  readonly help: string;
+}
+
+/** A command of the command line. */
+export interface Command {
+  readonly name: string;
+  /** Its operands, as the help shows them: `<required>` or `[optional]`. */
+  readonly operands: readonly string[];
+  readonly summary: string;
+  /** What the help says after the summary. */
+  readonly details: string;
+  readonly options: Readonly<Record<string, Option>>;
+  /** What follows `cinema` and the name. */
+  readonly examples: readonly string[];
+  /** Checks its arguments before it connects. It fails by throwing. */
+  run(args: Arguments, context: Context): Promise<void>;
+}
+
+/** The surroundings of a running command. */
+export interface Context {
+  readonly terminal: Terminal;
+  readonly clock: Clock;
+  /** Aborted by a signal or by `--timeout`. The process then ends without waiting for the command. */
+  readonly signal: AbortSignal;
+  /** What is closed or removed at the end, however the command ends. */
+  readonly cleanUp: AsyncDisposableStack;
+  readonly stdin: () => AsyncIterable<Uint8Array>;
+  /** Opens what `--db` or `--service` names. With `"change"`, a SQLite file is refused before it is opened. */
+  connect(purpose?: "change"): Promise<Target>;
+  /** Sets what the user must know if the command is interrupted from now on. */
+  ifInterrupted(advice: string): void;
+}

@@ -1,0 +1,109 @@
+/**
+ * The file of a backup. It is written under another name, and gets its own only once it is whole and on the disk.
+ * @module
+ */
+
+import fs from "node:fs";
+import { dirname } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { constants, createGzip, gunzipSync } from "node:zlib";
+import { pathOf } from "../../../src/durable/store/sqlite/path.ts";
+import { newClaimId } from "../../../src/durable/store/store.ts";
+import { asUsage } from "../arguments.ts";
+import { codeOf } from "../errors.ts";
+
+/** How every export begins. */
+const SIGNATURE = '{"format":"cinema-durable"';
+
+/** Enough of a compressed file to find the signature. */
+const HEAD_BYTES = 4_096;
+
+/** Disposing of it removes what was written under the other name. */
+export class BackupFile implements Disposable {
+  readonly #path: string;
+  readonly #partial: string;
+  readonly #mayReplace: boolean;
+
+  /** Refuses a name that is taken, before any work is done. */
+  constructor(path: string, mayReplace: boolean) {
+    this.#path = asUsage(() => pathOf(path));
+    this.#partial = `${this.#path}.${newClaimId().slice(0, 8)}.partial`;
+    this.#mayReplace = mayReplace;
+    const folder = dirname(this.#path);
+    if (!fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory()) {
+      throw this.#refusal(`there is no folder ${JSON.stringify(folder)}`);
+    }
+    this.#checkName();
+  }
+
+  /** Writes the file, and resolves with its size. Only its owner can read it, because it has all the data. */
+  async write(chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number> {
+    const file = this.#create();
+    await (this.#path.endsWith(".gz") ? pipeline(chunks, createGzip(), file) : pipeline(chunks, file));
+    return this.#publish(signal);
+  }
+
+  [Symbol.dispose](): void {
+    fs.rmSync(this.#partial, { force: true });
+  }
+
+  #create(): fs.WriteStream {
+    return fs.createWriteStream(this.#partial, { fd: fs.openSync(this.#partial, "wx", 0o600) });
+  }
+
+  /** It does not wait, so an interruption comes either before all of it or after. */
+  #publish(signal: AbortSignal): number {
+    signal.throwIfAborted();
+    withFile(this.#partial, "r+", fs.fsyncSync);
+    const { size } = fs.statSync(this.#partial);
+    try {
+      // Unlike a rename, this fails if another process has taken the name meanwhile.
+      fs.linkSync(this.#partial, this.#path);
+    } catch {
+      // The name is taken, or the file system has no links.
+      this.#checkName();
+      fs.renameSync(this.#partial, this.#path);
+    }
+    try {
+      withFile(dirname(this.#path), "r", fs.fsyncSync);
+    } catch (error) {
+      // Windows and some network file systems cannot sync a folder.
+      if (codeOf(error) === "EIO") throw error;
+    }
+    return size;
+  }
+
+  #checkName(): void {
+    const found = fs.lstatSync(this.#path, { throwIfNoEntry: false });
+    if (found === undefined) return;
+    if (!found.isFile()) throw this.#refusal("it is a folder, a link or a device. Name a file");
+    if (!this.#mayReplace) throw this.#refusal("it exists. Choose another name, or add --force to replace it");
+    if (found.size > 0 && !isBackup(this.#path)) {
+      throw this.#refusal("it is not a backup, and --force replaces nothing else. Choose another name");
+    }
+  }
+
+  #refusal(why: string): Error {
+    return new Error(`Cannot write ${JSON.stringify(this.#path)}: ${why}`);
+  }
+}
+
+function isBackup(path: string): boolean {
+  const buffer = new Uint8Array(HEAD_BYTES);
+  const head = buffer.subarray(0, withFile(path, "r", (fd) => fs.readSync(fd, buffer)));
+  const isSigned = (bytes: Uint8Array) => new TextDecoder().decode(bytes).startsWith(SIGNATURE);
+  try {
+    return isSigned(head) || isSigned(gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH }));
+  } catch {
+    return false;
+  }
+}
+
+function withFile<T>(path: string, flags: string, use: (fd: number) => T): T {
+  const fd = fs.openSync(path, flags);
+  try {
+    return use(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * `cinema list`: the kinds, the workflows of a kind, or the keys of a kind of actor.
+ * @module
+ */
+
+import { unixMs } from "../../../src/clock.ts";
+import { STATUSES } from "../../../src/durable/store/runs.ts";
+import type { WorkflowRow } from "../../observer/stored/documents.ts";
+import type { Arguments } from "../arguments.ts";
+import type { Command, Context } from "../command.ts";
+import { UsageError } from "../errors.ts";
+import { PAGE_ROWS, ROWS_DEFAULT } from "../limits.ts";
+import { type Column, Table } from "../output/table.ts";
+import { durationText, label, tagsText, timeText } from "../output/text.ts";
+import type { Filter, KnownKind, Page, Reader } from "../targets/target.ts";
+import { typeOfKind } from "./lookup.ts";
+
+const FILTERS = ["status", "tag", "since", "until", "failing", "paused"];
+const PAGING = ["limit", "all", "after"];
+
+/** The command. */
+export const LIST: Command = {
+  name: "list",
+  operands: ["[kind]"],
+  summary: "List kinds, workflows or actors",
+  details: "Without a kind, it lists the kinds. Workflows are listed newest first, and must match all filters. " +
+    "Durable actors are listed by key. Times are in UTC.",
+  options: {
+    status: { value: "status", isRepeatable: true, help: `One or more of ${STATUSES.join(", ")}` },
+    tag: { value: "name=value", isRepeatable: true, help: "Only workflows with this tag; can be repeated" },
+    since: { value: "time", help: "Only those started since then: an age such as 2h, or a date such as 2026-12-25" },
+    until: { value: "time", help: "Only those started before then" },
+    failing: { help: "Only those with a step that is being retried" },
+    paused: { help: "Only those that are paused" },
+    prefix: { value: "text", help: "Only the actors whose keys begin with this" },
+    limit: { value: "n", help: `List at most this many (default: ${ROWS_DEFAULT})` },
+    all: { help: "List all of them" },
+    after: { value: "cursor", help: "Continue a list where it ended" },
+    count: { help: "Print only how many workflows match" },
+  },
+  examples: [
+    "order --status held --db data/shop.db",
+    "--service http://localhost:8000/observer/",
+    "order --status running,undoing --tag customer=ada --since 2h",
+    "order --failing --count",
+    "order --all --json | jq -r .key",
+  ],
+  async run(args, context) {
+    if (args.operands.length === 0) return await listKinds(args, context);
+    const { kind } = args;
+    const filter = filterOf(args);
+    if (args.has("count")) args.refuse(PAGING, "with --count");
+    if (args.has("all")) args.refuse(["limit"], "with --all");
+    const limit = args.has("all") ? Infinity : args.integer("limit", 1) ?? ROWS_DEFAULT;
+    const { reader } = await context.connect();
+    const listing = { kind, limit, args, context };
+    if (typeOfKind(await reader.kinds(), kind) === "actor") return await listActors(reader, listing);
+    args.refuse(["prefix"], "for workflows, which are listed by time: filter them by --tag");
+    await (args.has("count") ? countWorkflows : listWorkflows)(reader, filter, listing);
+  },
+};
+
+interface Listing {
+  readonly kind: string;
+  readonly limit: number;
+  readonly args: Arguments;
+  readonly context: Context;
+}
+
+/** The status of a workflow with its flags, without a space, so that `awk` can split a row. */
+export function statusText({ status, isFailing, isPaused }: Omit<WorkflowRow, "startedAt">): string {
+  return [status, isFailing && "failing", isPaused && "paused"].filter(Boolean).join(",");
+}
+
+function filterOf(args: Arguments): Filter {
+  const status = args.all("status").flatMap((list) => list.split(",")).map((given) => {
+    const known = STATUSES.find((status) => status === given);
+    if (known !== undefined) return known;
+    const advice = given === "failing" || given === "paused" ? `. Use --${given} for that` : "";
+    throw new UsageError(`--status must be one of ${STATUSES.join(", ")}, but is ${JSON.stringify(given)}${advice}`);
+  });
+  const tags = args.all("tag").map((tag) => {
+    const at = tag.indexOf("=");
+    if (at < 1) throw new UsageError(`--tag must be written as name=value, but is ${JSON.stringify(tag)}`);
+    return [tag.slice(0, at), tag.slice(at + 1)] as const;
+  });
+  if (new Map(tags).size < tags.length) throw new UsageError("Each tag can be given only once");
+  const [since, until] = ["since", "until"].map((name) => args.time(name, unixMs()));
+  if (Number(since) >= Number(until)) throw new UsageError("--since must be earlier than --until, or the greater age");
+  return {
+    status: status.length === 0 ? undefined : status,
+    tags: Object.fromEntries(tags),
+    since,
+    until,
+    isFailing: args.has("failing") || undefined,
+    isPaused: args.has("paused") || undefined,
+  };
+}
+
+async function listKinds(args: Arguments, { connect, terminal }: Context): Promise<void> {
+  args.refuse(Object.keys(LIST.options), "without a kind");
+  const kinds = (await (await connect()).reader.kinds()).toSorted((a, b) => a.name < b.name ? -1 : 1);
+  if (kinds.length === 0) terminal.note("There are no kinds yet.");
+  if (args.has("json")) return await terminal.printJson(kinds.map(({ name, type }) => ({ kind: name, type })));
+  const columns: Column<KnownKind>[] = [
+    { title: "KIND", cell: ({ name }) => label(name) },
+    { title: "TYPE", cell: ({ type }) => type },
+  ];
+  await terminal.print(new Table(columns, undefined).lines(kinds));
+}
+
+const PARTIAL = "Some workflows are missing: those of an import or an earlier release are not indexed yet.";
+
+async function countWorkflows(reader: Reader, filter: Filter, { kind, args, context }: Listing): Promise<void> {
+  const { count, isPartial } = await reader.count(kind, filter);
+  await (args.has("json") ? context.terminal.printJson([{ kind, count }]) : context.terminal.print([`${count}`]));
+  if (isPartial) throw new Error(PARTIAL);
+}
+
+async function listWorkflows(reader: Reader, filter: Filter, listing: Listing): Promise<void> {
+  const now = unixMs();
+  const columns: Column<WorkflowRow>[] = [
+    { title: "KEY", cell: ({ key }) => label(key) },
+    { title: "STATUS", cell: statusText },
+    { title: "STARTED", cell: ({ startedAt }) => timeText(startedAt), isOptional: true },
+    { title: "DURATION", cell: ({ startedAt, endedAt = now }) => durationText(endedAt - startedAt), isOptional: true },
+    { title: "DETAILS", cell: ({ error, tags }) => error ?? tagsText(tags) },
+  ];
+  let isAnyPartial = false;
+  await printPages(listing, columns, async (page) => {
+    const { workflows, next, isPartial } = await reader.workflows(listing.kind, filter, page);
+    isAnyPartial ||= isPartial;
+    return { rows: workflows, next };
+  });
+  if (isAnyPartial) throw new Error(PARTIAL);
+}
+
+async function listActors(reader: Reader, listing: Listing): Promise<void> {
+  const { kind, args } = listing;
+  args.refuse([...FILTERS, "count"], `for ${JSON.stringify(kind)}, which is a kind of actor`);
+  // The last column of a table is cut, and keys must not be.
+  const columns: Column<{ key: string }>[] = [{ title: "KEY", cell: ({ key }) => label(key) }];
+  await printPages(listing, [...columns, { title: "", cell: () => "" }], async (page) => {
+    const { keys, next } = await reader.keys(kind, args.text("prefix") ?? "", page);
+    return { rows: keys.map((key) => ({ key })), next };
+  });
+}
+
+/** Prints each page before it reads the next, so that a long list needs little memory. */
+async function printPages<R extends object>(
+  { kind, limit, args, context: { terminal, signal } }: Listing,
+  columns: readonly Column<R>[],
+  read: (page: Page) => Promise<{ readonly rows: readonly R[]; readonly next: string | undefined }>,
+): Promise<void> {
+  const table = new Table(columns, terminal.columns);
+  let [after, count] = [args.text("after"), 0];
+  do {
+    const { rows, next } = await read({ after, limit: Math.min(limit - count, PAGE_ROWS) });
+    signal.throwIfAborted();
+    if (args.has("json")) await terminal.printJson(rows.map((row) => ({ kind, ...row })));
+    else await terminal.print(table.lines(rows));
+    [after, count] = [next, count + rows.length];
+  } while (after !== undefined && count < limit);
+  if (after !== undefined) terminal.note(`There are more. Add --all, or continue with --after=${shellWord(after)}`);
+  else if (count === 0 && !args.has("json")) terminal.note("Nothing was found.");
+}
+
+/** A text as one word of a shell. */
+function shellWord(text: string): string {
+  return /^[\w.:@/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -1,0 +1,53 @@
+/**
+ * Waits for a workflow to end, by looking at it at growing intervals.
+ * @module
+ */
+
+import { StoreError } from "../../../src/durable/common/errors.ts";
+import { backoffMs } from "../../../src/internal/backoff.ts";
+import { Delay } from "../../../src/internal/delay.ts";
+import type { WorkflowDocument } from "../../observer/stored/documents.ts";
+import type { Context } from "../command.ts";
+import { nameOf, noWorkflow, UnavailableError } from "../errors.ts";
+import { OUTAGE_MS, POLL } from "../limits.ts";
+import type { Address, Reader } from "../targets/target.ts";
+
+/** Resolves with the workflow once it is done or undone. It says why it takes long, if that is known. */
+export async function waitForEnd(reader: Reader, address: Address, context: Context): Promise<WorkflowDocument> {
+  const { clock, signal, terminal } = context;
+  const name = nameOf(address.kind, address.key);
+  context.ifInterrupted(`Only the wait has ended: ${name} continues`);
+  let seenAt = clock.now();
+  let lastObstacle: string | undefined;
+  for (let looks = 1;; looks++) {
+    let obstacle: string | undefined;
+    try {
+      const flow = await reader.workflow(address, { from: -1, limit: 1, whole: "result" });
+      if (flow === undefined) throw noWorkflow(address);
+      if (flow !== "pending" && (flow.status === "done" || flow.status === "undone")) return flow;
+      const isSlow = backoffMs(looks, POLL) === POLL.maxMs;
+      obstacle = flow !== "pending" ? obstacleOf(flow) : isSlow ? "no node has taken its start yet" : undefined;
+      seenAt = clock.now();
+    } catch (error) {
+      if (!isOutage(error) || clock.now() - seenAt > OUTAGE_MS) throw error;
+      obstacle = error.message;
+    }
+    if (obstacle !== undefined && obstacle !== lastObstacle) terminal.note(`Waiting for ${name}: ${obstacle}`);
+    lastObstacle = obstacle;
+    const delay = new Delay(clock, backoffMs(looks, POLL));
+    signal.addEventListener("abort", delay.end);
+    await delay.over;
+    signal.removeEventListener("abort", delay.end);
+    signal.throwIfAborted();
+  }
+}
+
+function obstacleOf({ status, isFailing, isPaused, step, error }: WorkflowDocument): string | undefined {
+  if (status === "held") return `it is held until it is repaired: ${error}`;
+  if (isPaused) return "it is paused";
+  return isFailing ? `the step ${JSON.stringify(step)} has failed, and is being retried: ${error}` : undefined;
+}
+
+function isOutage(error: unknown): error is Error {
+  return error instanceof UnavailableError || (error instanceof StoreError && error.reason === "unreachable");
+}

@@ -1,0 +1,85 @@
+/**
+ * Text as a terminal shows it: which characters it must not get, and how wide the others are.
+ * @module
+ */
+
+/** Characters that command a terminal, break a line or reorder it, and halves of surrogate pairs. */
+const UNSAFE = /[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029]/gu;
+
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
+
+const PLAIN = /^[ -~]*$/;
+const INVISIBLE = /^[\p{M}\p{Default_Ignorable_Code_Point}]+$/u;
+
+/** Emoji, and the East Asian characters that take two columns. */
+const WIDE = new RegExp(
+  "\\p{Emoji_Presentation}|\\ufe0f|[\\u1100-\\u115f\\u2e80-\\ua4cf\\uac00-\\ud7a3\\uf900-\\ufaff\\ufe30-\\ufe6f" +
+    "\\uff00-\\uff60\\uffe0-\\uffe6\\u{20000}-\\u{3fffd}]",
+  "u",
+);
+
+let segmenter: Intl.Segmenter | undefined;
+
+/** Writes unsafe characters as the escapes of JSON. So a line of JSON keeps its meaning. */
+export function printable(text: string): string {
+  return text.replace(UNSAFE, (unsafe) => {
+    return SHORT_ESCAPES[unsafe] ?? `\\u${unsafe.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  });
+}
+
+/** A key or a name. It is quoted if it could not otherwise be told from its surroundings, or from another one. */
+export function label(name: string): string {
+  return /^$|^[\s"]|\s$|\s\s|\\/.test(name) || printable(name) !== name ? JSON.stringify(name) : name;
+}
+
+/** The columns that a printable text takes. */
+export function widthOf(text: string): number {
+  if (PLAIN.test(text)) return text.length;
+  let width = 0;
+  for (const [, columns] of charactersOf(text)) width += columns;
+  return width;
+}
+
+/** A printable text, cut to a width. */
+export function clip(text: string, width: number): string {
+  let [kept, used] = ["", 0];
+  for (const [character, columns] of charactersOf(text)) {
+    used += columns;
+    if (used > width) return `${kept}…`;
+    if (used < width) kept += character;
+  }
+  return text;
+}
+
+function* charactersOf(text: string): Generator<[character: string, columns: number]> {
+  for (const { segment } of (segmenter ??= new Intl.Segmenter()).segment(text)) {
+    yield [segment, INVISIBLE.test(segment) ? 0 : WIDE.test(segment) ? 2 : 1];
+  }
+}
+
+/** A time in UTC, in a form that `--since` takes. */
+export function timeText(ms: number | undefined): string {
+  return ms === undefined ? "" : new Date(ms).toJSON()?.replace(/\.\d+Z$/, "Z") ?? "never";
+}
+
+/** A duration, in its two largest units. */
+export function durationText(ms: number): string {
+  if (ms < 1_000) return `${Math.max(0, Math.round(ms))}ms`;
+  if (ms < 60_000) return `${Math.floor(ms / 100) / 10}s`;
+  const minutes = Math.floor(ms / 60_000);
+  const hours = Math.floor(minutes / 60);
+  if (hours === 0) return `${minutes}m${Math.floor(ms / 1_000) % 60}s`;
+  return hours < 24 ? `${hours}h${minutes % 60}m` : `${Math.floor(hours / 24)}d${hours % 24}h`;
+}
+
+/** A size in decimal units. */
+export function sizeText(bytes: number): string {
+  if (bytes < 1_000) return `${bytes} B`;
+  const power = Math.min(Math.floor(Math.log10(bytes) / 3), 4);
+  return `${(bytes / 1_000 ** power).toFixed(1)} ${"kMGT"[power - 1]}B`;
+}
+
+/** The tags of a workflow, as `--tag` takes them. */
+export function tagsText(tags: Readonly<Record<string, string>> = {}): string {
+  return Object.entries(tags).map(([name, value]) => `${label(name)}=${label(value)}`).join(" ");
+}

@@ -1,0 +1,49 @@
+/**
+ * Connects the command line to its process: arguments, environment, standard streams, signals and the exit code.
+ * @module
+ */
+
+import process from "node:process";
+import { systemClock } from "../../src/clock.ts";
+import { ignore } from "../../src/internal/ignore.ts";
+import { useStandIns } from "../../src/values/classes.ts";
+import { codeOf, Interruption } from "./errors.ts";
+import type { Outlet } from "./output/terminal.ts";
+import { run } from "./run.ts";
+
+/** Runs the command that the arguments name, and ends the process. */
+export async function runProcess(): Promise<never> {
+  const stop = new AbortController();
+  for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const) {
+    process.on(signal, () => {
+      const interruption = new Interruption(signal);
+      // Whoever presses Ctrl-C twice does not want to wait for the clean-up.
+      if (stop.signal.aborted) process.exit(interruption.exitCode);
+      stop.abort(interruption);
+    });
+  }
+  useStandIns();
+  const exitCode = await run(process.argv.slice(2), {
+    env: process.env,
+    stdin: () => process.stdin,
+    stdout: outletOf(process.stdout),
+    stderr: outletOf(process.stderr),
+    signal: stop.signal,
+    clock: systemClock,
+    onWarning: (warn) => console.warn = warn,
+  });
+  process.exit(exitCode);
+}
+
+function outletOf(stream: typeof process.stdout | typeof process.stderr): Outlet {
+  stream.on("error", ignore("The callback of the write gets the same error"));
+  return {
+    columns: stream.isTTY ? stream.columns || 80 : undefined,
+    write: (data) =>
+      new Promise<void>((resolve, reject) => {
+        stream.write(data, (error) => error ? reject(error) : resolve());
+      }).catch((error) => {
+        throw codeOf(error) === "EPIPE" ? new Interruption("SIGPIPE") : error;
+      }),
+  };
+}

@@ -1,0 +1,93 @@
+/**
+ * `--db` with a URL: reads a PostgreSQL store, and changes it through its inbox. No node needs to be running.
+ * @module
+ */
+
+import { Caller, type Workflow, workflow } from "../../../src/durable/mod.ts";
+import type { PostgresEngine } from "../../../src/durable/store/postgres/engine.ts";
+import { shardOf } from "../../../src/durable/store/shard_of.ts";
+import { backendOf } from "../../../src/durable/store/store.ts";
+import { keyOf, kindOf } from "../../../src/durable/store/turn.ts";
+import type { AnyMessage } from "../../../src/message.ts";
+import type { Context } from "../command.ts";
+import { nameOf, noWorkflow, UsageError } from "../errors.ts";
+import { StoredReader } from "./stored.ts";
+import type { Address, Changed, Reader, Target, Writer } from "./target.ts";
+
+/** Connects to a database that has a store. It creates and upgrades no tables. */
+export async function openPostgres(url: string, context: Pick<Context, "clock" | "cleanUp">): Promise<Target> {
+  const { clock, cleanUp } = context;
+  const caller = cleanUp.use(await Caller.open(url, { create: false }));
+  const engine = backendOf(caller).shared!(clock) as PostgresEngine;
+  const reader = new StoredReader(engine, {
+    clock,
+    shardOf: (stream) => engine.shard(kindOf(stream), shardOf(keyOf(stream), engine.shards)),
+    hasStart: (stream) => engine.inbox.hasStart(stream),
+  });
+  return { reader, writer: new InboxWriter(caller, reader), export: () => caller.export() };
+}
+
+/** Nobody answers a row of the inbox, so this looks first, and refuses what a service would refuse. */
+class InboxWriter implements Writer {
+  readonly #caller: Caller;
+  readonly #reader: Reader;
+
+  constructor(caller: Caller, reader: Reader) {
+    this.#caller = caller;
+    this.#reader = reader;
+  }
+
+  async start(address: Address, input: unknown): Promise<Changed> {
+    if (await this.#typeOf(address) === "actor") throw refusal("start", address, IS_ACTOR);
+    if (await this.#statusOf(address) !== "none") return { outcome: "exists" };
+    await this.#caller.start(kindFor(address), address.key, input);
+    return { outcome: "queued" };
+  }
+
+  async send(address: Address, message: AnyMessage, idempotencyKey: string | undefined): Promise<Changed> {
+    if (await this.#typeOf(address) === "workflow") {
+      const status = await this.#statusOf(address);
+      if (status === "none") throw noWorkflow(address);
+      // With a key, this may repeat the very message that has ended the workflow.
+      if (ENDED.includes(status) && idempotencyKey === undefined) throw refusal("send to", address, HAS_ENDED);
+    }
+    await this.#caller.tell(kindFor(address), address.key, message, { idempotencyKey });
+    return { outcome: "queued" };
+  }
+
+  async cancel(address: Address, reason: string | undefined): Promise<Changed> {
+    if (await this.#typeOf(address) === "actor") throw refusal("cancel", address, IS_ACTOR);
+    const status = await this.#statusOf(address);
+    // Otherwise a mistyped key would cancel whatever is started under it within a day.
+    if (status === "none") throw noWorkflow(address);
+    if (ENDED.includes(status)) throw refusal("cancel", address, HAS_ENDED);
+    await this.#caller.cancel(kindFor(address), address.key, reason);
+    return { outcome: "queued" };
+  }
+
+  retry(): never {
+    throw new UsageError("Only a running service can retry: use --service with the URL of its observer");
+  }
+
+  async #typeOf({ kind }: Address): Promise<string | undefined> {
+    return (await this.#reader.kinds()).find(({ name }) => name === kind)?.type;
+  }
+
+  async #statusOf(address: Address): Promise<string> {
+    const { kind, isPending } = await this.#caller.status(kindFor(address), address.key);
+    return isPending ? "pending" : kind;
+  }
+}
+
+const ENDED = ["undoing", "done", "undone"];
+const HAS_ENDED = "it has ended, or is being undone";
+const IS_ACTOR = "it is an actor, and not a workflow";
+
+/** Only the name is sent, so this also stands for a kind of actor. */
+function kindFor({ kind }: Address): Workflow<unknown, unknown, AnyMessage> {
+  return workflow<unknown, unknown>(kind) as Workflow<unknown, unknown, never> as never;
+}
+
+function refusal(action: string, { kind, key }: Address, why: string): Error {
+  return new Error(`Cannot ${action} ${nameOf(kind, key)}: ${why}`);
+}

@@ -1,0 +1,168 @@
+/**
+ * `--service`: reads and changes through the JSON routes of an observer.
+ * @module
+ */
+
+import type {
+  ActorDocument,
+  CountDocument,
+  Excerpt,
+  KeysDocument,
+  StoredKinds,
+  WorkflowDocument,
+  WorkflowsDocument,
+} from "../../observer/stored/documents.ts";
+import { nameOf, UsageError } from "../errors.ts";
+import { type Http, type Parameters, Refusal } from "./http.ts";
+import type { Actor, Address, Changed, Extent, Filter, Keys, KnownKind, Page, Reader, Retry } from "./target.ts";
+import type { Target, Writer } from "./target.ts";
+import { wholeOf } from "./whole_values.ts";
+
+/** A running service. */
+export class Service implements Target, Reader, Writer {
+  readonly reader: Reader = this;
+  readonly writer: Writer = this;
+  readonly #http: Http;
+  #about: StoredKinds | undefined;
+
+  constructor(http: Http) {
+    this.#http = http;
+  }
+
+  async showsData(): Promise<boolean> {
+    return (await this.#describe()).data;
+  }
+
+  async kinds(): Promise<readonly KnownKind[]> {
+    return (await this.#describe()).kinds;
+  }
+
+  workflows(kind: string, filter: Filter, page: Page): Promise<WorkflowsDocument> {
+    return this.#http.get("workflows.json", { kind, ...parametersOf(filter), ...page });
+  }
+
+  count(kind: string, filter: Filter): Promise<CountDocument> {
+    return this.#http.get("count.json", { kind, ...parametersOf(filter) });
+  }
+
+  async keys(kind: string, prefix: string, page: Page): Promise<Keys> {
+    const { keys, next } = await this.#http.get<KeysDocument>("keys.json", { kind, prefix, ...page });
+    return { keys: keys.map(({ key }) => key), next };
+  }
+
+  async workflow(address: Address, { from, limit, whole }: Extent): Promise<WorkflowDocument | undefined> {
+    const flow = await this.#http.get<WorkflowDocument>("workflow.json", { ...address, from, limit }).catch((error) => {
+      if (!(error instanceof Refusal && error.status === 404)) throw error;
+    });
+    if (flow === undefined || whole === "nothing") return flow ?? undefined;
+    const complete = this.#completer("workflow.json", { ...address, limit: 1 });
+    if (whole === "result") return { ...flow, result: await complete(flow.result) };
+    const entries = await Array.fromAsync(
+      flow.entries,
+      async (one) => ({ ...one, result: await complete(one.result) }),
+    );
+    if (whole === "entries") return { ...flow, entries };
+    const [input, result, shown] = await Array.fromAsync([flow.input, flow.result, flow.shown], complete);
+    return { ...flow, input, result, shown, entries };
+  }
+
+  async actor(address: Address, limit: number, isWhole: boolean): Promise<Actor | undefined> {
+    const actor = await this.#http.get<ActorDocument>("actor.json", { ...address, limit });
+    if (actor.status === "none" && actor.pending.length + actor.collections.length === 0) return undefined;
+    if (!isWhole) return actor;
+    const complete = this.#completer("actor.json", { ...address, limit });
+    const state = await complete(actor.state);
+    if (state !== actor.state) {
+      // Unlike the values of a history, a state can change between two of its parts.
+      const { seq, state: now } = await this.#http.get<ActorDocument>("actor.json", { ...address, limit: 1 });
+      if (seq !== actor.seq || JSON.stringify(now) !== JSON.stringify(actor.state)) {
+        throw new Error("The state changed while it was read in parts: try again");
+      }
+    }
+    return {
+      ...actor,
+      state,
+      pending: await Array.fromAsync(actor.pending, async (one) => ({ ...one, message: await complete(one.message) })),
+      events: await Array.fromAsync(actor.events, async (one) => ({ ...one, event: await complete(one.event) })),
+    };
+  }
+
+  async start(address: Address, input: unknown): Promise<Changed> {
+    await this.#demandAdmin("start a workflow");
+    try {
+      await this.#repair("start", address, { input });
+      return { outcome: "started" };
+    } catch (error) {
+      // A start that was rejected has the same status as a key that is taken.
+      const isConflict = error instanceof Refusal && error.status === 409;
+      if (isConflict && await this.workflow(address, { from: 0, limit: 1, whole: "nothing" })) {
+        return { outcome: "exists" };
+      }
+      throw error;
+    }
+  }
+
+  async send(address: Address, message: object, idempotencyKey: string | undefined): Promise<Changed> {
+    await this.#demandAdmin("send a message");
+    const { reply } = await this.#repair("send", address, { message, idempotencyKey });
+    return { outcome: "sent", reply };
+  }
+
+  async cancel(address: Address, reason: string | undefined): Promise<Changed> {
+    if (await this.#isActor(address)) {
+      throw new Error(`Cannot cancel ${nameOf(address.kind, address.key)}: it is an actor, and not a workflow`);
+    }
+    await this.#repair("cancel", address, { reason });
+    return { outcome: "cancelled" };
+  }
+
+  async retry(address: Address, { version, id }: Retry): Promise<Changed> {
+    if (!await this.#isActor(address)) {
+      if (id !== undefined) throw new UsageError("Cannot use --id for a workflow");
+    } else if (id === undefined || version !== undefined) {
+      throw new UsageError('For an actor, give only --id, with a pending delivery that "cinema show" lists');
+    }
+    await this.#repair("retry", address, { version, id });
+    return { outcome: "retried" };
+  }
+
+  async *export(): AsyncGenerator<Uint8Array> {
+    await this.#demandAdmin("export the store");
+    yield* this.#http.stream("export.jsonl");
+  }
+
+  /** It comes before each change, so that no change is posted to a server that is not an observer. */
+  async #describe(): Promise<StoredKinds> {
+    const about = this.#about ??= await this.#http.get<StoredKinds>("kinds.json");
+    if (!Array.isArray(about.kinds)) throw this.#http.notAnObserver("its response has no kinds");
+    return about;
+  }
+
+  async #isActor({ kind }: Address): Promise<boolean> {
+    return (await this.kinds()).some(({ name, type }) => name === kind && type === "actor");
+  }
+
+  async #demandAdmin(action: string): Promise<void> {
+    const { admin }: { readonly admin?: boolean | undefined } = await this.#describe();
+    if (admin) return;
+    const remedy = `${admin === undefined ? "upgrade its Cinema, and " : ""}give its observer the option admin: true`;
+    throw new Error(`Cannot ${action} through ${this.#http.url}: ${remedy}`);
+  }
+
+  #repair(action: string, address: Address, fields: object): Promise<{ readonly reply?: Omit<Excerpt, "id"> }> {
+    return this.#http.post("repair.json", { action, ...address, ...fields });
+  }
+
+  #completer(route: string, of: Parameters): (excerpt: Excerpt | undefined) => Promise<Excerpt | undefined> {
+    return async (excerpt) => {
+      if (excerpt === undefined) return undefined;
+      return await wholeOf(excerpt, (path, offset) => {
+        return this.#http.get(route, { ...of, value: excerpt.id, path: JSON.stringify(path), offset });
+      });
+    };
+  }
+}
+
+function parametersOf({ tags, ...filter }: Filter): Parameters {
+  return { ...filter, tag: Object.entries(tags).map(([name, value]) => `${name}=${value}`) };
+}

@@ -1,0 +1,121 @@
+/**
+ * Reads a database directly, without the code of its workflows and actors.
+ * @module
+ */
+
+import { type ReadSource, StoredWorkflows } from "../../../src/durable/caller/reads.ts";
+import { excerptOf } from "../../../src/durable/repair/excerpt.ts";
+import { textOfId } from "../../../src/durable/repair/operations.ts";
+import { parsed } from "../../../src/durable/repair/reads.ts";
+import type { RunStore } from "../../../src/durable/store/runs.ts";
+import { type ExclusiveStore, isLastPage } from "../../../src/durable/store/store.ts";
+import { readingTags } from "../../../src/durable/store/tagged_rows.ts";
+import { streamOf } from "../../../src/durable/store/turn.ts";
+import { WorkflowList } from "../../../src/durable/workflow/index/list.ts";
+import type { Excerpt, WorkflowDocument, WorkflowsDocument } from "../../observer/stored/documents.ts";
+import { VALUE_CHARS } from "../limits.ts";
+import type { Actor, Address, Extent, Filter, Keys, KnownKind, Page, Reader } from "./target.ts";
+
+/** What a database of either sort knows over all of its shards. */
+export interface Catalog extends RunStore, Pick<ExclusiveStore, "keys" | "releases"> {
+  kinds(): Promise<readonly string[]>;
+}
+
+/** Gives what the routes of an observer would. */
+export class StoredReader implements Reader {
+  readonly #catalog: Catalog;
+  readonly #source: ReadSource;
+  readonly #workflows: StoredWorkflows;
+
+  constructor(catalog: Catalog, source: ReadSource) {
+    this.#catalog = catalog;
+    this.#source = source;
+    this.#workflows = new StoredWorkflows(source);
+  }
+
+  showsData(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
+
+  /** Only the code of actors is recorded as releases. The kinds of the library are left out. */
+  async kinds(): Promise<readonly KnownKind[]> {
+    const store = this.#catalog;
+    const names = (await store.kinds()).filter((name) => !name.startsWith("cinema."));
+    return await Promise.all(names.map(async (name) => {
+      return { name, type: (await store.releases(name)).length > 0 ? "actor" : "workflow" };
+    }));
+  }
+
+  async workflows(kind: string, filter: Filter, { after, limit }: Page): Promise<WorkflowsDocument> {
+    const isPartial = !await this.#catalog.isIndexed(kind);
+    const rows = await Array.fromAsync(this.#list(kind).list({ ...filter, after, limit: limit + 1, partial: true }));
+    const workflows = rows.slice(0, limit).map(({ cursor: _, ...row }) => row);
+    return { workflows, next: rows.length > limit ? rows[limit - 1]!.cursor : undefined, isPartial };
+  }
+
+  async count(kind: string, filter: Filter): Promise<{ count: number; isPartial: boolean }> {
+    const isPartial = !await this.#catalog.isIndexed(kind);
+    return { count: await this.#list(kind).count({ ...filter, partial: true }), isPartial };
+  }
+
+  async keys(kind: string, prefix: string, { after, limit }: Page): Promise<Keys> {
+    const store = this.#catalog;
+    const keys = await store.keys(kind, { prefix, after, limit });
+    const hasMore = keys.length > 0 && (await store.keys(kind, { prefix, after: keys.at(-1), limit: 1 })).length > 0;
+    return { keys, next: hasMore ? keys.at(-1) : undefined };
+  }
+
+  async workflow(address: Address, { from, limit, whole }: Extent): Promise<WorkflowDocument | "pending" | undefined> {
+    const stream = streamOf(address.kind, address.key);
+    const { kind: status, isPending, isPaused = false, tags = {}, ...rest } = await this.#workflows.status(stream);
+    if (status === "none") return isPending ? "pending" : undefined;
+    const history = await this.#workflows.history(stream, { from, limit });
+    if (history === undefined) return undefined;
+    const excerpt = excerpter(whole !== "nothing");
+    return {
+      ...{ ...address, status, isPaused, isFailing: rest.tries !== undefined, tags, ...rest, ...history },
+      input: excerpt(history.input),
+      result: excerpt(history.result),
+      shown: excerpt(rest.shown),
+      entries: history.entries.map(({ saved: _, ...entry }) => ({ ...entry, result: excerpt(entry.result) })),
+    };
+  }
+
+  /** It has the timers of the actor, but not the tells to it, which their senders store. */
+  async actor(address: Address, limit: number, isWhole: boolean): Promise<Actor | undefined> {
+    const stream = streamOf(address.kind, address.key);
+    const store = readingTags(this.#source.shardOf(stream));
+    const { state, snapshot = state, timers, events: firstPage } = await store.load(stream);
+    const collections = await store.collections(stream);
+    const isStored = state !== undefined && state.text !== "";
+    if (!isStored && timers.length + collections.length === 0) return undefined;
+    let events = isStored ? firstPage : [];
+    for (let page = events; !isLastPage(page); events = [...events, ...page].slice(-limit)) {
+      page = await store.eventsAfter(stream, page.at(-1)!.seq);
+    }
+    const excerpt = excerpter(isWhole);
+    return {
+      ...address,
+      status: isStored ? "stored" : "none",
+      state: isStored ? excerpt(parsed(snapshot)) : undefined,
+      isBeforeEvents: events.length > 0 || undefined,
+      collections,
+      pending: timers.slice(0, limit).map(({ name, dueAt, tries = 0, text }) => {
+        const [id, message] = [textOfId({ source: "timer", dueAt, name }), parsed({ text }) as { type: string }];
+        return { id, source: "timer", type: message.type, message: excerpt(message), at: dueAt, tries };
+      }),
+      events: events.slice(-limit).map(({ seq, at, name: type, text }) => {
+        return { seq, at, type, event: excerpt({ ...parsed({ text }) as object, type }) };
+      }),
+    };
+  }
+
+  #list(kind: string): WorkflowList {
+    return new WorkflowList(kind, this.#source.clock, () => this.#catalog);
+  }
+}
+
+function excerpter(isWhole: boolean): (value: unknown) => Excerpt | undefined {
+  const chars = isWhole ? Infinity : VALUE_CHARS;
+  return (value) => value === undefined ? undefined : { id: "value", ...excerptOf(value, [], 0, chars) };
+}

@@ -1,0 +1,106 @@
+/**
+ * What the commands need of a service or a database. Both answer with the documents of the observer's routes.
+ * @module
+ */
+
+import type { ListedWorkflow } from "../../../src/durable/workflow/index/list.ts";
+import type {
+  ActorDocument,
+  CountDocument,
+  Excerpt,
+  StoredKind,
+  WorkflowDocument,
+  WorkflowsDocument,
+} from "../../observer/stored/documents.ts";
+
+/** A kind that a service hosts, or of which a database has data. */
+export type KnownKind = Pick<StoredKind, "name" | "type">;
+
+/** Which workflows are listed or counted. Times are in ms since 1970. */
+export interface Filter {
+  readonly status: readonly ListedWorkflow["status"][] | undefined;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly since: number | undefined;
+  readonly until: number | undefined;
+  readonly isFailing: true | undefined;
+  readonly isPaused: true | undefined;
+}
+
+/** A part of a list. */
+export interface Page {
+  readonly after: string | undefined;
+  readonly limit: number;
+}
+
+/** A kind and a key. */
+export interface Address {
+  readonly kind: string;
+  readonly key: string;
+}
+
+/** Which entries of a history are read, and which values must not be cut short. */
+export interface Extent {
+  /** A negative one counts from the end. */
+  readonly from: number;
+  readonly limit: number;
+  readonly whole: "nothing" | "result" | "entries" | "everything";
+}
+
+/** What is known of an actor. Without its code, a state cannot be computed from events. */
+export type Actor =
+  & Pick<ActorDocument, "kind" | "key" | "status" | "error" | "state" | "pending" | "events" | "collections">
+  & {
+    /** Whether `state` is from before `events`. */
+    readonly isBeforeEvents?: true | undefined;
+  };
+
+/** A page of keys. `next` is the `after` of the next page, if there is one. */
+export interface Keys {
+  readonly keys: readonly string[];
+  readonly next: string | undefined;
+}
+
+/** What is retried: a workflow, perhaps with another `version`, or the delivery `id` to an actor. */
+export interface Retry {
+  readonly version: string | undefined;
+  readonly id: string | undefined;
+}
+
+/** What became of a change. */
+export interface Changed {
+  /** `"queued"`: it is in the inbox, and takes effect when a node that hosts the kind takes it. */
+  readonly outcome: "started" | "exists" | "sent" | "cancelled" | "retried" | "queued";
+  /** The reply of an actor. */
+  readonly reply?: Omit<Excerpt, "id"> | undefined;
+}
+
+/** Reads a store. */
+export interface Reader {
+  /** Whether it shows inputs, results, tags and states. */
+  showsData(): Promise<boolean>;
+  kinds(): Promise<readonly KnownKind[]>;
+  workflows(kind: string, filter: Filter, page: Page): Promise<WorkflowsDocument>;
+  count(kind: string, filter: Filter): Promise<Pick<CountDocument, "count" | "isPartial">>;
+  keys(kind: string, prefix: string, page: Page): Promise<Keys>;
+  /** `"pending"` while its start waits in the inbox; undefined if there is no such workflow. */
+  workflow(address: Address, extent: Extent): Promise<WorkflowDocument | "pending" | undefined>;
+  /** With its last `limit` events. Undefined if nothing is stored of it. */
+  actor(address: Address, limit: number, isWhole: boolean): Promise<Actor | undefined>;
+}
+
+/** Changes a store. */
+export interface Writer {
+  start(address: Address, input: unknown): Promise<Changed>;
+  send(address: Address, message: { readonly type: string }, idempotencyKey: string | undefined): Promise<Changed>;
+  cancel(address: Address, reason: string | undefined): Promise<Changed>;
+  retry(address: Address, how: Retry): Promise<Changed>;
+}
+
+/** What `--db` or `--service` names. */
+export interface Target {
+  readonly reader: Reader;
+  /** A SQLite file has none. */
+  readonly writer?: Writer;
+  /** The lines of an export. */
+  export(): AsyncIterable<Uint8Array>;
+}

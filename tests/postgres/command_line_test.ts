@@ -1,0 +1,91 @@
+// The command line with `--db` and a PostgreSQL URL.
+
+import { assertEquals, assertMatch } from "@std/assert";
+import { Entities, PostgresStore, SqliteStore } from "@cinema/cinema/durable";
+import { ActorSystem } from "@cinema/cinema";
+import {
+  Accounts,
+  assertReads,
+  cinema,
+  fails,
+  fillShop,
+  hostShop,
+  json,
+  ok,
+  tempFolder,
+  withEnv,
+} from "../cluster/cli/support.ts";
+import { inStore, newSchema, postgresJs, serverUrl } from "./clients.ts";
+
+function urlOf(schema: string): string {
+  const url = new URL(serverUrl());
+  url.searchParams.set("schema", schema);
+  return url.href;
+}
+
+async function withWorker(store: PostgresStore, act: (entities: Entities) => Promise<void>): Promise<void> {
+  await using system = new ActorSystem();
+  await using entities = await Entities.open(system, { store });
+  hostShop(entities);
+  await act(entities);
+}
+
+Deno.test("The command line reads, changes and backs up a store, also while no node runs", async () => {
+  const schema = newSchema();
+  await using folder = await tempFolder();
+  await using client = postgresJs(serverUrl());
+  await client.run(PostgresStore.script({ schema, shards: 2 }));
+  await using store = await PostgresStore.open(client.client, { schema });
+  const cinema = withEnv({ CINEMA_DB: urlOf(schema) });
+  assertMatch((await cinema("start report 1")).err, /No node has hosted the kind "report"/);
+  assertMatch(await ok(cinema("show report 1")), /Status +pending/);
+  await withWorker(store, fillShop);
+  await assertReads(cinema);
+
+  assertEquals(await ok(cinema('start order 5 {"does":"wait"}')), 'Queued the start for "order/5"\n');
+  assertEquals((await json(cinema("start order 5 --json")))[0].outcome, "exists");
+  assertEquals(await json(cinema("show order 5 --json")), [{
+    kind: "order",
+    key: "5",
+    status: "none",
+    isPending: true,
+  }]);
+  await ok(cinema('send order 5 {"type":"paid","by":"eve"}'));
+  for (const _ of [1, 2]) await ok(cinema('send account ada {"type":"deposit","cents":2} --idempotency-key k'));
+  await fails(cinema("cancel order 9"), /no workflow "order\/9"/);
+  await fails(cinema('send order 1 {"type":"paid"}'), /has ended/);
+  await fails(cinema("start account ada"), /is an actor/);
+  await fails(cinema("retry order 2"), /use --service/, 2);
+
+  await withWorker(store, async (entities) => {
+    assertEquals(await ok(cinema("start order 5 --wait")), '"eve"\n');
+    assertEquals((await json(cinema("cancel order 2 --reason Mistake --wait --json")))[0].error, "Mistake");
+    const read = () => entities.at(Accounts, "ada").send({ type: "deposit", cents: 0 });
+    while (await read() === 5) await new Promise((next) => setTimeout(next, 10));
+    assertEquals(await read(), 7);
+  });
+  await ok(cinema(`backup ${folder.path}/shop.jsonl`));
+  assertMatch(await Deno.readTextFile(`${folder.path}/shop.jsonl`), /"key":"ada","state":\{"cents":7/);
+});
+
+Deno.test("The command line creates and upgrades no tables, and backs up those of an earlier format", async () => {
+  await using folder = await tempFolder();
+  await inStore(async ({ schema, run }) => {
+    const missing = newSchema();
+    await fails(cinema(["start", "order", "1", "--db", urlOf(missing)]), /no store|no tables/);
+    assertEquals((await run(`select from pg_namespace where nspname = '${missing}'`) as unknown[]).length, 0);
+
+    await run(`delete from "${schema}".store where format > 3; drop table if exists "${schema}".inbox cascade`);
+    await fails(cinema(["start", "order", "1", "--db", urlOf(schema)]), /format/);
+    await ok(cinema(["backup", `${folder.path}/a.jsonl`, "--db", urlOf(schema)]));
+    assertEquals((await run(`select from "${schema}".store where format > 3`) as unknown[]).length, 0);
+  });
+  await using copy = await SqliteStore.open(`${folder.path}/copy.db`);
+  await copy.import((await Deno.open(`${folder.path}/a.jsonl`)).readable);
+});
+
+Deno.test("An error of the server does not show the password", async () => {
+  const url = new URL(serverUrl());
+  url.username = url.password = "s3cr3t-of-the-shop";
+  await fails(cinema(["list", "--db", url.href]), /^(?!.*s3cr3t).*\*\*\*/s);
+});
