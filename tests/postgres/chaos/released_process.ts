@@ -56,6 +56,11 @@ export class ReleasedProcess implements AsyncDisposable {
     return await this.read();
   }
 
+  /** Sends a signal. Throws if it has ended. */
+  signal(name: Deno.Signal): void {
+    this.#child.kill(name);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#hasEnded) this.#child.kill("SIGKILL");
     await this.status;
