@@ -85,8 +85,10 @@ export function forkPage(key: string, history: HistoryView, from: string | undef
 
 const NOTHING: Copied = { all: [], position: 0, heard: 0, repeated: new Set(), unkept: [] };
 
+/** A transaction always gets one, because an earlier fork to the same key may have left its mark. */
 function withNewId(entry: Entry, repeated: ReadonlySet<string>): Entry {
-  if (!("asked" in entry) || entry.asked.kind !== "step" || !repeated.has(entry.asked.name)) return entry;
+  if (!("asked" in entry) || entry.asked.kind !== "step") return entry;
+  if (!repeated.has(entry.asked.name) && !entry.asked.isTransaction) return entry;
   return { ...entry, asked: { ...entry.asked, id: randomUuid() } };
 }
 

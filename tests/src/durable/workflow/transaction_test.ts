@@ -196,6 +196,27 @@ Deno.test("after terminate the history has exactly the transactions that committ
   }, { store });
 });
 
+Deno.test("a fork runs a transaction that was pending beside its first step, also under a key that was used", async () => {
+  const [books, gate] = [ledger(), Promise.withResolvers<void>()];
+  const code: Code = (_, { transaction, step }) =>
+    Promise.all([
+      transaction("t", books.db, (tx) => gate.promise.then(() => book("t")(tx))),
+      step("first", () => 1).then(() => step("second", () => 2)),
+    ]);
+  await live(code, async (job, clock, entities) => {
+    await job.start(1);
+    await clock.settle();
+    await job.terminate();
+    gate.resolve();
+    for (const rows of [["t"], ["t", "t"]]) {
+      assert(await job.fork("b", { from: "second" }));
+      await clock.runUntilIdle();
+      assertEquals([await entities.at(Jobs, "b").result(), books.rows], [["t", 2], rows]);
+      assert(await entities.at(Jobs, "b").delete());
+    }
+  });
+});
+
 Deno.test("an undo that commits while its workflow is terminated is in the history", async () => {
   const [books, gate] = [ledger(), Promise.withResolvers<void>()];
   const code: Code = async (_, { transaction }) => {
