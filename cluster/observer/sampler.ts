@@ -46,6 +46,8 @@ export class Sampler {
   // Weak, so that ended actors can be collected while no snapshots are taken.
   readonly #marks: WeakMap<AnyAddr, Mark> = new WeakMap();
   readonly #sweep: ActivitySweep;
+  /** The ids of the held and failing workflows. Their actors are idle, but troubled. */
+  #stuckWorkflows: ReadonlySet<string> = new Set();
   #look = 0;
   #turns = 0;
   #at: number | undefined;
@@ -55,7 +57,7 @@ export class Sampler {
     this.#options = options;
     this.#sweep = new ActivitySweep((id) => {
       const failure = options.troubles.lastFailureOf(id);
-      return failure !== undefined && unixMs() - failure.at < RECENT_FAILURE_MS;
+      return this.#stuckWorkflows.has(id) || (failure !== undefined && unixMs() - failure.at < RECENT_FAILURE_MS);
     });
   }
 
@@ -78,6 +80,9 @@ export class Sampler {
     const { name, inspection, troubles, lag, cluster, durable } = this.#options;
     // A rate over a few ms would be mostly noise.
     const rate = (count: number) => elapsedMs < LOOK_GAP_MS ? 0 : perSecond(count, elapsedMs);
+    const stores = durable.look(rate);
+    const stuck = stores?.workflows.filter(({ status, tries }) => status === "held" || tries > 0);
+    this.#stuckWorkflows = new Set(stuck?.map(({ id }) => id));
     const { actors, omitted, queued } = treeOf(inspection, {
       rateOf: (view) => rate(this.#newlyTaken(view)),
       lastFailureOf: (id) => troubles.lastFailureOf(id),
@@ -86,7 +91,6 @@ export class Sampler {
     const { turns } = inspection;
     const newTurns = turns - this.#turns;
     this.#turns = turns;
-    const stores = durable.look(rate);
     const gateway = durable.gateway;
     const shards = this.#options.shards?.look();
     return {

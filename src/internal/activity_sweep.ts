@@ -29,7 +29,7 @@ export class ActivitySweep {
   #swept = 0;
   #stride = STRIDE;
 
-  /** `hasFailed` says whether the actor with an id has failed recently. */
+  /** `hasFailed` says whether the actor with an id is failing, or has failed recently. */
   constructor(hasFailed: (id: string) => boolean) {
     this.#hasFailed = hasFailed;
   }

@@ -7361,10 +7361,11 @@ function drawAttention({ total, groups, gaps }, known) {
 /** These cannot be opened or repaired. @param {TroubleGroup} group */
 function drawUnhosted({ source, kind, error, some, count: total }) {
   const [who, how] = source === "inbox"
-    ? [kind, "has undelivered rows in the inbox; the oldest is for:"]
+    ? [kind, "has undelivered rows in the inbox"]
     : [\`\${count(total)} × \${kind}\`, "not finished"];
   const what = box("p", "", box("strong", "", who), " ", box("span", "soft", how));
-  const keys = box("p", "some soft", ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
+  const label = source === "inbox" && "key of the oldest row:";
+  const keys = box("p", "some soft", label, ...some.map(({ key }) => html("bdi", {}, key)), total > some.length && "…");
   return box("li", "", badge(STATUSES.unhosted), box("div", "who", what, keys), errorLines(error));
 }
 

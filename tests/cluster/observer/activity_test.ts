@@ -4,7 +4,7 @@ import { assert, assertEquals, assertFalse, assertStringIncludes } from "@std/as
 import { CHILDREN_MAX } from "../../../cluster/observer/limits.ts";
 import { type Observer, observer, type ObserverState } from "../../../cluster/observer/mod.ts";
 import { Actor, ActorSystem, type Message, SupervisorStrategy } from "../../../mod.ts";
-import { Entities, MemoryStore } from "../../../src/durable/mod.ts";
+import { Entities, MemoryStore, workflow } from "../../../src/durable/mod.ts";
 import { ManualClock } from "../../../src/testing/mod.ts";
 import { SUBPROTOCOL } from "../../../src/web/browser/wire.ts";
 import { gateway } from "../../../src/web/mod.ts";
@@ -44,6 +44,20 @@ Deno.test("busy and troubled actors are shown wherever they are in a large famil
   assertFalse((await shownAfter(1, [])).includes("/7000"));
   const later = await shownAfter(11, [4_999]);
   assert(later.includes("/4999") && !later.includes("/11999"));
+});
+
+Deno.test("a failing workflow is shown although its actor is idle, and behind many older ones", async () => {
+  const clock = new ManualClock();
+  await using system = new ActorSystem({ clock, onUnobservedFailure: () => {} });
+  await using entities = await Entities.open(system, { store: new MemoryStore({ forgets: false }) });
+  using page = observer(system, { clock });
+  for (let i = 0; i < CHILDREN_MAX; i++) system.spawn(() => new Worker());
+  const Jobs = workflow<void, void>("job");
+  const fail = () => Promise.reject(new Error("503"));
+  entities.host(Jobs, (_, { step }) => step("pay", fail, { backoff: () => 50_000 }), { strict: true });
+  await entities.at(Jobs, "1").start();
+  await clock.advance(1_000);
+  assertEquals((await stateOf(page)).actors.at(-1)!.id, "/job/1");
 });
 
 Deno.test("the state and the metrics count the sockets of a gateway until it closes", async () => {
