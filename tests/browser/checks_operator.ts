@@ -95,8 +95,9 @@ export const OPERATOR_CHECKS: readonly Check[] = [
       await page.locator(".members").getByRole("link", { name: "node-2" }).click();
       await page.locator("#other-node", { hasText: "node-2 has no observer" }).waitFor();
       await page.locator(".node", { hasText: "node-3" }).locator("use").click();
+      await page.locator("h1", { hasText: "node-3" }).waitFor();
+      await page.locator("#order").selectOption("spawned");
       await world.row("/far").waitFor();
-      assertEquals(await page.locator("h1").innerText(), "node-3");
 
       world.cluster!.cutAfter(0);
       await page.locator("#other-node", { hasText: "node-3 is down. Its actors and metrics are from" }).waitFor();

@@ -135,7 +135,7 @@ export const SIGHT_CHECKS: readonly Check[] = [
       const titles = await page.locator(".figure").evaluateAll((nodes) =>
         nodes.map((node) => [node.querySelector("h2")?.textContent, node.getAttribute("title")])
       );
-      assertEquals(titles.length, 7);
+      assertEquals(titles.length, 8);
       await page.getByRole("button", { name: "Help" }).click();
       for (const [title, hint] of titles) {
         const term = page.locator("#glossary dt", { hasText: title! });

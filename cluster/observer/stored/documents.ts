@@ -36,7 +36,8 @@ export interface StoredKinds {
 export interface TroubleGroup {
   /**
    * `"held"` and `"failing"` are workflows, `"unhosted"` are the unfinished workflows of a kind that no node hosts,
-   * `"inbox"` is the oldest row of a kind whose rows stay in the inbox table, and `"state"` is an actor that cannot be read.
+   * `"inbox"` is the oldest row of a kind whose rows stay in the inbox table, and `"state"` is an actor that cannot
+   * be read.
    */
   readonly source: "held" | "failing" | "unhosted" | "inbox" | "state" | "timer" | "tell" | "projection";
   readonly kind: string;
