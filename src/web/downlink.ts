@@ -8,7 +8,7 @@
 
 import type { Clock, ClockTimer } from "../spi.ts";
 import { PART, PART_LENGTH } from "./browser/wire.ts";
-import { DRAIN_POLL_MS, QUEUE_MS, RECEIPTS_MAX, UNSENT_BYTES_MAX, WINDOW_MIN } from "./limits.ts";
+import { DRAIN_POLL_MS, QUEUE_MS, RECEIPTS_MAX, STRIDE_MAX, STRIDE_MS, UNSENT_BYTES_MAX } from "./limits.ts";
 import type { GatewaySocket } from "./upgrade.ts";
 
 /** A subscription that waits until the link has room. */
@@ -48,6 +48,8 @@ export class Downlink {
   #recent = 0;
   #confirmedAt = 0;
   #roundTripMs = Infinity;
+  /** The characters of a part, and between two receipts. It grows on a fast link, because receipts cost time. */
+  #stride = PART_LENGTH;
 
   constructor(socket: GatewaySocket, clock: Clock, failed: () => void) {
     this.#socket = socket;
@@ -70,7 +72,9 @@ export class Downlink {
 
   /** Whether subscriptions must wait for their turn. */
   isBusy(): boolean {
-    return this.isFull() || (this.#unconfirmed >= WINDOW_MIN && this.#unconfirmed >= WINDOW_MIN + this.#recentNow());
+    // With two strides, one can travel while the other is confirmed.
+    const isAhead = this.#unconfirmed >= 2 * this.#stride && this.#unconfirmed >= 2 * PART_LENGTH + this.#recentNow();
+    return this.isFull() || isAhead;
   }
 
   /** Gives a subscription a turn, after those that already wait. */
@@ -85,19 +89,16 @@ export class Downlink {
   /** Writes a frame at once. A long one goes in parts, because a page cannot see that half a message has arrived. */
   write(text: string): void {
     if (!this.hasReceipts) return this.#send(text);
-    if (text.length > PART_LENGTH) {
-      const last = text.length - 1;
-      for (let start = 0; start < last;) {
-        let end = Math.min(start + PART_LENGTH, last);
-        if (text.codePointAt(end - 1)! > 0xffff) end++;
-        this.#sendPart(text.slice(start, end));
-        start = end;
-      }
-      text = text.slice(last);
+    while (text.length > this.#stride || text[0] === PART) {
+      // No part ends within a surrogate pair, and the last character of a frame is never that of a part.
+      const length = Math.min(this.#stride, text.length - 1);
+      const end = text.codePointAt(length - 1)! > 0xffff ? length + 1 : length;
+      this.#sendPart(text.slice(0, end));
+      text = text.slice(end);
     }
     this.#count(text);
     this.#send(text);
-    if (this.#unasked >= PART_LENGTH) this.#sendPart("");
+    this.#askIfDue();
   }
 
   /** Calls back when the page has received all that was written so far. Only for a client that sends receipts. */
@@ -114,6 +115,11 @@ export class Downlink {
     this.#recent = this.#recentNow() + receipt.length;
     this.#confirmedAt = now;
     this.#unconfirmed -= receipt.length;
+    if (receipt.length >= PART_LENGTH) {
+      const carried = Math.floor(receipt.length * STRIDE_MS / Math.max(1, now - receipt.askedAt));
+      this.#stride = Math.min(Math.max(carried, PART_LENGTH), STRIDE_MAX);
+      this.#askIfDue();
+    }
     this.#serve();
     receipt.confirmed?.();
     return true;
@@ -141,6 +147,10 @@ export class Downlink {
       this.#line!.delete(sender);
       sender.takeTurn();
     }
+  }
+
+  #askIfDue(): void {
+    if (this.#unasked >= this.#stride) this.#sendPart("");
   }
 
   #sendPart(part: string, confirmed?: () => void): void {

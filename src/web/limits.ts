@@ -76,8 +76,11 @@ export const UNSENT_BYTES_MAX = 1_048_576;
 /** Items are cut into frames of about this length, since the answer to a call cannot pass a frame on its way. */
 export const PAGE_LENGTH = 16_384;
 
-/** The characters that may be on their way to any page. Two parts, so that one travels while the other is confirmed. */
-export const WINDOW_MIN = 16_384;
+/** A page is asked for a receipt after what its link has lately carried in this time. */
+export const STRIDE_MS = 400;
+
+/** The most characters between two receipts. A link that turns slow must still carry them before it counts as dead. */
+export const STRIDE_MAX = 65_536;
 
 /** About how long subscriptions may delay a call, besides a round trip. Less would let jitter slow a fast link down. */
 export const QUEUE_MS = 200;

@@ -24,7 +24,7 @@ export const PART = "+";
 /** The message that confirms what has arrived. */
 export const RECEIPT = "-";
 
-/** The characters of a part. At 10 kbit/s, that many bytes arrive before a client takes its link for dead. */
+/** The characters of a part on a slow link. At 10 kbit/s, they arrive before a client takes its link for dead. */
 export const PART_LENGTH = 8_192;
 
 /** The close code for a token that was refused. */

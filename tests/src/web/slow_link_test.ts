@@ -77,17 +77,17 @@ const numbers = (count: number) => Array.from({ length: count }, (_, n) => n);
 Deno.test("a reply that needs longer than either side waits for a sign of life arrives whole, on one socket", async () => {
   await using it = await open({ down: 100 });
   // Some parts would end within a pair, and some begin like a part or a receipt.
-  const text = "😀+-".repeat(60_000) + "." + "😀+-".repeat(65_000);
+  const text = "😀+-.".repeat(100_000) + "+".repeat(10_000);
   await it.put("b", text);
   const replies = collect(it.page.at("board", "b").live({ type: "read" }));
-  await it.site.clock.advance(42_000);
+  await it.site.clock.advance(43_000);
   assert(replies[0]?.text === text);
   assertEquals([it.page.wires.length, it.page.retries], [1, []]);
 });
 
 Deno.test("a message that needs as long arrives whole, and so do the calls that were sent behind it", async () => {
   await using it = await open({ up: 100 }, { frameBytes: 1_000_000 });
-  const text = "😀+-".repeat(60_000) + "." + "😀+-".repeat(65_000);
+  const text = "😀+-.".repeat(100_000) + "+".repeat(10_000);
   const call = it.page.at("board", "b").send({ type: "put", text }, { timeout: 60_000 });
   const behind = numbers(9).map((n) => it.page.at("board", `${n}`).send({ type: "read" }, { timeout: 60_000 }));
   await it.site.run(Promise.all([call, ...behind]));
