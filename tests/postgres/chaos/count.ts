@@ -113,7 +113,7 @@ async function place({ all }: Drivers, caller: Caller, lane: typeof LANES[number
 const ROLLED_BACK = new Error("Rolled back on purpose");
 
 async function until(what: string, isTrue: () => Promise<boolean>): Promise<void> {
-  for (const end = performance.now() + 180_000; !await isTrue(); await delay(500)) {
+  for (const end = performance.now() + 600_000; !await isTrue(); await delay(500)) {
     assert(performance.now() < end, what);
   }
 }

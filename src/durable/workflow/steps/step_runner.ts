@@ -586,9 +586,7 @@ export class StepRunner implements TaskHost {
     if (task?.isUntried && !result.isSkipped) return result;
     const isCutShort = result.refusal?.isGivenUp || result.isSkipped;
     if (isCutShort || !task?.isOnFirstTry || undoes !== undefined) return await this.#decide(name, id, result, kept);
-    // Its only try has ended, and no frozen process has another, so the mark can go too.
-    const { mark, outcome } = this.transactions.rowsOf(id);
-    kept.push(mark, outcome);
+    this.transactions.forget(id, kept);
     return result;
   }
 

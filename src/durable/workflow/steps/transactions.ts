@@ -49,6 +49,8 @@ export class Transactions {
   readonly #host: TransactionsHost;
   readonly #stream: string;
   readonly #delays: Set<Delay> = new Set();
+  /** The outcomes that attempts have read, by idempotency key, until their step ends. */
+  readonly #found: Map<string, Outcome> = new Map();
   #isStopped = false;
 
   constructor(host: TransactionsHost, stream: string) {
@@ -65,6 +67,7 @@ export class Transactions {
     const outcome = await this.#outcomeIn(rows);
     // Whoever has aborted the attempt reads the outcome too.
     ctx.signal.throwIfAborted();
+    if (outcome !== undefined) this.#found.set(work.idempotencyKey, outcome);
     if (outcome?.refusal !== undefined) throw rejectionFrom(outcome.refusal);
     if (outcome !== undefined) return decodeValue(outcome.value);
     if ((await store.answered(this.#stream, rows.mark.id))?.content === UNDECIDED) throw endedEarlyError(work.step);
@@ -80,9 +83,11 @@ export class Transactions {
     );
   }
 
-  /** The rows of a step, which can be deleted with its stored outcome if no attempt can follow. */
-  rowsOf(id: string): MarkRows {
-    return markRowsOf(this.#stream, id);
+  /** Ends a step whose only attempt has ended. No frozen process has another, so its mark is added to `spent` too. */
+  forget(id: string, spent: AnsweredId[]): void {
+    const { mark, outcome } = markRowsOf(this.#stream, id);
+    this.#found.delete(id);
+    spent.push(mark, outcome);
   }
 
   /**
@@ -94,16 +99,17 @@ export class Transactions {
   async decide(id: string, proposed: Outcome, spent: AnsweredId[]): Promise<Outcome | undefined> {
     const { shard: { store: { marks } }, clock } = this.#host;
     if (marks === undefined) return proposed;
-    const rows = this.rowsOf(id);
+    const rows = markRowsOf(this.#stream, id);
+    const found = this.#found.get(id);
+    this.#found.delete(id);
+    spent.push(rows.outcome);
+    if (found !== undefined) return found;
     for (let failures = 1; !this.#isStopped; failures++) {
       const decided = await marks.close(rows, JSON.stringify(proposed))
         .then(async (isClosed) => isClosed && { outcome: await this.#outcomeIn(rows) })
         .catch(ignore("The store reports its own trouble"));
       if (this.#isStopped) break;
-      if (decided) {
-        spent.push(rows.outcome);
-        return decided.outcome;
-      }
+      if (decided) return decided.outcome;
       const delay = new Delay(clock, backoffMs(failures, MARK_RETRY));
       this.#delays.add(delay);
       await delay.over;
@@ -130,6 +136,7 @@ export class Transactions {
     }
     const { signal } = ctx;
     const { database, timeout: timeoutMs } = work.work.policy;
+    const rows = markRowsOf(this.#stream, work.idempotencyKey);
     const releaseClock = this.#holdClock(signal);
     let mark: OpenMark | undefined;
     let isWritten = false;
@@ -141,7 +148,7 @@ export class Transactions {
       [mark, isWritten, failure] = [undefined, false, undefined];
       if (transaction === undefined) releaseClock();
       signal.throwIfAborted();
-      const opened = mark = await marks.open(this.rowsOf(work.idempotencyKey), { transaction, timeoutMs, signal });
+      const opened = mark = await marks.open(rows, { transaction, timeoutMs, signal });
       if (opened === undefined) return;
       signal.throwIfAborted();
       let failing: Promise<void> | undefined;

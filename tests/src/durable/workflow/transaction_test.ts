@@ -105,7 +105,7 @@ Deno.test("a commit that outlasts the last timeout counts, and a function that d
   }
 });
 
-Deno.test("a cancel or a timeout ends a failing transaction without its undo, and undoes one that commits", async () => {
+Deno.test("a cancel or a timeout gives up a failing transaction, and undoes one that commits", async () => {
   for (const how of ["cancel", "timeout"]) {
     const [books, gate] = [ledger(), Promise.withResolvers<void>()];
     const code: Code = (_, { transaction }) =>
@@ -161,7 +161,7 @@ Deno.test("retry does not repeat a transaction whose commit is under way", async
   });
 });
 
-Deno.test("after terminate the history has exactly the transactions that committed, and a fork repeats none", async () => {
+Deno.test("after terminate the history has exactly what has committed, and a fork does not repeat it", async () => {
   const [books, gate, store] = [ledger(), Promise.withResolvers<void>(), new MemoryStore()];
   books.afterCommit = gate.promise;
   const ids: string[] = [];
@@ -196,7 +196,7 @@ Deno.test("after terminate the history has exactly the transactions that committ
   }, { store });
 });
 
-Deno.test("a fork runs a transaction that was pending beside its first step, also under a key that was used", async () => {
+Deno.test("a fork runs a transaction that was pending, also under the key of a deleted fork", async () => {
   const [books, gate] = [ledger(), Promise.withResolvers<void>()];
   const code: Code = (_, { transaction, step }) =>
     Promise.all([
