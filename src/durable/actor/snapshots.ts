@@ -32,7 +32,7 @@ export function plainSnapshot(state: object): Snapshot {
   return { encoded: text.length > VALUE_LENGTH_MAX ? undefined : { text, links: undefined }, length: text.length };
 }
 
-/** A lower bound for the characters of a value as JSON. */
+/** A lower bound for the characters of a value as JSON. It looks at no further field once that is beyond the limit. */
 function leastLength(value: unknown): number {
   if (typeof value === "string") return value.length + '""'.length;
   if (typeof value !== "object" || value === null) return 1;
@@ -44,6 +44,7 @@ function leastLength(value: unknown): number {
   }
   if (!isFields(value)) return length;
   for (const name of Object.keys(value)) {
+    if (length > VALUE_LENGTH_MAX) break;
     const field = value[name];
     if (field !== undefined) length += name.length + '"":,'.length + leastLength(field);
   }

@@ -123,9 +123,10 @@ function withPackedLogs(own: Record<string, TaskLog>, tries: Record<string, Trie
     set: (_, key, log) => Reflect.set(own, key, log),
     has: (_, key: string) => key in own || isPacked(key),
     ownKeys: () => Object.keys(own).concat(Object.keys(tries).filter(isPacked)),
+    // `Object.keys` holds the descriptors of all fields at once, so they must not be unpacked yet.
     getOwnPropertyDescriptor: (_, key: string) =>
       isPacked(key)
-        ? { value: valueOf(key), enumerable: true, configurable: true, writable: true }
+        ? { get: () => valueOf(key), enumerable: true, configurable: true }
         : Reflect.getOwnPropertyDescriptor(own, key),
   });
 }
