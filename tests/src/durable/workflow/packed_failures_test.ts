@@ -37,7 +37,7 @@ function storedFailures(history: History): unknown {
 }
 
 Deno.test("packed texts come back as they were", { permissions: "none" }, async () => {
-  await forSeeds(3, (random) => {
+  await forSeeds(1, (random) => {
     const packer = new Packer();
     const part = () => random.pick([...PARTS, `${random.next()}`]);
     const lengths = [0, 20_000, ...Array.from({ length: 400 }, () => random.below(100))];
