@@ -85,7 +85,8 @@ export class Directory {
 
   /** All entries for a name. */
   lookup(name: string): Location[] {
-    return [...this.#hosts.get(name)?.values() ?? []];
+    const hosts = this.#hosts.get(name);
+    return hosts === undefined ? [] : [...hosts.values()];
   }
 
   /** All entries. */

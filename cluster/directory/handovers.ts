@@ -18,6 +18,8 @@ export interface Handover extends Omit<Location, "actorType"> {
 export class Handovers {
   /** By name, least recently changed first. */
   readonly #names: Map<string, { readonly handover: Handover; readonly number: number }[]> = new Map();
+  /** The names, from the next to be dropped. A new iterator would first skip all that were dropped before. */
+  #oldest: Iterator<string> | undefined;
   #last = 0;
 
   /** The number of the last handover; 0 before the first. */
@@ -28,19 +30,25 @@ export class Handovers {
   /** Notes a handover, unless a later one of that name and node is known. Returns whether it was news. */
   add(handover: Handover): boolean {
     const { name, node } = handover;
-    const all = this.#names.get(name) ?? [];
+    const all = this.#names.get(name);
+    if (all === undefined) {
+      this.#names.set(name, [{ handover, number: ++this.#last }]);
+      if (this.#names.size > HANDOVER_NAMES_MAX) this.#names.delete((this.#oldest ??= this.#names.keys()).next().value);
+      return true;
+    }
     const known = all.find((one) => one.handover.node === node);
     if (known !== undefined && !isLater(handover, known.handover)) return false;
     const others = all.filter((one) => one !== known);
     this.#names.delete(name);
     this.#names.set(name, [{ handover, number: ++this.#last }, ...others].slice(0, HANDOVER_NODES_MAX));
-    if (this.#names.size > HANDOVER_NAMES_MAX) this.#names.delete(this.#names.keys().next().value!);
+    // An iterator that rests keeps all earlier tables of its map in memory.
+    this.#oldest = undefined;
     return true;
   }
 
   /** Notes a new registration. */
-  registered({ addedIn, ...location }: Location): void {
-    if (addedIn !== undefined) this.add({ ...location, addedIn, reason: "" });
+  registered({ name, node, uid, entryUid, addedIn }: Location): void {
+    if (addedIn !== undefined) this.add({ name, node, uid, entryUid, addedIn, reason: "" });
   }
 
   /** Notes the end of a registration. */

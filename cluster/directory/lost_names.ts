@@ -35,7 +35,6 @@ export class LostNames {
 
   /** The actor of this node has given the name up, or has it again. */
   forget(name: string): void {
-    this.#lostTo.delete(name);
-    this.#unconfirmed.delete(name);
+    if (this.#lostTo.delete(name)) this.#unconfirmed.delete(name);
   }
 }

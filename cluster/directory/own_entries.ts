@@ -66,10 +66,11 @@ export class OwnEntries {
     // An existing entry keeps its uid, and with it its rank in a name conflict.
     const entryUid = isGroup ? 0 : known?.entryUid || 1 + Math.floor(this.#random.next() * 2 ** 48);
     const version = ++this.#version;
-    const { addedIn = version, predecessorReason = this.#removals.get(name) } = known ?? {};
-    const history = { addedIn, ...predecessorReason && { predecessorReason } };
-    const change = { name, actorType: type, entryUid, reason: "", version, ...history };
-    this.#removals.delete(name);
+    const change = { name, actorType: type, entryUid, reason: "", version, addedIn: known?.addedIn ?? version };
+    const removal = this.#removals.get(name);
+    if (removal !== undefined) this.#removals.delete(name);
+    const predecessorReason = known?.predecessorReason ?? removal;
+    if (predecessorReason) Object.assign(change, { predecessorReason });
     this.#entries.set(name, change);
     this.#append(change);
     return true;

@@ -10,6 +10,7 @@ export class RecentChanges {
   /** The number of each member's last change, oldest first. */
   readonly #numbers: Map<string, number> = new Map();
   #last = 0;
+  #lastId: string | undefined;
 
   /** The number of the last change; 0 before the first. */
   get last(): number {
@@ -18,7 +19,8 @@ export class RecentChanges {
 
   /** Notes that the names of a member have changed. */
   add(id: string): void {
-    this.#numbers.delete(id);
+    if (id !== this.#lastId) this.#numbers.delete(id);
+    this.#lastId = id;
     this.#numbers.set(id, ++this.#last);
     if (this.#numbers.size > RECENT_CHANGES_MAX) this.#numbers.delete(this.#numbers.keys().next().value!);
   }

@@ -368,8 +368,10 @@ export class Core {
    * answers: it may be a predecessor that hangs, and a program that gave way to it would leave the name without owner.
    */
   #checkIfNameLost(name: string, now: number): void {
+    const rivals = this.#directory.lookup(name);
+    if (rivals.length === 0) return this.#lost.forget(name);
     const own = this.#ownLocation(name);
-    const winner = own && winnerOf(this.#directory.lookup(name).filter((one) => !this.handovers.isVacated(one)));
+    const winner = own && winnerOf(rivals.filter((one) => !this.handovers.isVacated(one)));
     const member = own !== undefined && this.#lost.isNews(own, winner) ? this.member(winner!.node) : undefined;
     if (member !== undefined) this.#collectEffects(this.#swim.check(member, now), now);
   }
