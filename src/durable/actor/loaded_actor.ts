@@ -205,9 +205,9 @@ export class LoadedActor {
   }
 
   /**
-   * Separates an unchanged state from a rejected turn, whose work may go on and hold objects of it. The turn keeps
-   * those, and the actor continues with a copy. If its fields refer to them too, it keeps and guards them instead, until
-   * that handler is found to leave work running. A state with events needs neither, because only `persist` changes it.
+   * Separates an unchanged state from a rejected turn, whose work may continue and hold objects of it. The turn keeps
+   * those, and the actor gets a copy. If the actor's fields refer to them too, it keeps and guards them instead,
+   * until that handler is found to leave work running. A state with events needs neither: only `persist` changes it.
    */
   #leaveState(scope: TurnScope, cell: Cell): void {
     const { whole } = this.#writer;

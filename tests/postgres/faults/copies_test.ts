@@ -32,9 +32,7 @@ Deno.test("pg_dump, pg_restore and CREATE DATABASE ... TEMPLATE", { ignore }, as
   const restored = async (flags: string[], before = ""): Promise<string> => {
     const url = await newDatabase(server);
     await server.tool("pg_dump", ...flags, "-f", "dump.sql", server.url);
-    // The script is longer than an argument may be.
-    await Deno.writeTextFile(`${server.folder}/before.sql`, before);
-    await psql(url, "-f", "before.sql", "-f", "dump.sql");
+    await psql(url, "-c", before, "-f", "dump.sql");
     return url;
   };
 

@@ -63,7 +63,9 @@ export function scriptFor(options: PostgresScriptOptions): string {
   if (!Number.isInteger(from) || from < 0 || from > FORMATS.length) {
     throw new RangeError(`Cannot upgrade from format ${from}: from must be an integer from 0 to ${FORMATS.length}`);
   }
-  return [...from === 0 ? [schemaFor(options)] : [], ...stepsFrom(from, FORMATS, options)].join("\n");
+  const script = [...from === 0 ? [schemaFor(options)] : [], ...stepsFrom(from, FORMATS, options)].join("\n");
+  // Programs pass it to `psql -c`, and on Linux an argument has at most 128 KiB. So indentation and comments go.
+  return script.replaceAll(/^ *(--.*\n)?/gm, "");
 }
 
 /** The statements for each format after `from`. */
