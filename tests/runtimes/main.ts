@@ -13,6 +13,7 @@ import { PostgresServer } from "../postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
 import { testBundle } from "./bundle.ts";
 import { testCommandLine } from "./command_line.ts";
+import { testFrameworks } from "./frameworks.ts";
 import { testGateway } from "./gateway.ts";
 import { testHotReload } from "./hot_reload.ts";
 import { blocks, commands, COUNTER, GREETING, HELLO, programs, read, registryCommand } from "./pages.ts";
@@ -339,6 +340,11 @@ for (const runtime of [DENO, NODE, BUN]) {
     await testHotReload(t, project, server?.url);
   });
 }
+
+long("the manual's examples for Hono, Express, Next.js, React, Svelte and the ai package run", async (t) => {
+  await archive();
+  await testFrameworks(t, await follow(await Project.create(NODE, FIRST_FILES), "Node.js, from the archive"));
+});
 
 long("a bundle runs the quick start, and a counter that survives, on all runtimes", async () => {
   const project = await follow(await linked(), "A bundle");

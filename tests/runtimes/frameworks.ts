@@ -1,0 +1,80 @@
+// The examples of the manual for web frameworks, word for word, with the real packages.
+
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { freePort } from "../postgres/server.ts";
+import { blocks, read } from "./pages.ts";
+import type { Project } from "./project.ts";
+
+const PACKAGES = [
+  "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7 ai@7.1.5",
+  "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 happy-dom@21.0.4 esbuild",
+  "typescript @types/node @types/express @types/react @types/ws",
+].join(" ");
+
+const TSC = "npx tsc --ignoreConfig --noEmit --strict --skipLibCheck --module preserve --target esnext " +
+  "--allowImportingTsExtensions --jsx react-jsx --types node";
+
+/** The files that the manual leaves to its reader. */
+const YOURS = {
+  "model.ts": `import type { LanguageModel } from "ai";
+    // @ts-expect-error It has no types.
+    import { model as mock } from "./model.js";
+    export const model: LanguageModel = mock;`,
+  "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",
+  // The step before the build checks the types.
+  "next.config.js": "export default { experimental: { cpus: 1 }, typescript: { ignoreBuildErrors: true } };",
+};
+
+/** The blocks that begin with the name of a file, for a server on this port. */
+async function filesOfManual(port: number): Promise<Record<string, string>> {
+  const pages = await Promise.all(
+    ["frameworks", "react_svelte", "ai"].map((page) => read(`examples/guide/${page}.md`)),
+  );
+  const files = ["ts ignore", "tsx ignore", "svelte"].flatMap((language) => blocks(pages.join("\n"), language));
+  return Object.fromEntries(files.flatMap((code) => {
+    const local = code.replace("localhost:3000", `127.0.0.1:${port}`)
+      .replace("port: 3000", `port: ${port}, hostname: "127.0.0.1"`)
+      .replace("listen(3000)", `listen(${port}, "127.0.0.1")`);
+    return /^(?:\/\/|<!--) (\S+\.(?:tsx?|svelte))\b/.exec(code)?.slice(1).map((file) => [file, local]) ?? [];
+  }));
+}
+
+/** Tries them in a project of Node.js that has the package. */
+export async function testFrameworks(t: Deno.TestContext, project: Project): Promise<void> {
+  const port = freePort();
+  const files = await filesOfManual(port);
+  await project.write({ ...files, ...YOURS });
+  for (const name of ["approve.js", "components.js", "model.js", "answer.js"]) {
+    await project.write({ [name]: await read(`tests/runtimes/frameworks/${name}`) });
+  }
+  Object.assign(project.env, { PORT: `${port}`, NEXT_TELEMETRY_DISABLED: "1" });
+  await project.sh(`npm install ${PACKAGES}`);
+  const approves = async (...transports: string[]) => {
+    for (const transport of transports) assertEquals(await project.run(`approve.js ${transport}`), "Refunded");
+  };
+
+  await t.step("types", async () => {
+    await project.sh(
+      `${TSC} ${Object.keys(files).filter((name) => /\.tsx?$/.test(name)).map((name) => `'${name}'`).join(" ")}`,
+    );
+  });
+  for (const server of ["hono", "express"]) {
+    await t.step(server, async () => {
+      await using _ = project.serve(`node ${server}.ts`);
+      await approves("none", "httpTransport", "fallbackTransport");
+    });
+  }
+  for (const framework of ["react", "svelte"]) {
+    await t.step(framework, async () => {
+      await using _ = project.serve("node hono.ts");
+      assertEquals(await project.run(`components.js ${framework}`), "approved");
+    });
+  }
+  await t.step("ai", async () => assertEquals(await project.run("answer.js"), "whole"));
+  await t.step("Next.js", async () => {
+    await project.sh("npx next build");
+    await using _ = project.serve("npx next start --hostname 127.0.0.1");
+    await approves("httpTransport", "fallbackTransport");
+    assertStringIncludes(await (await fetch(`http://127.0.0.1:${port}`)).text(), "<p>Connecting</p>");
+  });
+}

@@ -1,0 +1,24 @@
+// Requests and approves a refund with the transport that is named, and reads one over plain HTTP.
+
+import { deepStrictEqual } from "node:assert";
+import process from "node:process";
+import * as cinema from "@cinema/cinema/client";
+
+const url = `http://127.0.0.1:${process.env.PORT}/api`;
+const client = cinema.connect(url, "secret", { transport: cinema[process.argv[2]] });
+const refund = client.at("refund", crypto.randomUUID());
+await refund.start(20, { timeout: 120_000 });
+for await (const { kind, isWaiting, shown } of refund.live({ type: "status" })) {
+  if (isWaiting) {
+    deepStrictEqual(shown, "Refund 20 euros?");
+    await refund.send({ type: "approve" });
+  } else if (kind === "done") {
+    console.log(shown);
+    break;
+  }
+}
+client.close();
+
+const headers = { "authorization": "Bearer secret", "content-type": "application/json" };
+const response = await fetch(`${url}/refund/${crypto.randomUUID()}`, { method: "PUT", headers, body: "5" });
+deepStrictEqual(await response.json(), { reply: true });
