@@ -12,12 +12,11 @@ const PACKAGES = [
 ].join(" ");
 
 const TSC = "npx tsc --ignoreConfig --noEmit --strict --skipLibCheck --module preserve --target esnext " +
-  "--allowImportingTsExtensions --jsx react-jsx --types node";
+  "--allowImportingTsExtensions --allowJs --jsx react-jsx --types node";
 
 /** The files that the manual leaves to its reader. */
 const YOURS = {
   "model.ts": `import type { LanguageModel } from "ai";
-    // @ts-expect-error It has no types.
     import { model as mock } from "./model.js";
     export const model: LanguageModel = mock;`,
   "app/layout.js": "export default ({ children }) => <html><body>{children}</body></html>;",

@@ -239,6 +239,12 @@ export const LAYERS: readonly Layer[] = [
     files: ANYTHING,
     packages: [OWN_NAME, `${OWN_NAME}/`, "@std/", "drizzle-orm/", "kysely", "pg", "postgres", "postgres-3"],
   },
+  // They run in a project that has installed these packages.
+  {
+    path: "tests/runtimes/frameworks/",
+    files: ["tests/runtimes/frameworks/"],
+    packages: [`${OWN_NAME}/`, "node:", "ai", "ai/", "esbuild", "happy-dom", "svelte/", "zod"],
+  },
   { path: "tests/properties/", files: ANYTHING, packages: ["@std/", "fast-check", "node:"] },
   { path: ".ci/std/", files: [".ci/std/"], packages: ["node:"] },
   {

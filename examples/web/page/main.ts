@@ -4,7 +4,7 @@
  * @module
  */
 
-import { connect } from "@cinema/cinema/client";
+import { connect, httpTransport } from "@cinema/cinema/client";
 import type { Api } from "../api.ts";
 
 const element = (id: string): HTMLElement => document.getElementById(id)!;
@@ -14,7 +14,8 @@ const complain = (error: Error): string => show("problem", error.message);
 const query = new URLSearchParams(location.search);
 const me = sessionStorage["name"] = query.get("name") ?? sessionStorage["name"] ??
   `Guest ${Math.floor(100 + Math.random() * 900)}`;
-const client = connect<Api>("/api", me, { onStatus: (status) => show("status", status) });
+const transport = query.has("http") ? httpTransport : undefined; // without a WebSocket
+const client = connect<Api>("/api", me, { transport, onStatus: (status) => show("status", status) });
 const room = client.at("room", show("room", query.get("room") ?? "lobby"));
 show("me", me);
 

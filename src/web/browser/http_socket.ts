@@ -11,6 +11,7 @@ import {
   PAUSE_MIN_MS,
   REQUEST_TRIES,
   STALL_MS,
+  WRITE_MS,
   YIELD_MS,
 } from "./limits.ts";
 import type { ClientSocket, Platform } from "./platform.ts";
@@ -58,6 +59,7 @@ export class HttpSocket implements ClientSocket {
   #yieldsUntil = -Infinity;
   /** Aborts the request that reads, unless that is brief. */
   #abortRead: (() => void) | undefined;
+  #abortWrite: (() => void) | undefined;
   #endPause: (() => void) | undefined;
   readonly #leave = (): void => this.#end(EXPLAINED, "The page was hidden");
 
@@ -82,6 +84,7 @@ export class HttpSocket implements ClientSocket {
     if (this.#closed.signal.aborted) return;
     this.#closed.abort();
     this.#abortRead?.();
+    this.#abortWrite?.();
     this.#endPause?.();
     (globalThis as Page).removeEventListener?.("pagehide", this.#leave);
     if (this.#opened === undefined) return;
@@ -174,11 +177,18 @@ export class HttpSocket implements ClientSocket {
       const frames = this.#unsent.splice(0, count);
       const head = { op: "write", tunnel, received: this.#received, sent: this.#sent } as const;
       this.#unconfirmedLength = 0;
-      await this.#repeat(() => this.#promptly(this.#post(head, { signal: this.#closed.signal }, frames)));
+      await this.#repeat(() => this.#promptly(this.#postInTime(head, frames)));
       this.#sent += count;
       this.#endPause?.();
     }
     this.#isWriting = false;
+  }
+
+  /** A replica may freeze with this request, while another one keeps the link alive with events. */
+  #postInTime(head: TunnelRequest, frames: readonly string[]): Promise<Response> {
+    const request = new AbortController();
+    const abort = this.#abortWrite = () => request.abort();
+    return this.#post(head, { signal: request.signal }, frames).finally(this.#platform.schedule(WRITE_MS, abort));
   }
 
   /**

@@ -59,3 +59,6 @@ export const REQUEST_TRIES = 4;
 
 /** After this many characters the client confirms them, even if it has nothing else to send. */
 export const CONFIRM_LENGTH = 65_536;
+
+/** After this time a request that writes is repeated. A link that has been silent for so long is already given up. */
+export const WRITE_MS = 8_000;

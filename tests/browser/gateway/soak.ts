@@ -1,6 +1,6 @@
 /**
  * The long form of `typists.ts`: `deno task soak:web`. It needs Chromium and PostgreSQL.
- * With `--slow`, the links of the tabs are slow.
+ * With `--slow`, the links of the tabs are slow. With `--http`, they use no WebSocket.
  * @module
  */
 
@@ -15,7 +15,8 @@ if (why !== undefined) throw new Error(`Cannot run the tabs: ${why}`);
 
 const browser = await chromium.launch({ executablePath: executablePath!, args: chromiumArgs(), headless: true });
 try {
-  console.log(await typeThroughFaults(browser, false, { isSlow: Deno.args.includes("--slow") }));
+  const options = { isSlow: Deno.args.includes("--slow"), isHttp: Deno.args.includes("--http") };
+  console.log(await typeThroughFaults(browser, false, options));
 } finally {
   await browser.close();
 }

@@ -20,20 +20,27 @@ interface Typing {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The short form has one kill and one shutdown. Returns a line about what was seen. */
-export async function typeThroughFaults(browser: Browser, isShort: boolean, { isSlow = false } = {}): Promise<string> {
+export async function typeThroughFaults(
+  browser: Browser,
+  isShort: boolean,
+  { isSlow = false, isHttp = false } = {},
+): Promise<string> {
   await using database = await PostgresServer.start();
   await using fleet = new Fleet(database.url, isSlow);
   for (const id of ["a", "b", "c"]) await fleet.start(id);
   const tabs: Page[] = [];
   const errors: Error[] = [];
   let sockets = 0;
+  // Over HTTP the tabs share a profile, and so its six connections to a host.
+  const shared = isHttp ? await browser.newContext() : undefined;
   for (let index = 0; index < TABS; index++) {
     // Each has a window. Chromium lowers the priority of hidden tabs, and on a busy machine their calls time out.
-    const tab = await browser.newPage();
+    const tab = await (shared ?? browser).newPage();
     tab.setDefaultTimeout(60_000);
-    tab.on("websocket", () => sockets++);
+    tab.on("websocket", () => isHttp ? errors.push(new Error("A tab has opened a WebSocket")) : sockets++);
+    tab.on("request", (request) => request.postData() === '{"op":"open"}' && sockets++);
     tab.on("pageerror", (error) => errors.push(error));
-    await tab.goto(`${fleet.origin}/?name=tab${index}`);
+    await tab.goto(`${fleet.origin}/?name=tab${index}${isHttp ? "&http" : ""}`);
     await tab.locator("#count", { hasText: "0 lines" }).waitFor();
     tabs.push(tab);
   }

@@ -66,6 +66,37 @@ Deno.test("lost requests and responses do not repeat a call to an in-memory acto
   for (let n = 2; n < 30; n++) assertEquals(await site.run(tally.send({ type: "count" })), n);
 });
 
+Deno.test("a request that a frozen replica keeps is repeated, although events still arrive", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  const page = network.page("ada");
+  collect(page.at("room", "r").follow());
+  await site.clock.advance(500);
+  const freeze = () => (network.replicas = [site.api], new Promise<Response>(() => {}));
+  network.replicas = [{ fetch: freeze }];
+  const reply = page.at("room", "other").send(say("one"), { timeout: 10_000 });
+  for (const text of numbers(5)) {
+    await site.run(site.entities.at(Rooms, "r").send({ ...say(text), user: "" }));
+    await site.clock.advance(1_800);
+  }
+  assertEquals([await site.run(reply), page.retries], [1, []]);
+});
+
+Deno.test("over a slow round trip, live skips replies instead of falling behind", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  network.latencyMs = 300;
+  const counts = collect(network.page("ada").at("room", "r").live({ type: "count" }));
+  await site.clock.advance(4_000);
+  for (const text of numbers(50)) {
+    await site.run(site.entities.at(Rooms, "r").send({ ...say(text), user: "" }));
+    await site.clock.advance(60);
+  }
+  await site.clock.advance(2_000);
+  assertEquals(counts.at(-1), 50);
+  assertLess(counts.length, 20);
+});
+
 Deno.test("many streams and waiting calls share one connection, and more tabs than connections starve no call", async () => {
   await using site = await Site.open();
   await using network = new HttpNetwork(site.clock, site.api);
