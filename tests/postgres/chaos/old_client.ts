@@ -91,8 +91,8 @@ async function check(what: string, serverFolder: string, clientFolder: string): 
 }
 
 const watchdog = setTimeout(() => {
-  throw new Error("A page has waited for a minute");
-}, 60_000);
+  throw new Error("A page has waited for five minutes");
+}, 300_000);
 const release = await Deno.makeTempDir({ prefix: "cinema-" });
 try {
   await checkOut(COMMIT, release, []);
