@@ -11,7 +11,7 @@
 
 import { readdirSync, rmdirSync, rmSync } from "node:fs";
 import { relative, resolve } from "node:path";
-import { withoutComments } from "./comments.ts";
+import { plainCode } from "./plain_code.ts";
 
 /** It is not in deno.json or its lock, so that only those who make the package download it. */
 const TOOL = "npm:@rollup/wasm-node@4.69.3";
@@ -38,9 +38,9 @@ const bundle = await rollup({
   // What a program does not use is for its own bundler to drop.
   treeshake: false,
   plugins: [{
-    name: "comments",
+    name: "plain code",
     transform(this: { parse(code: string): object }, code: string): string {
-      return withoutComments(code, this.parse(code));
+      return plainCode(code, this.parse(code));
     },
   }],
   onwarn({ code, message }: { code: string; message: string }): void {

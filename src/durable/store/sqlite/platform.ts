@@ -1,5 +1,5 @@
 /**
- * What the SQLite store does differently on Deno than on Node.js and Bun: threads and files.
+ * What the SQLite store does differently on Deno, Node.js and Bun: threads and files.
  * @module
  */
 
@@ -45,19 +45,38 @@ const DENO_LOADER = `import * as sqlite from "node:sqlite";
  * module `node:sqlite`. Its messages must be arrays. Closing the channel terminates the thread.
  */
 export function startThread<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
-  if (typeof Deno !== "undefined") {
-    const worker = new Worker(`data:text/javascript,${encodeURIComponent(DENO_LOADER)}`, { type: "module" });
-    worker.postMessage(main);
-    worker.onmessage = ({ data }) => onMessage(data);
-    worker.onerror = (event) => {
-      event.preventDefault();
-      failed(event.message);
-    };
-    return {
-      postMessage: (message, transfer) => worker.postMessage(message, transfer!),
-      close: () => worker.terminate(),
-    };
-  }
+  if (isNode()) return startOnNode(main, onMessage, failed);
+  const worker = typeof Deno !== "undefined" ? startOnDeno(main) : startOnBun(main, failed);
+  worker.onmessage = ({ data }) => onMessage(data);
+  worker.onerror = (event) => {
+    event.preventDefault();
+    failed(event.message);
+  };
+  return {
+    postMessage: (message, transfer) => worker.postMessage(message, transfer!),
+    close: () => worker.terminate(),
+  };
+}
+
+function startOnDeno(main: string): Worker {
+  const worker = new Worker(`data:text/javascript,${encodeURIComponent(DENO_LOADER)}`, { type: "module" });
+  worker.postMessage(main);
+  return worker;
+}
+
+/** Bun has `node:worker_threads` too, but needs about 20 ms to load it in both threads. */
+function startOnBun(main: string, failed: (why: string) => void): Worker {
+  const text = `(${main})(self, process.getBuiltinModule("node:sqlite"))`;
+  const url = URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
+  const worker = new Worker(url);
+  worker.addEventListener("close", () => {
+    URL.revokeObjectURL(url);
+    failed("it exited unexpectedly");
+  });
+  return worker;
+}
+
+function startOnNode<T>(main: string, onMessage: (message: T) => void, failed: (why: string) => void): Channel {
   const threads = process.getBuiltinModule("node:worker_threads");
   const text = `const load = process.getBuiltinModule;
     (${main})(load("node:worker_threads").parentPort, load("node:sqlite"))`;

@@ -25,11 +25,8 @@ main = (await import("data:text/javascript," + encodeURIComponent("export defaul
 main(self, sqlite);
 };\`;
 function startThread(main, onMessage, failed) {
-if (typeof Deno !== "undefined") {
-const worker = new Worker(\`data:text/javascript,\${encodeURIComponent(DENO_LOADER)}\`, {
-type: "module"
-});
-worker.postMessage(main);
+if (isNode()) return startOnNode(main, onMessage, failed);
+const worker = typeof Deno !== "undefined" ? startOnDeno(main) : startOnBun(main, failed);
 worker.onmessage = ({ data })=>onMessage(data);
 worker.onerror = (event)=>{
 event.preventDefault();
@@ -40,6 +37,28 @@ postMessage: (message, transfer)=>worker.postMessage(message, transfer),
 close: ()=>worker.terminate()
 };
 }
+function startOnDeno(main) {
+const worker = new Worker(\`data:text/javascript,\${encodeURIComponent(DENO_LOADER)}\`, {
+type: "module"
+});
+worker.postMessage(main);
+return worker;
+}
+function startOnBun(main, failed) {
+const text = \`(\${main})(self, process.getBuiltinModule("node:sqlite"))\`;
+const url = URL.createObjectURL(new Blob([
+text
+], {
+type: "text/javascript"
+}));
+const worker = new Worker(url);
+worker.addEventListener("close", ()=>{
+URL.revokeObjectURL(url);
+failed("it exited unexpectedly");
+});
+return worker;
+}
+function startOnNode(main, onMessage, failed) {
 const threads = process.getBuiltinModule("node:worker_threads");
 const text = \`const load = process.getBuiltinModule;
 (\${main})(load("node:worker_threads").parentPort, load("node:sqlite"))\`;
@@ -477,8 +496,17 @@ function nowMs() {
 return performance.now();
 }
 function repeat(act, intervalMs) {
-const timer = setInterval(act, intervalMs);
-return ()=>clearInterval(timer);
+let signal;
+function wait() {
+signal = AbortSignal.timeout(intervalMs);
+signal.addEventListener("abort", tick);
+}
+function tick() {
+wait();
+act();
+}
+wait();
+return ()=>signal.removeEventListener("abort", tick);
 }
 function sleep(durationMs) {
 Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
@@ -488,7 +516,7 @@ return { nowMs, repeat, sleep };
 modules["src/durable/store/sqlite/worker/lock.ts"] = (() => {
 const { DatabaseSync } = sqlite;
 const { STAMP_VALID_MS, stampOf } = modules["src/durable/store/sqlite/lock_stamp.ts"];
-const { locksBySocket } = modules["src/durable/store/sqlite/platform.ts"];
+const { isNode, locksBySocket } = modules["src/durable/store/sqlite/platform.ts"];
 const { hasCode, SQLITE_BUSY } = modules["src/durable/store/sqlite/result_codes.ts"];
 const { fileError, files, fullNameOf, hasLog, infoOf } = modules["src/durable/store/sqlite/worker/files.ts"];
 const { sleep } = modules["src/durable/store/sqlite/worker/time.ts"];
@@ -556,7 +584,16 @@ if (infoOf(path) === undefined) files.touch(path);
 throw error;
 }
 }
-function trySocket(name) {
+async function trySocket(name) {
+try {
+return isNode() ? await listenOnNode(name) : listenOnBun(name);
+} catch (error) {
+return error.code === "EADDRINUSE" ? undefined : {
+release: ()=>Promise.resolve()
+};
+}
+}
+function listenOnNode(name) {
 const server = process.getBuiltinModule("node:net").createServer((socket)=>socket.destroy());
 return new Promise((resolve, reject)=>{
 server.on("error", reject);
@@ -568,11 +605,21 @@ resolve({
 release: ()=>new Promise((closed)=>server.close(()=>closed()))
 });
 });
-}).catch((error)=>{
-return error.code === "EADDRINUSE" ? undefined : {
-release: ()=>Promise.resolve()
-};
 });
+}
+function listenOnBun(name) {
+const { Bun } = globalThis;
+const socket = {
+open: (connection)=>connection.terminate(),
+data () {}
+};
+const listener = Bun.listen({
+unix: name,
+socket
+});
+return {
+release: ()=>Promise.resolve(listener.stop(true))
+};
 }
 return { lockStore, tryLock };
 })();

@@ -11,7 +11,7 @@
 
 import { DatabaseSync } from "node:sqlite";
 import { STAMP_VALID_MS, stampOf } from "../lock_stamp.ts";
-import { locksBySocket, type OpenFile } from "../platform.ts";
+import { isNode, locksBySocket, type OpenFile } from "../platform.ts";
 import type { LockedFile } from "../requests.ts";
 import { hasCode, SQLITE_BUSY } from "../result_codes.ts";
 import { fileError, files, fullNameOf, hasLog, infoOf } from "./files.ts";
@@ -82,15 +82,34 @@ function connectTo(path: string): DatabaseSync {
 }
 
 /** Takes a name in Linux's abstract namespace, which is no file and no port. Undefined if somebody else has it. */
-function trySocket(name: string): Promise<Lock | undefined> {
+async function trySocket(name: string): Promise<Lock | undefined> {
+  try {
+    return isNode() ? await listenOnNode(name) : listenOnBun(name);
+  } catch (error) {
+    // A process that may not listen has only the first part of the lock.
+    return (error as { code?: string }).code === "EADDRINUSE" ? undefined : { release: () => Promise.resolve() };
+  }
+}
+
+function listenOnNode(name: string): Promise<Lock> {
   const server = process.getBuiltinModule("node:net").createServer((socket) => socket.destroy());
-  return new Promise<Lock | undefined>((resolve, reject) => {
+  return new Promise((resolve, reject) => {
     server.on("error", reject);
     server.listen({ path: name, exclusive: true }, () => {
       resolve({ release: () => new Promise((closed) => server.close(() => closed())) });
     });
-  }).catch((error) => {
-    // A process that may not listen has only the first part of the lock.
-    return error.code === "EADDRINUSE" ? undefined : { release: () => Promise.resolve() };
   });
+}
+
+/** As much of Bun's own sockets as is used here. */
+interface BunSockets {
+  listen(options: { unix: string; socket: object }): { stop(closesConnections: boolean): void };
+}
+
+/** Bun has `node:net` too, but needs about 10 ms to load it. */
+function listenOnBun(name: string): Lock {
+  const { Bun } = globalThis as unknown as { Bun: BunSockets };
+  const socket = { open: (connection: { terminate(): void }) => connection.terminate(), data(): void {} };
+  const listener = Bun.listen({ unix: name, socket });
+  return { release: () => Promise.resolve(listener.stop(true)) };
 }

@@ -12,8 +12,18 @@ export function nowMs(): number {
 
 /** Calls `act` at intervals, until the returned function is called. */
 export function repeat(act: () => void, intervalMs: number): () => void {
-  const timer = setInterval(act, intervalMs);
-  return () => clearInterval(timer);
+  // On Deno, `setInterval` first loads the timers of Node.js, which would make the thread start a fifth slower.
+  let signal: AbortSignal;
+  function wait(): void {
+    signal = AbortSignal.timeout(intervalMs);
+    signal.addEventListener("abort", tick);
+  }
+  function tick(): void {
+    wait();
+    act();
+  }
+  wait();
+  return () => signal.removeEventListener("abort", tick);
 }
 
 /** Blocks the thread. */
