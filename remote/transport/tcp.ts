@@ -95,7 +95,10 @@ export class TcpListener implements Listener {
   async accept(): Promise<Connection | undefined> {
     while (!this.#isClosed) {
       try {
-        return new TcpConnection(await this.#listener.accept());
+        const conn = await this.#listener.accept();
+        if (!this.#isClosed) return new TcpConnection(conn);
+        // It arrived just as the listener was closed, and nobody would close it later.
+        conn.close();
       } catch (error) {
         // Back off only on local errors, which tend to persist. A peer that resets must not delay other peers.
         if (!this.#isClosed && !isCausedByPeer(error)) await this.#backOff();

@@ -63,6 +63,10 @@ export function tlsTransport(options: TlsOptions, under?: TlsTransportOptions): 
   return {
     async connect(address: Address, options: TransportConnectOptions = {}): Promise<Connection> {
       const connection = await transport.connect(address, options);
+      if (options.signal?.aborted) {
+        connection.close();
+        throw options.signal.reason;
+      }
       const carrier = new Carrier(connection);
       const host = serverName ?? address.hostname.replace(/^\[(.*)\]$/, "$1");
       const socket = await secure(

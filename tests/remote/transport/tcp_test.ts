@@ -68,3 +68,14 @@ Deno.test("tcp: an accept that fails is tried again after a while, and a close e
   listener.close();
   assertEquals(await accepting, undefined);
 });
+
+Deno.test("a connection that is accepted just as the listener is closed is closed too", async () => {
+  const arrival = Promise.withResolvers<Deno.TcpConn>();
+  const addr = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
+  const listener = new TcpListener({ addr, accept: () => arrival.promise, close: () => {} }, new ManualClock());
+  const accepting = listener.accept();
+  let isClosed = false;
+  arrival.resolve({ remoteAddr: addr, close: () => void (isClosed = true) } as Deno.TcpConn);
+  listener.close();
+  assertEquals([await accepting, isClosed], [undefined, true]);
+});

@@ -111,3 +111,19 @@ Deno.test("tls: actors are reached through it, with a certificate only", async (
   assertEquals(await client.remoteAddr("desk", DeskProtocol).send({ type: "echo", text: large }), large);
   await assertRejects(() => office.connect({ tls: { ca: authority.cert } }));
 });
+
+Deno.test("a connect that is aborted just as the connection arrives closes it, and begins no handshake", async () => {
+  const stop = new AbortController();
+  const calls: string[] = [];
+  const connection: Connection = {
+    remote: local,
+    read: () => Promise.resolve(undefined),
+    write: () => Promise.resolve(void calls.push("write")),
+    close: () => void calls.push("close"),
+  };
+  const transport = { ...tcpTransport(), connect: () => Promise.resolve(connection) };
+  const connecting = tlsTransport(mutual, { transport }).connect(local, { signal: stop.signal });
+  stop.abort(new Error("enough"));
+  await assertRejects(() => connecting, Error, "enough");
+  assertEquals(calls, ["close"]);
+});
