@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { exampleProblems } from "./gate/doc_examples.ts";
 import { snippetsOf } from "./gate/snippets.ts";
-import { countTests, permissionSkips } from "./gate/tally.ts";
+import { countTests, failedTests, permissionSkips } from "./gate/tally.ts";
 
 Deno.test("countTests() reads the last summary of deno test", () => {
   assertEquals(countTests("ok | 3 passed | 0 failed (5ms)\n"), { passed: 3, failed: 0 });
@@ -11,6 +11,18 @@ Deno.test("countTests() reads the last summary of deno test", () => {
     failed: 0,
   });
   assertEquals(countTests("error: Type checking failed."), { passed: 0, failed: 0 });
+});
+
+Deno.test("failedTests() names the tests that failed, also in a run that was cut short", () => {
+  const failures = ["it adds => ./a_test.ts:3:6", "./b_test.ts (uncaught error)"];
+  const running = "it adds ... FAILED (2ms)\nit is fine ... ok (1ms)\n";
+  const end = `\n ERRORS \n\nerror: 1 => 2\n\n FAILURES \n\n${
+    failures.join("\n")
+  }\n\nFAILED | 1 passed | 2 failed (5ms)\n`;
+  assertEquals(failedTests(running + end), failures);
+  const slow = "'it waits' has been running for over (1m0s)\n";
+  assertEquals(failedTests(running + slow + slow), ["it adds", "it waits (slow, or hangs)"]);
+  assertEquals(failedTests("it is fine ... ok (1ms)\n\nok | 1 passed | 0 failed (5ms)\n"), []);
 });
 
 Deno.test("permissionSkips() finds what was skipped for a permission, and nothing else that was ignored", () => {

@@ -20,6 +20,16 @@ jobs:
           node-version: 24
       - run: .ci/run
 
+  benchmarks:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npx -y deno@2.9.6 task bench:smoke
+
   runtimes:
     runs-on: ubuntu-latest
     timeout-minutes: 30

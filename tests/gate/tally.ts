@@ -9,6 +9,18 @@ export function permissionSkips(output: string): string[] {
   return output.match(/^(?:Skipped for lack of permissions: .*|.* \(needs --allow-.*\) \.\.\. ignored)/gm) ?? [];
 }
 
+/** The failed tests with their places, from the output of `deno test`. If it was cut short, those that were running. */
+export function failedTests(output: string): string[] {
+  const listed = [...output.matchAll(/^ FAILURES \n([^]*?)^FAILED \| /gm)].at(-1)?.[1];
+  if (listed !== undefined) return listed.split("\n").filter((line) => line !== "");
+  const ended = Array.from(output.matchAll(/^(.+) \.\.\. FAILED \(/gm), ([, name]) => name!);
+  const slow = Array.from(
+    output.matchAll(/(?:^|\.\.\.)'(.+)' has been running for over/gm),
+    ([, name]) => `${name} (slow, or hangs)`,
+  );
+  return [...new Set([...ended, ...slow])];
+}
+
 /** Reads from the output of `deno test` how many tests passed and failed; all zero when it never got to the end. */
 export function countTests(output: string): Tally {
   // `ok | 12 passed (3 steps) | 0 failed (2s)`; the last such line counts, since tests may print one too.
