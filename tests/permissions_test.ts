@@ -7,10 +7,9 @@ import { Authority } from "./support/certificates.ts";
 import config from "../deno.json" with { type: "json" };
 import { needs } from "./support/permissions.ts";
 import { Program, type Result, runProgram } from "./support/program.ts";
+import { HANG_MS } from "./support/patience.ts";
 
 needs("net", "read", "run");
-
-const TIMEOUT_MS = 30_000;
 
 /** All ports of this machine. */
 const HERE = "--allow-net=127.0.0.1";
@@ -26,7 +25,7 @@ async function runText(permissions: readonly string[], text: string): Promise<Re
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    signal: AbortSignal.timeout(HANG_MS),
   });
   const child = command.spawn();
   const writer = child.stdin.getWriter();

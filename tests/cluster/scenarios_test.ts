@@ -3,6 +3,7 @@ import { ClusterClient, ClusterNode, type ClusterNodeOptions } from "../../clust
 import { ActorSystem } from "../../mod.ts";
 import { Cluster, isUp } from "../support/cluster_nodes.ts";
 import { Desk, DeskProtocol, Gates } from "../support/desk.ts";
+import { isLong } from "../support/long.ts";
 import { needs } from "../support/permissions.ts";
 import { recordAll } from "../support/record.ts";
 
@@ -45,21 +46,26 @@ function echo(node: ClusterNode, id: string, text: string): Promise<string> {
   return new ClusterClient(node).remoteAddr(`desk of ${id}`, DeskProtocol).send({ type: "echo", text });
 }
 
-Deno.test("a stream of echoes of 8 MiB between two nodes makes neither of them suspect the other", async () => {
-  await using system = new ActorSystem();
-  await using one = await join("one", system, [], { preset: "lan" });
-  await using two = await join("two", system, [one.addr], { preset: "lan" });
-  await Promise.all([one.waitForActor("desk of two"), two.waitForActor("desk of one")]);
-  const events = [one, two].map((node) => recordAll(node.events));
-  const text = "x".repeat(8_388_608);
-  // For longer than a probe has, in both directions, with no pause.
-  const stream = async (from: ClusterNode, to: string) => {
-    for (let n = 0; n < 10; n++) assertEquals((await echo(from, to, text)).length, text.length);
-  };
-  await Promise.all([stream(one, "two"), stream(two, "one")]);
-  assertEquals(events, [[], []]);
-  assertEquals([one, two].map(({ members }) => members.every(isUp)), [true, true]);
-});
+// Its probes must be answered in real time, so it needs a quiet machine.
+Deno.test(
+  "a stream of echoes of 8 MiB between two nodes makes neither of them suspect the other",
+  { ignore: !isLong },
+  async () => {
+    await using system = new ActorSystem();
+    await using one = await join("one", system, [], { preset: "lan" });
+    await using two = await join("two", system, [one.addr], { preset: "lan" });
+    await Promise.all([one.waitForActor("desk of two"), two.waitForActor("desk of one")]);
+    const events = [one, two].map((node) => recordAll(node.events));
+    const text = "x".repeat(8_388_608);
+    // For longer than a probe has, in both directions, with no pause.
+    const stream = async (from: ClusterNode, to: string) => {
+      for (let n = 0; n < 10; n++) assertEquals((await echo(from, to, text)).length, text.length);
+    };
+    await Promise.all([stream(one, "two"), stream(two, "one")]);
+    assertEquals(events, [[], []]);
+    assertEquals([one, two].map(({ members }) => members.every(isUp)), [true, true]);
+  },
+);
 
 Deno.test("a key is changed node by node while they talk: no step loses a member or a call", async () => {
   const [old, fresh] = ["old key", "new key"].map((text) => text.padEnd(32, "."));

@@ -6,6 +6,7 @@ import { readCommandLine, USAGE } from "../../examples/chat/command_line.ts";
 import { LineLimit, LineTooLongError } from "../../examples/chat/line_limit.ts";
 import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 needs("net", "run");
 
@@ -20,7 +21,7 @@ function command(...args: string[]): Deno.Command {
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
-    signal: AbortSignal.timeout(30_000),
+    signal: AbortSignal.timeout(HANG_MS),
   });
 }
 
@@ -64,7 +65,7 @@ Deno.test({
     child.kill("SIGINT");
     assertEquals(await ann.read(), "* The server closes this connection. Goodbye!");
     assertEquals(await ann.read(), undefined);
-    assertEquals((await deadline(child.status, 10_000)).code, 0);
+    assertEquals((await deadline(child.status, HANG_MS)).code, 0);
     assertEquals(await lines.read(), { done: false, value: "Closing" });
     assertEquals((await lines.read()).done, true);
     const log = await new Response(child.stderr).text();

@@ -15,6 +15,7 @@ import { OUTGOING_MAX } from "../../examples/chat/connection.ts";
 import { Chat } from "../../examples/chat/server.ts";
 import { LINE_BYTES_MAX } from "../../examples/chat/socket.ts";
 import { needs } from "../support/permissions.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 needs("net");
 
@@ -65,7 +66,7 @@ async function readToTheEnd(client: Client): Promise<void> {
 }
 
 async function closeInTime(chat: Chat): Promise<void> {
-  await deadline(chat.close(), 5_000);
+  await deadline(chat.close(), HANG_MS);
 }
 
 /** A connection whose client sends and never reads, so that closing it resets it. */
@@ -196,7 +197,7 @@ Deno.test("chat: a client that never reads slows nobody, holds a bounded queue a
   assertEquals(await ann.read(), "* Here: ann, bob.");
   // What the system had buffered still arrives, and then the end.
   const buffer = new Uint8Array(65_536);
-  while (await deadline(mute.read(buffer), 10_000) !== null);
+  while (await deadline(mute.read(buffer), HANG_MS) !== null);
   await closeInTime(chat);
   let queued = 0;
   for await (const event of events) {

@@ -2,6 +2,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { deadline } from "@std/async";
 import { needs } from "../support/permissions.ts";
 import { toLines } from "../support/to_lines.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 needs("net", "read", "run");
 
@@ -16,7 +17,7 @@ function command(program: string, ...args: string[]): Deno.Command {
     stdin: "null",
     stdout: "piped",
     stderr: "piped",
-    signal: AbortSignal.timeout(30_000),
+    signal: AbortSignal.timeout(HANG_MS),
   });
 }
 
@@ -44,7 +45,7 @@ Deno.test({
     assertEquals(await run("client.ts", port), expected);
     assertEquals(await run("client.ts", port), expected);
     server.kill("SIGINT");
-    assertEquals((await deadline(server.status, 10_000)).code, 0);
+    assertEquals((await deadline(server.status, HANG_MS)).code, 0);
     assertEquals(await lines.read(), { done: false, value: "Closing" });
     assertEquals((await lines.read()).done, true);
     assertEquals(await new Response(server.stderr).text(), "");

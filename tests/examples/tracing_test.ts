@@ -4,6 +4,7 @@ import { needs } from "../support/permissions.ts";
 import { runProgram } from "../support/program.ts";
 import { toLines } from "../support/to_lines.ts";
 import { commandOf } from "./pages.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 needs("net", "read", "run");
 
@@ -36,7 +37,7 @@ Deno.test("with OTEL_DENO=true and no SDK, Deno exports the trace across two pro
       cwd: new URL("../../", import.meta.url),
       env: { ...collector.environment(service), DENO_NO_UPDATE_CHECK: "1" },
       stdout: "piped",
-      signal: AbortSignal.timeout(30_000),
+      signal: AbortSignal.timeout(HANG_MS),
     }).spawn();
   const warehouse = start("warehouse");
   const lines = toLines(warehouse.stdout)[Symbol.asyncIterator]();

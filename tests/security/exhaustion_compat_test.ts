@@ -13,6 +13,7 @@ import { recordAll } from "../support/record.ts";
 import { rustFrame } from "../support/rust_node.ts";
 import { growth, MIB } from "./growth.ts";
 import { lostIsEnded } from "./stranger.ts";
+import { HANG_MS } from "../support/patience.ts";
 
 const HOME = { hostname: "deno", port: 7000 };
 
@@ -76,7 +77,7 @@ Deno.test("a server for Cinema-rs peers takes so many connections, and the next 
   const { address } = office.server;
   const kept = [await transport.connect(address), await transport.connect(address)];
   const third = await transport.connect(address);
-  assertEquals(await deadline(third.read().catch(lostIsEnded), 5_000), undefined);
+  assertEquals(await deadline(third.read().catch(lostIsEnded), HANG_MS), undefined);
   assertEquals(office.server.connections, 2);
   for (const connection of [...kept, third]) connection.close();
 });

@@ -159,6 +159,7 @@ Deno.test("a system that outlives the fake timers of one test keeps its timeouts
 });
 
 Deno.test("systemClock.now() does not go back when a test replaces the time, sets it back or ends", () => {
+  const began = performance.now();
   const seen = [systemClock.now()];
   for (const start of [0, 1e12, 1_000]) {
     using _ = new FakeTime(start);
@@ -166,7 +167,8 @@ Deno.test("systemClock.now() does not go back when a test replaces the time, set
   }
   seen.push(systemClock.now());
   assertEquals(seen, seen.toSorted((a, b) => a - b));
-  assertLess(seen.at(-1)! - seen[0]!, 1_000);
+  // Nor does it jump ahead. Each change of the source rounds up to a whole ms.
+  assertLess(seen.at(-1)! - seen[0]!, performance.now() - began + seen.length);
 });
 
 Deno.test({
@@ -216,12 +218,11 @@ Deno.test({
   },
 });
 
-/** Whether a timer that is due fires while `clock` yields again and again; a clock that never does would hang here. */
+/** Whether a timer that is due fires while `clock` yields again and again. */
 async function firesBetweenYields(clock: Clock): Promise<boolean> {
   let fired = false;
-  const start = performance.now();
   setTimeout(() => fired = true, 0);
-  while (!fired && performance.now() - start < 5_000) await clock.yield();
+  for (let yields = 0; !fired && yields < 1_000_000; yields++) await clock.yield();
   return fired;
 }
 
@@ -250,9 +251,13 @@ Deno.test("systemClock.yield() works where the platform has no setImmediate", as
       throw new Error("It was there after all");
     };
     assertEquals(await firesBetweenYields(web), true);
-    const start = performance.now();
-    for (let i = 0; i < 100; i++) await web.yield();
-    assertLess(performance.now() - start, 2_000);
+    // A timer would make each yield take a ms or more.
+    let yielded: Promise<void> | undefined;
+    withPlatformTimers((timers) => {
+      yielded = web.yield();
+      assertEquals(timers, []);
+    });
+    await yielded;
   } finally {
     platform.setImmediate = setImmediate;
   }

@@ -2,6 +2,7 @@
 // with them. That takes Linux and root.
 
 import type { Result } from "./program.ts";
+import { HANG_MS } from "./patience.ts";
 
 const ROOT = new URL("../../", import.meta.url);
 
@@ -30,7 +31,7 @@ export async function runText(text: string, permissions: readonly string[], befo
     stdin: "piped",
     stdout: "piped",
     stderr: "piped",
-    signal: AbortSignal.timeout(60_000),
+    signal: AbortSignal.timeout(HANG_MS),
   }).spawn();
   const writer = child.stdin.getWriter();
   await writer.write(new TextEncoder().encode(text));

@@ -9,6 +9,7 @@
 
 import { ROOT } from "../tidy/source_tree.ts";
 import { toLines } from "./to_lines.ts";
+import { HANG_MS } from "./patience.ts";
 
 /** What a command of a consumer printed, and whether it ended well. */
 export interface Outcome {
@@ -25,9 +26,6 @@ interface Packed {
 
 /** Plain output and no questions. */
 const ENVIRONMENT = { NO_COLOR: "1", DENO_V8_FLAGS: "--no-opt", DENO_NO_PROMPT: "1", DENO_NO_UPDATE_CHECK: "1" };
-
-/** Ms after which a command hangs: they take two seconds. */
-const TIMEOUT_MS = 60_000;
 
 /** A folder with the packed package and projects that import it; `await using` deletes it. */
 export class Consumer implements AsyncDisposable {
@@ -62,7 +60,7 @@ export class Consumer implements AsyncDisposable {
 
   /** Runs `deno` in one of the projects. */
   async run(project: string, ...args: readonly string[]): Promise<Outcome> {
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const signal = AbortSignal.timeout(HANG_MS);
     const { code, stdout, stderr } = await deno(`${this.folder}/${project}`, args, { signal }).output();
     return { code, stdout: new TextDecoder().decode(stdout), stderr: new TextDecoder().decode(stderr) };
   }

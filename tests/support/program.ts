@@ -1,9 +1,7 @@
 import { toLines } from "./to_lines.ts";
+import { HANG_MS } from "./patience.ts";
 
 const ROOT = new URL("../../", import.meta.url);
-
-/** How long a test waits for a program before it fails. */
-const TIMEOUT_MS = 30_000;
 
 /** What a program has left behind. */
 export interface Result {
@@ -21,7 +19,7 @@ function command(args: readonly string[], stdin: "null" | "piped", cwd: string |
     stdin,
     stdout: "piped",
     stderr: "piped",
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    signal: AbortSignal.timeout(HANG_MS),
   });
 }
 

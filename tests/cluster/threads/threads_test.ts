@@ -10,6 +10,7 @@ import { ManualClock, TestProbe } from "../../../src/testing/mod.ts";
 import { needs } from "../../support/permissions.ts";
 import { ask, Clerks, FLAG, Flags, type Job, JobProtocol } from "./clerks.ts";
 import { Rooms, RoomThreads } from "./rooms.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 needs("read", "run");
 
@@ -183,7 +184,7 @@ Deno.test("a thread has no more permissions than its parent; errors, a full heap
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
     args: ["run", "--allow-read", "--allow-net", import.meta.resolve("./fatal_program.ts")],
     env: { NO_COLOR: "1" },
-    signal: AbortSignal.timeout(120_000),
+    signal: AbortSignal.timeout(HANG_MS),
   }).output();
   const errors = new TextDecoder().decode(stderr);
   assert(success, errors);

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertInstanceOf, assertRejects, assertStringIncludes } from "@std/assert";
+import { deadline } from "@std/async";
 import { Actor, ActorSystem, AskTimeoutError, MailboxFullError, type Message, type SendResult } from "../../../mod.ts";
 import { reconnectDelayMs } from "../../../remote/client/client.ts";
 import {
@@ -16,6 +17,7 @@ import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { watch } from "../../support/signals.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 needs("net");
 
@@ -181,11 +183,9 @@ Deno.test("close() ends with the last ask that is given up, and so does a server
     const desk = client.remoteAddr("desk", DeskProtocol);
     const asked = assertRejects(() => desk.send({ type: "wait", gate: "never" }, { timeout: 30 }), AskTimeoutError);
     await roundTrip(client);
-    const start = performance.now();
-    await (end === "client" ? client.close() : office.server.shutdown());
+    const patient = { timeout: Infinity };
+    await deadline(end === "client" ? client.close(patient) : office.server.shutdown(patient), HANG_MS);
     await asked;
-    // Their own time-out is 10 s.
-    assert(performance.now() - start < 5_000);
   }
   office.gates.open("never");
 });

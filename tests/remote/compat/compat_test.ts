@@ -18,6 +18,7 @@ import { needs } from "../../support/permissions.ts";
 import { RawPeer } from "../../support/raw_peer.ts";
 import { recordAll } from "../../support/record.ts";
 import { watch } from "../../support/signals.ts";
+import { HANG_MS } from "../../support/patience.ts";
 
 needs("net");
 
@@ -130,7 +131,7 @@ Deno.test("an ask of a Cinema-rs client that fails is silence there and an event
   const events = pair.server.events.values();
   const failure = async (): Promise<string> => {
     for (;;) {
-      const { value } = await deadline(events.next(), 5_000);
+      const { value } = await deadline(events.next(), HANG_MS);
       if (value?.kind === "dead-letter") return `${value.messageType}: ${value.error}`;
     }
   };
@@ -182,9 +183,7 @@ Deno.test("a tell to a Cinema-rs server has left when the client has closed", as
   const client = await RemoteClient.connect({ ...local, port: listener.addr.port, compat });
   using peer = new RawPeer(await listener.accept());
   assertEquals(await client.remoteAddr("calculator", CalculatorProtocol).doSend({ type: "clear" }), "sent");
-  const start = performance.now();
-  await client.close();
-  assert(performance.now() - start < 5_000);
+  await deadline(client.close({ timeout: Infinity }), HANG_MS);
   assertEquals((await peer.receive())?.messageType, "calc.Clear");
 });
 

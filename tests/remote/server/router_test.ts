@@ -6,6 +6,7 @@ import { CodecTable } from "../../../remote/protocol.ts";
 import { Routes, routesOf } from "../../../remote/server/router.ts";
 import { Desk, DeskProtocol, Gates, Office, untyped } from "../../support/desk.ts";
 import { needs } from "../../support/permissions.ts";
+import { cpuMs } from "../../support/patience.ts";
 
 needs("net");
 
@@ -71,16 +72,17 @@ Deno.test("LocalNode refuses names with half a character: in UTF-8 they would al
   assertEquals(new LocalNode("\ud83d\ude00").id, "\u{1f600}");
 });
 
-Deno.test("the routes of twenty thousand actors that take the same messages go one by one in no time", () => {
+Deno.test("the routes of twenty thousand actors that take the same messages are removed about as quickly as they were added", () => {
   const routes = new Routes();
   const table = [...CodecTable.of(DeskProtocol).values()];
   const names = Array.from({ length: 20_000 }, (_, n) => `desk-${n}`);
+  const startedAt = cpuMs();
   for (const name of names) routes.add(name, untyped({ name }), table);
+  const addingMs = cpuMs() - startedAt;
   assertEquals(routes.onlyTakerOf("desk.Echo"), undefined);
-  const startedAt = performance.now();
   for (const name of names.slice(1)) routes.remove(name);
-  // Some ten milliseconds. Where each looked at all the others, it took ten seconds, in which nothing else ran.
-  assertLess(performance.now() - startedAt, 2_000);
+  // If each removal looked at all the others, they would take hundreds of times as long.
+  assertLess(cpuMs() - startedAt - addingMs, 30 * Math.max(addingMs, 10));
   assertEquals(routes.refOf("desk-1"), undefined);
   assertEquals<unknown>(routes.onlyTakerOf("desk.Echo"), routes.find("desk-0", "desk.Echo"));
   routes.remove("desk-0");

@@ -57,9 +57,12 @@ Deno.test("Addr.send() in real time is not early, and late by a few ticks only",
   const { addr, ledger } = spawnTaker(system, { held: true });
   for (const timeout of [0, 1, 20]) {
     const start = performance.now();
-    await assertRejects(() => addr.send(take(1), { timeout }), AskTimeoutError);
+    // Lateness is counted in beats of an interval, which a busy machine holds up as much as the ask.
+    let beats = 0;
+    const interval = setInterval(() => beats++, 10);
+    await assertRejects(() => addr.send(take(1), { timeout }), AskTimeoutError).finally(() => clearInterval(interval));
     const tookMs = performance.now() - start;
-    assertEquals([tookMs >= timeout, tookMs < timeout + 500], [true, true], `${timeout} ms took ${tookMs} ms`);
+    assertEquals([tookMs >= timeout, beats < 50], [true, true], `${timeout} ms took ${tookMs} ms, ${beats} beats`);
   }
   ledger.release();
 });

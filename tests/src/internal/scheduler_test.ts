@@ -1,5 +1,5 @@
 import { assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
-import { deadline, delay } from "@std/async";
+import { delay } from "@std/async";
 import {
   Actor,
   ActorSystem,
@@ -181,37 +181,38 @@ function startPingPong(system: ActorSystem): void {
   ping.other.trySend(ball);
 }
 
-/** The longest of some waits for a timer of 1 ms. */
-async function longestTimer(count: number): Promise<number> {
-  let longest = 0;
-  for (let i = 0; i < count; i++) {
-    const start = performance.now();
+/** By how much `count` grows at most during one of some timers of 1 ms. A busy machine only makes that less. */
+async function mostPerTimer(timers: number, count: () => number): Promise<number> {
+  let most = 0;
+  for (let i = 0; i < timers; i++) {
+    const before = count();
     await delay(1);
-    longest = Math.max(longest, performance.now() - start);
+    most = Math.max(most, count() - before);
   }
-  return longest;
+  return most;
 }
 
-// Generous, for machines that are busy with something else: without a pause the answer would never come.
-const RESPONSIVE_MS = 1_000;
+/** Far more turns than fit into a few ms, on any machine. */
+const TURNS_PER_TIMER_MAX = 500 * TURNS_PER_YIELD;
 
-Deno.test("ActorSystem lets timers fire beside an endless ping-pong", async () => {
+Deno.test("ActorSystem lets timers fire beside an endless ping-pong, which goes on", async () => {
   await using system = new ActorSystem();
   startPingPong(system);
+  assertLess(await mostPerTimer(20, () => Player.balls), TURNS_PER_TIMER_MAX);
   const before = Player.balls;
-  assertLess(await deadline(longestTimer(20), 10_000), RESPONSIVE_MS);
+  for (let timers = 0; timers < 2_000 && Player.balls <= before + 1_000; timers++) await delay(1);
   assertLess(before + 1_000, Player.balls);
 });
 
+// Without a pause between the turns, no answer would ever come.
 Deno.test("ActorSystem lets an HTTP server answer beside an endless ping-pong", async () => {
   await using system = new ActorSystem();
   await using server = Deno.serve({ port: 0, hostname: "127.0.0.1", onListen: () => {} }, () => new Response("here"));
   startPingPong(system);
   for (let i = 0; i < 10; i++) {
-    const start = performance.now();
-    const response = await fetch(`http://127.0.0.1:${server.addr.port}/`, { signal: AbortSignal.timeout(10_000) });
-    assertEquals(await response.text(), "here");
-    assertLess(performance.now() - start, RESPONSIVE_MS);
+    const before = Player.balls;
+    assertEquals(await (await fetch(`http://127.0.0.1:${server.addr.port}/`)).text(), "here");
+    assertLess(Player.balls - before, 10 * TURNS_PER_TIMER_MAX);
   }
 });
 
@@ -268,7 +269,8 @@ Deno.test("ActorSystem lets timers fire in a storm of restarts without end", asy
     await using system = new ActorSystem({ onUnobservedFailure: () => {} });
     starts = 0;
     system.spawn(() => new Parent(), { children });
-    assertLess(await deadline(longestTimer(3), 10_000), RESPONSIVE_MS);
+    assertLess(await mostPerTimer(3, () => starts), TURNS_PER_TIMER_MAX / 10);
+    for (let timers = 0; timers < 100 && starts <= 1; timers++) await delay(1);
     assertLess(1, starts);
   }
 });

@@ -1,0 +1,15 @@
+/**
+ * What tests use in place of a bound on real time, which a busy machine would exceed.
+ * @module
+ */
+
+import process from "node:process";
+
+/** Ms after which a test takes a program or a wait to hang. It only ends a test that has failed anyway. */
+export const HANG_MS = 300_000;
+
+/** The CPU time that this thread has used, in ms. Unlike the clock, it stands still while other processes run. */
+export function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1_000;
+}
