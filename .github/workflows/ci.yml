@@ -20,7 +20,7 @@ jobs:
           node-version: 24
       - run: .ci/run
 
-  benchmarks:
+  benchmarks-and-simulations:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
@@ -29,6 +29,7 @@ jobs:
         with:
           node-version: 24
       - run: npx -y deno@2.9.6 task bench:smoke
+      - run: npx -y deno@2.9.6 task test:membership
 
   runtimes:
     runs-on: ubuntu-latest

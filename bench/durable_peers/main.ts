@@ -10,7 +10,7 @@
  * @module
  */
 
-import { succeed, whyNoServer } from "../../tests/postgres/binaries.ts";
+import { succeed, whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { optionsOf } from "./options.ts";
 import { NODE, NPM, type System } from "./systems.ts";
 

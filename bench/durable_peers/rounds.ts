@@ -7,8 +7,8 @@
 
 import { strictEqual } from "node:assert";
 import { delay } from "@std/async";
-import { succeed } from "../../tests/postgres/binaries.ts";
-import { PostgresServer } from "../../tests/postgres/server.ts";
+import { succeed } from "../../.tools/postgres/binaries.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { optionsOf } from "./options.ts";
 import { type Figure, report, type Samples } from "./report.ts";
 import { Running } from "./running.ts";

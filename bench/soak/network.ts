@@ -5,7 +5,7 @@
  * @module
  */
 
-import { TcpProxy } from "../../tests/support/proxy.ts";
+import { TcpProxy } from "../../.tools/proxy.ts";
 
 /** Ports below those that the system gives to connections, so that nobody takes one while its node is dead. */
 const [PORT_MIN, PORT_MAX] = [20_000, 32_000];

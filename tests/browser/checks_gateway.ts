@@ -4,8 +4,8 @@
  */
 
 import { assertEquals, assertMatch } from "@std/assert";
-import { whyNoServer } from "../postgres/binaries.ts";
-import { freePort } from "../postgres/server.ts";
+import { whyNoServer } from "../../.tools/postgres/binaries.ts";
+import { freePort } from "../../.tools/postgres/server.ts";
 import { Program } from "../support/program.ts";
 import type { Check } from "./check.ts";
 import { typeThroughFaults } from "./gateway/typists.ts";

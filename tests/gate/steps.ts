@@ -42,6 +42,9 @@ const WITHOUT_DENO = [
   "cluster/testing/",
 ];
 
+/** `deno task test:membership` runs these. They take long, and concern only `cluster/membership/` and its drivers. */
+const SLOW = "tests/sim/membership/";
+
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
 
 async function filesIn(folder: string): Promise<string[]> {
@@ -143,7 +146,7 @@ export async function testStep(directory: string): Promise<Step> {
   return {
     name: "tests",
     args: ["test", "--no-check", "--config=deno.json", "--parallel", ...TEST_PERMISSIONS, "tests/"],
-    modules: { "tests/": await testModules(directory, config.exclude) },
+    modules: { "tests/": await testModules(directory, [...config.exclude, SLOW]) },
     countsTests: true,
     isOptimized: true,
   };

@@ -2,11 +2,11 @@
 
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
-import { whyNoServer } from "../postgres/binaries.ts";
+import { whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { behindPgBouncer, hasPgBouncer } from "../postgres/pgbouncer.ts";
 import { Replica, totals, until } from "../postgres/replicas/process.ts";
 import type { Setup } from "../postgres/replicas/program.ts";
-import { PostgresServer } from "../postgres/server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { type Host, startHosts } from "./network.ts";
 
 /** The addresses of the database. The second one is from a range for documentation, and stands for a public one. */

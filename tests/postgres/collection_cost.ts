@@ -17,7 +17,7 @@ import {
 } from "@cinema/cinema/durable";
 import { expectHandled, times } from "../../bench/compare.ts";
 import { inStore } from "./clients.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const SIZES = [1_000, times(1_000_000, 2_000)];
 const TEXT_LENGTH = 1_000;

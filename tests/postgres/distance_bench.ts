@@ -10,7 +10,7 @@ import { DurableActor, type DurableContext, Entities, entity } from "@cinema/cin
 import { expectHandled, times } from "../../bench/compare.ts";
 import { CLIENTS, inStore, type Trial } from "./clients.ts";
 import { Relay } from "./relay.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const LATENCY_MS = 25;
 const PER_SECOND = 1_000;

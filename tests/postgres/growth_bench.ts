@@ -12,7 +12,7 @@ import { compare, expectHandled } from "../../bench/compare.ts";
 import { Simulation } from "../../cluster/testing/mod.ts";
 import { postgresJs } from "./clients.ts";
 import { Counter, Counters } from "./counters.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const MESSAGES = 1_000;
 const CALLERS = 50;

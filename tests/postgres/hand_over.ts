@@ -12,7 +12,7 @@ import { shardOf } from "../../src/durable/store/shard_of.ts";
 import { Program } from "../support/program.ts";
 import { inStore } from "./clients.ts";
 import { Counters } from "./counters.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const CONFIG = ["--quiet", "--no-check", "--allow-all", "--config", "tests/postgres/deno.json"];
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

@@ -13,7 +13,7 @@ import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore, SqliteStore } from "@cinema/cinema/durable";
 import { Log, Room, Rooms, say } from "../src/durable/feed/rooms.ts";
 import { toLines } from "../support/to_lines.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const KEYS = Array.from({ length: 10_000 }, (_, n) => `room-${n}`);
 

@@ -9,7 +9,7 @@ import { ActorSystem, systemClock } from "@cinema/cinema";
 import { Caller, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
 import { expectHandled, times } from "../../bench/compare.ts";
 import { inStore, postgresJs, type Trial } from "./clients.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const BACKLOG = times(1_000_000, 2_000);
 const KEYS = 1_000;

@@ -20,7 +20,7 @@ import { sharedStoreOf } from "../src/durable/engines.ts";
 import { isLong, newDatabase, newSchema, postgresJs, serverUrl } from "./clients.ts";
 import { Echoes, Logs, Shop, until } from "./inbox_shop.ts";
 import { warningsOf } from "./sample_store.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const HOSTILE = "cinema.inbox '; $1 ? \\ 🎬 \n";
 

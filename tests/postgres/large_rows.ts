@@ -16,7 +16,7 @@ import { engineOf, inFolder, sharedStoreOf, turn, Writer } from "../src/durable/
 import { rowsTurn } from "../src/durable/row_rules.ts";
 import { postgresJs } from "./clients.ts";
 import { engineIn } from "./engine_in.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 /** So many turns of so many rows. */
 const TURNS = [[10, ROWS_PER_TURN_MAX], [22, 33]] as const;

@@ -15,7 +15,7 @@ import { interceptedStore } from "../../src/testing/intercepted_store.ts";
 import { inFolder } from "../src/durable/engines.ts";
 import { runInFile } from "../src/durable/sqlite_file.ts";
 import { postgresJs } from "./clients.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const MANY = Number(Deno.args[0] ?? 1_000_000);
 const Orders = workflow<number, void>("order");

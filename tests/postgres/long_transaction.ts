@@ -11,7 +11,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
 import { inStore, postgresJs } from "./clients.ts";
 import { Counter, Counters } from "./counters.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 /** Changes in one measurement. */
 const CHANGES = 2_000;

@@ -10,8 +10,8 @@
  */
 
 import postgres from "postgres";
-import { whyNoServer } from "./binaries.ts";
-import { PostgresServer } from "./server.ts";
+import { whyNoServer } from "../../.tools/postgres/binaries.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const isLong = Deno.args.includes("--long");
 

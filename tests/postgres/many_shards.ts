@@ -12,7 +12,7 @@ import { delay } from "@std/async";
 import { postgresJs } from "./clients.ts";
 import { type Add, Counter } from "./counters.ts";
 import { Relay } from "./relay.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const KINDS = Array.from({ length: 50 }, (_, n) => entity<Add>(`kind-${n}`));
 const SHARDS = KINDS.length * 64;

@@ -13,7 +13,7 @@ import { columnsOf, type ListName } from "../../src/durable/store/postgres/commi
 import { TIMELINE } from "../../src/durable/store/postgres/sql.ts";
 import { commitOf } from "../../src/durable/store/postgres/statements.ts";
 import { inSchema } from "../../src/durable/store/postgres/tables.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 const SINGLE = times(300, 20);
 const BATCHED = times(10_000, 200);

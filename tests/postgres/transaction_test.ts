@@ -10,7 +10,7 @@ import { type Code, type Job, Jobs } from "../src/durable/workflow/jobs.ts";
 import { inStore, isLong, newDatabase, serverUrl, type Trial } from "./clients.ts";
 import { type Driver, type Drivers, driversFor } from "./databases.ts";
 import { bookings } from "./fixtures/transactions.ts";
-import { PostgresServer } from "./server.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 
 interface Books extends Drivers, Pick<Trial, "store" | "schema"> {
   /** The statement that adds a row to the ledger. */

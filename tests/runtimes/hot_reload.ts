@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";
-import { freePort } from "../postgres/server.ts";
+import { freePort } from "../../.tools/postgres/server.ts";
 import type { Project } from "./project.ts";
 
 const PACKAGES = "next@16.5.3 react@19 react-dom@19 vite@8.4.6";

@@ -8,8 +8,8 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes,
 import { RUNTIMES } from "../../src/internal/requirements.ts";
 import { pack } from "../../.tools/package/compile.ts";
 import { checkTag, makePackage } from "../../.tools/package/release.ts";
-import { whyNoServer } from "../postgres/binaries.ts";
-import { PostgresServer } from "../postgres/server.ts";
+import { whyNoServer } from "../../.tools/postgres/binaries.ts";
+import { PostgresServer } from "../../.tools/postgres/server.ts";
 import { ROOT } from "../tidy/source_tree.ts";
 import { testBundle } from "./bundle.ts";
 import { testCommandLine } from "./command_line.ts";

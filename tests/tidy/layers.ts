@@ -185,6 +185,12 @@ export const LAYERS: readonly Layer[] = [
   { path: "proto/", files: ["proto/"], packages: ["protobufjs"] },
   // A project of its own, with a library of schemas.
   { path: "examples/web/", files: ["examples/"], packages: [OWN_NAME, `${OWN_NAME}/`, "node:module", "zod"] },
+  // It starts a PostgreSQL, and cuts connections.
+  {
+    path: "examples/shop/cluster/",
+    files: ["examples/", ".tools/postgres/", ".tools/proxy.ts"],
+    packages: [OWN_NAME, `${OWN_NAME}/`, "postgres"],
+  },
   {
     path: "examples/",
     files: ["examples/"],

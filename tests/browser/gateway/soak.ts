@@ -5,7 +5,7 @@
  */
 
 import { chromium } from "playwright-core";
-import { whyNoServer } from "../../postgres/binaries.ts";
+import { whyNoServer } from "../../../.tools/postgres/binaries.ts";
 import { chromiumArgs, findChromium } from "../chromium.ts";
 import { typeThroughFaults } from "./typists.ts";
 

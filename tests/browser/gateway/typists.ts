@@ -5,7 +5,7 @@
 
 import { assert, assertEquals } from "@std/assert";
 import type { Browser, Page } from "playwright-core";
-import { PostgresServer } from "../../postgres/server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { shardOf } from "../../../src/durable/store/shard_of.ts";
 import { Fleet } from "./fleet.ts";
 

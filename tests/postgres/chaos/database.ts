@@ -8,7 +8,7 @@ import { delay } from "@std/async";
 import { postgresJs } from "../clients.ts";
 import { behindPgBouncer } from "../pgbouncer.ts";
 import { Relay } from "../relay.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
 /** The round-trip time from the nodes. */
 const LATENCY_MS = 25;

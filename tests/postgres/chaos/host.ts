@@ -5,8 +5,8 @@
  */
 
 import { ASK_MS, type Projected, type Reply, type Request, type Result } from "../../support/consistency/workload.ts";
-import { TcpProxy } from "../../support/proxy.ts";
-import { freePort } from "../server.ts";
+import { TcpProxy } from "../../../.tools/proxy.ts";
+import { freePort } from "../../../.tools/postgres/server.ts";
 import type { Output, Setup } from "./node.ts";
 import { toLines } from "../../support/to_lines.ts";
 
@@ -19,8 +19,7 @@ const HANG_MS = ASK_MS + 10_000;
 const SHUTDOWN_MS = 60_000;
 
 /** What a {@linkcode Host} needs. */
-export interface HostOptions
-  extends Pick<Setup, "id" | "hosts" | "client" | "skewMs" | "database" | "isPooled" | "hasRows"> {
+export interface HostOptions extends Pick<Setup, "id" | "client" | "skewMs" | "database" | "isPooled" | "hasRows"> {
   readonly onProjected?: (batch: readonly Projected[]) => void;
   readonly onEvent: (kind: string) => void;
   readonly onProblem: (text: string) => void;
@@ -63,12 +62,11 @@ export class Host implements AsyncDisposable {
   /** Starts the process unless it runs, and resolves when it serves or has failed. */
   async start(seeds: readonly string[]): Promise<void> {
     if (this.#process !== undefined) return;
-    const { id, hosts, client, skewMs, isPooled = false, hasRows = false } = this.#options;
+    const { id, client, skewMs, isPooled = false, hasRows = false } = this.#options;
     const database = Object.assign(new URL(this.#options.database), { host: this.toStore.addr }).href;
     const addr = `127.0.0.1:${this.#port}`;
     const setup: Setup = {
       id,
-      hosts,
       addr,
       advertise: this.fromPeers.addr,
       seeds,

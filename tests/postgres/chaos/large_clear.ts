@@ -14,7 +14,7 @@ import { inFolder } from "../../src/durable/engines.ts";
 import { itemsIn } from "../../src/durable/sqlite_file.ts";
 import { toLines } from "../../support/to_lines.ts";
 import { postgresJs } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { openStore } from "./released.ts";
 
 const OLD_ROWS = 300_000;

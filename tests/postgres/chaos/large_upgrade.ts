@@ -11,7 +11,7 @@ import { assert, assertEquals } from "@std/assert";
 import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities } from "@cinema/cinema/durable";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { openStore, order, Orders, statusOf } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 

@@ -1,5 +1,5 @@
 /**
- * A node of the soak test or of the demo. Each line of its input is a numbered request, and is answered by a line with
+ * A node of the soak test. Each line of its input is a numbered request, and is answered by a line with
  * that number. When the input ends it hands its shards over and exits.
  *
  * @module
@@ -8,7 +8,6 @@
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { hostShop } from "../../../examples/shop/shop.ts";
 import {
   hostWorkload,
   projectCounters,
@@ -22,7 +21,6 @@ import { toLines } from "../../support/to_lines.ts";
 /** The argument of the process, as JSON. */
 export interface Setup {
   readonly id: string;
-  readonly hosts: "workload" | "shop";
   readonly addr: string;
   readonly advertise: string;
   readonly seeds: readonly string[];
@@ -42,7 +40,7 @@ export type Output = { readonly number: number; readonly result: Result<unknown>
   readonly projected: readonly Projected[];
 } | { readonly event: string };
 
-const { id, hosts, addr, advertise, seeds, database, isPooled, hasRows, client, skewMs }: Setup = JSON.parse(
+const { id, addr, advertise, seeds, database, isPooled, hasRows, client, skewMs }: Setup = JSON.parse(
   Deno.args[0]!,
 );
 const print = (output: Output) => console.log(JSON.stringify(output));
@@ -63,12 +61,10 @@ async function printEvents(entities: Entities): Promise<void> {
   await using node = new ClusterNode(id, addr, { advertise, preset: "local" });
   await node.join(seeds, { firstAfter: 2_000 });
   await using entities = await Entities.open(system, { store, node });
-  if (hosts === "workload") {
-    const rows = hasRows ? await import("../../support/consistency/row_register.ts") : undefined;
-    const pause = () => new Promise<void>((resolve) => setTimeout(resolve, Math.random() * 20));
-    hostWorkload(entities, rows && { hostRegisters: rows.hostRowRegisters, pause });
-    projectCounters(entities, (projected) => print({ projected }));
-  } else hostShop(entities, () => Promise.resolve());
+  const rows = hasRows ? await import("../../support/consistency/row_register.ts") : undefined;
+  const pause = () => new Promise<void>((resolve) => setTimeout(resolve, Math.random() * 20));
+  hostWorkload(entities, rows && { hostRegisters: rows.hostRowRegisters, pause });
+  projectCounters(entities, (projected) => print({ projected }));
   print({ event: "ready" });
   printEvents(entities);
   const pending = new Set<Promise<unknown>>();

@@ -13,7 +13,7 @@ import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { connect } from "../../../src/web/browser/mod.ts";
 import { gateway } from "../../../src/web/mod.ts";
 import { postgresJs } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Chat, ChatLog, Chats, order, Orders } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 

@@ -12,7 +12,7 @@ import { ClusterNode } from "@cinema/cinema/cluster";
 import { Caller, Entities, PostgresStore } from "@cinema/cinema/durable";
 import { postgresJs } from "../clients.ts";
 import { until } from "../inbox_shop.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Chat, ChatLog, Chats, order, Orders } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 

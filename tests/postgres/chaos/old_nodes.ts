@@ -11,7 +11,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Collection, DurableActor, Entities, PostgresStore } from "@cinema/cinema/durable";
 import { postgresJs } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { type Close, type Post, Rooms } from "./released.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 

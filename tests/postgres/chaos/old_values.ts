@@ -12,7 +12,7 @@ import { ActorSystem } from "@cinema/cinema";
 import { ClusterClient, ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
 import { postgresJs } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 import {
   Clerk,

@@ -35,10 +35,9 @@ export class Trial implements AsyncDisposable {
   readonly #batches: (readonly Projected[])[] = [];
 
   /** Adds a machine, whose process does not run yet. */
-  add(options: Omit<HostOptions, "hosts" | "onEvent" | "onProblem">): Host {
+  add(options: Omit<HostOptions, "onEvent" | "onProblem">): Host {
     const host = new Host({
       ...options,
-      hosts: "workload",
       onEvent: (kind) => this.#events.push(kind),
       onProjected: (batch) => this.#batches.push(batch),
       onProblem: (text) => this.#incidents.push(`${Math.round(now())} ms, ${text}`),

@@ -10,7 +10,7 @@ import { delay } from "@std/async";
 import { PostgresStore } from "@cinema/cinema/durable";
 import { checkOut } from "../../support/check_out.ts";
 import { CLIENTS } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Trial, verdict } from "./trial.ts";
 
 const RELEASED = ["cafcb1a", "b955204"];

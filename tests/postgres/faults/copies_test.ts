@@ -3,10 +3,10 @@
 
 import { assertEquals, assertMatch } from "@std/assert";
 import { PostgresStore } from "@cinema/cinema/durable";
-import { binariesFolder, succeed, whyNoServer } from "../binaries.ts";
+import { binariesFolder, succeed, whyNoServer } from "../../../.tools/postgres/binaries.ts";
 import { postgresJs } from "../clients.ts";
 import { assertSample, refusalAt, warningsOf, writeSample } from "../sample_store.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 
 const ignore = whyNoServer() !== undefined;

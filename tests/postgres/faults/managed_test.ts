@@ -6,7 +6,7 @@ import { state, turn, Writer } from "../../src/durable/engines.ts";
 import { inStore, pgPool, postgresJs, serverUrl, type TestClient } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
 import { Relay } from "../relay.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 
 /** The clients with their default settings. */

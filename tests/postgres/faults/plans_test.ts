@@ -7,7 +7,7 @@ import { event, state, turn, Writer } from "../../src/durable/engines.ts";
 import { rowsTurn } from "../../src/durable/row_rules.ts";
 import { inStore, postgresJs, type Trial } from "../clients.ts";
 import { engineIn } from "../engine_in.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
 /** Each statement below needs fewer pages, and a walk through any table or index many more. */
 const PAGES_MAX = 120;

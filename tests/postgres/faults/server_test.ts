@@ -7,7 +7,7 @@ import type { ManualClock } from "../../../src/testing/mod.ts";
 import { add, Kept, live } from "../../src/durable/accounts.ts";
 import { hasOwnDisks } from "../../support/own_disk.ts";
 import { CLIENTS, inStore, postgresJs, type Trial, type TrialOptions } from "../clients.ts";
-import { PostgresServer, type ServerOptions } from "../server.ts";
+import { PostgresServer, type ServerOptions } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 
 /** What a test has: a server, a store in it, and the actors of a process. */

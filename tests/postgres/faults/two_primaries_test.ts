@@ -8,7 +8,7 @@ import { CLIENTS, inStore } from "../clients.ts";
 import { Counter, Counters } from "../counters.ts";
 import { engineIn } from "../engine_in.ts";
 import { Relay } from "../relay.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { retried } from "./retried.ts";
 
 const change = (n: number) => turn("k/a", { state: state(`${n}`) });

@@ -3,7 +3,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Entities, StoreError, workflow } from "@cinema/cinema/durable";
 import { Authority } from "../../support/certificates.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 
 const Echoes = workflow("echo", (text: string) => Promise.resolve(text));
 

@@ -8,7 +8,7 @@ import { isPrivate } from "../../../cluster/replica/address.ts";
 import { Account, Accounts, Balance, Diaries, Diary } from "../../src/durable/fixtures/actors.ts";
 import { isLong, newDatabase, newSchema, postgresJs } from "../clients.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
-import { freePort } from "../server.ts";
+import { freePort } from "../../../.tools/postgres/server.ts";
 import { Replica, totals, until } from "./process.ts";
 
 const FORMAT_3 = await Deno.readTextFile(new URL("../fixtures/format_3.sql", import.meta.url));

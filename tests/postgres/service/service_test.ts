@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { isLong, newDatabase } from "../clients.ts";
 import { until } from "../replicas/process.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { ServiceNode } from "./node.ts";
 
 Deno.test("examples/service keeps a deposit through a restart, and ends well after SIGTERM", async () => {

@@ -10,7 +10,7 @@
 
 import { delay } from "@std/async";
 import { SeededRandom } from "../../../src/testing/mod.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { Customers } from "./customers.ts";
 import { ServiceNode } from "./node.ts";
 

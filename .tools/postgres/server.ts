@@ -1,5 +1,5 @@
 /**
- * PostgreSQL servers that tests start, kill and throw away.
+ * PostgreSQL servers that tests and demos start, kill and throw away.
  *
  * @module
  */

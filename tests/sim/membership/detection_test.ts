@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertLess, assertLessOrEqual } from "@std/assert";
-import { configOf, PRESETS } from "../../cluster/membership/config.ts";
-import { detection, quantile, upTo } from "../../bench/soak/experiments.ts";
-import { hosts, settled, simulation } from "./scenes.ts";
+import { configOf, PRESETS } from "../../../cluster/membership/config.ts";
+import { detection, quantile, upTo } from "../../../bench/soak/experiments.ts";
+import { hosts, settled, simulation } from "../scenes.ts";
 
 /** After how many ms the nodes of many clusters say so of a victim. */
 function all(

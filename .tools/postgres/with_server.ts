@@ -2,7 +2,7 @@
  * Runs a program that needs a PostgreSQL, with the URL of one as its last argument: that of the variable
  * `DATABASE_URL`, or one that is started for it and thrown away.
  *
- *     deno run --allow-all --config tests/postgres/deno.json tests/postgres/with_server.ts --allow-run program.ts
+ *     deno run --allow-all .tools/postgres/with_server.ts --allow-run program.ts
  *
  * @module
  */

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { SeededRandom } from "../../cluster/testing/mod.ts";
-import { healed, hosts, seeds, settled, simulation } from "./scenes.ts";
+import { SeededRandom } from "../../../cluster/testing/mod.ts";
+import { healed, hosts, seeds, settled, simulation } from "../scenes.ts";
 
 const MINUTE_MS = 60_000;
 

@@ -1,7 +1,7 @@
-import { decodeEnvelope } from "../../remote/wire/envelope.ts";
-import { FrameDecoder } from "../../remote/wire/frame.ts";
-import { decodeHandshake } from "../../remote/wire/handshake_codec.ts";
-import { StringCache } from "../../remote/wire/string_cache.ts";
+import { decodeEnvelope } from "../remote/wire/envelope.ts";
+import { FrameDecoder } from "../remote/wire/frame.ts";
+import { decodeHandshake } from "../remote/wire/handshake_codec.ts";
+import { StringCache } from "../remote/wire/string_cache.ts";
 
 /**
  * What becomes of bytes in one direction: they pass; they are held, as on a network that loses every packet, and go on

@@ -6,14 +6,14 @@
  * @module
  */
 
+import postgres from "postgres";
 import { ActorSystem } from "@cinema/cinema";
 import { ClusterNode } from "@cinema/cinema/cluster";
 import { Entities, PostgresStore } from "@cinema/cinema/durable";
-import { Accounts, Carts, countBooks, Orders, PRICES, Shelves } from "../../../examples/shop/shop.ts";
-import { TcpProxy } from "../../support/proxy.ts";
-import { postgresJs } from "../clients.ts";
-import { freePort, PostgresServer } from "../server.ts";
-import { Host, partition } from "./host.ts";
+import { Accounts, Carts, countBooks, Orders, PRICES, Shelves } from "../shop.ts";
+import { TcpProxy } from "../../../.tools/proxy.ts";
+import { freePort, PostgresServer } from "../../../.tools/postgres/server.ts";
+import { Machine } from "./machine.ts";
 
 const CUSTOMERS = Array.from({ length: 20 }, (_, n) => `customer-${n}`);
 const SKUS = Object.keys(PRICES);
@@ -74,8 +74,9 @@ async function audit(entities: Entities, orders: ReadonlyMap<string, string>): P
 
 async function main(): Promise<boolean> {
   await using server = await PostgresServer.start();
-  await using database = postgresJs(server.url);
-  await using store = await PostgresStore.open(database.client, { shards: 20 });
+  const sql = postgres(server.url, { backoff: () => 0.5, onnotice: () => {} });
+  await using _ = { [Symbol.asyncDispose]: () => sql.end({ timeout: 1 }) };
+  await using store = await PostgresStore.open(sql, { shards: 20 });
 
   // The customers have a node of their own, which hosts nothing.
   const port = freePort();
@@ -85,24 +86,11 @@ async function main(): Promise<boolean> {
   await node.join([]);
   await using entities = await Entities.open(system, { store, node });
 
-  const takers: string[] = [];
-  const hostOf = (id: string) => {
-    const onEvent = (kind: string) => void (kind === "shard-taken" && takers.push(id));
-    return new Host({
-      id,
-      hosts: "shop",
-      client: "npm:postgres",
-      skewMs: 0,
-      database: server.url,
-      onEvent,
-      onProblem: console.error,
-    });
-  };
-  await using one = hostOf("node-1");
-  await using two = hostOf("node-2");
-  await using three = hostOf("node-3");
-  await using four = hostOf("node-4");
-  await Promise.all([one, two, three].map((host) => host.start([fromPeers.addr])));
+  await using one = new Machine("node-1", server.url);
+  await using two = new Machine("node-2", server.url);
+  await using three = new Machine("node-3", server.url);
+  await using four = new Machine("node-4", server.url);
+  await Promise.all([one, two, three].map((machine) => machine.start(fromPeers.addr)));
   for (const key of CUSTOMERS) await entities.at(Accounts, key).send({ type: "deposit", cents: CENTS }, PATIENT);
   for (const key of SKUS) await entities.at(Shelves, key).send({ type: "fill", count: THINGS }, PATIENT);
 
@@ -112,22 +100,23 @@ async function main(): Promise<boolean> {
     console.log(title);
     await act?.();
     await sleep(seconds * 1_000);
-    const moves = [...Map.groupBy(takers.splice(0).sort(), (id) => id)].map(([id, { length }]) => `${length} by ${id}`);
+    const takers = [one, two, three, four].filter(({ shardsTaken }) => shardsTaken > 0);
+    const moves = takers.map(({ id, shardsTaken }) => `${shardsTaken} by ${id}`);
+    for (const machine of takers) machine.shardsTaken = 0;
     const waitedMs = customers.waitedMs.splice(0);
     console.log(`  shards taken: ${moves.join(", ") || "none"}`);
     console.log(`  ${waitedMs.length} asks answered; the slowest waited ${Math.max(0, ...waitedMs).toFixed(0)} ms`);
   };
   await scene(`${CUSTOMERS.length} customers buy from three nodes`, 4);
   await scene("node-2 is killed", 3, () => two.kill());
-  await scene("node-4 is added, and gets its share after 5 s", 10, () => four.start([fromPeers.addr]));
+  await scene("node-4 is added, and gets its share after 5 s", 10, () => four.start(fromPeers.addr));
   await scene("node-1 shuts down, and hands over first", 2, () => one.shutDown());
   await scene("node-3 is cut off from all nodes and from PostgreSQL; its lease ends after 10 s", 14, () => {
-    partition([three], [four, { id: node.id, fromPeers }]);
-    three.toStore.set("stall");
+    for (const proxy of [three.fromPeers, three.toStore]) proxy.set("stall");
+    for (const proxy of [four.fromPeers, fromPeers]) proxy.set("stall", three.id);
   });
   await scene("The partition heals", 12, () => {
-    for (const host of [three, four]) host.heal();
-    fromPeers.set("pass");
+    for (const proxy of [three.fromPeers, three.toStore, four.fromPeers, fromPeers]) proxy.set("pass");
   });
   customers.isOver = true;
   await buying;
