@@ -103,7 +103,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
     // What runs them needs a browser, and is a task of its own: `deno task test:browser`.
     {
       name: "browser tests and web demo, types",
-      args: await checkTogether(directory, ["tests/browser/", "examples/web/"]),
+      args: [...await checkTogether(directory, ["tests/browser/", "examples/web/"]), ".tools/generate/pictures.ts"],
     },
     { name: "size of the client", args: ["run", "--allow-run", "tests/gate/client_size.ts"] },
     { name: "doc comments", args: ["doc", "--lint", ...entries] },

@@ -9,10 +9,10 @@
 
 import { chromium, type Page } from "playwright-core";
 import { ASSETS } from "../../cluster/observer/gen/assets.ts";
-import { chromiumArgs, findChromium } from "./chromium.ts";
-import { sampleStates } from "./sample.ts";
-import { SAMPLE_ROUTES, SAMPLE_STORE } from "./sample_order.ts";
-import { takePicture } from "./snapshot.ts";
+import { chromiumArgs, findChromium } from "../../tests/browser/chromium.ts";
+import { sampleStates } from "../../tests/browser/sample.ts";
+import { SAMPLE_ROUTES, SAMPLE_STORE } from "../../tests/browser/sample_order.ts";
+import { takePicture } from "../../tests/browser/snapshot.ts";
 
 const TARGET = ".github/pictures";
 const WIDTH = 1280;
