@@ -26,7 +26,7 @@ export interface Step {
 /** What the tests may do: talk over loopback, read the repository, write to temporary folders, and run the examples. */
 const TEST_PERMISSIONS = ["--allow-net", "--allow-read", "--allow-write", "--allow-run"];
 
-/** What must pass the type check with only the libraries of ECMAScript and the web, beside the files in `src/` itself. */
+/** With the files at the top of `src/`, these must pass the type check without Deno's types. */
 const WITHOUT_DENO = [
   "mod.ts",
   "src/internal/",
@@ -42,7 +42,7 @@ const WITHOUT_DENO = [
   "cluster/testing/",
 ];
 
-/** `deno task test:membership` runs these. They take long, and concern only `cluster/membership/` and its drivers. */
+/** These take long, and concern only membership. `deno task test:membership` runs them. */
 const SLOW = "tests/sim/membership/";
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
