@@ -2,7 +2,7 @@
 
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { delay } from "@std/async";
-import { freePort } from "../postgres/server.ts";
+import { freePort } from "../../.tools/postgres/server.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 

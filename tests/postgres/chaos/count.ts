@@ -16,7 +16,7 @@ import { postgresJs } from "../clients.ts";
 import { type Drivers, driversFor } from "../databases.ts";
 import { inTransaction } from "../../../src/durable/workflow/api/database.ts";
 import { behindPgBouncer, hasPgBouncer } from "../pgbouncer.ts";
-import { freePort, PostgresServer } from "../server.ts";
+import { freePort, PostgresServer } from "../../../.tools/postgres/server.ts";
 import { hostTallies, Orders, Tallies } from "./count_node.ts";
 import { Database } from "./database.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";

@@ -10,7 +10,7 @@ import { delay } from "@std/async";
 import { ActorSystem } from "@cinema/cinema";
 import { Entities, SqliteStore, workflow, type WorkflowContext } from "@cinema/cinema/durable";
 import { inStore, postgresJs } from "../clients.ts";
-import { PostgresServer } from "../server.ts";
+import { PostgresServer } from "../../../.tools/postgres/server.ts";
 import { ReleasedProcess, releaseOf } from "./released_process.ts";
 
 const PROGRAM = "tests/postgres/chaos/old_transactions.ts";
