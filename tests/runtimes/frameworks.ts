@@ -1,7 +1,7 @@
 // The examples of the manual for web frameworks, word for word, with the real packages.
 
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { freePort } from "../postgres/server.ts";
+import { freePort } from "../../.tools/postgres/server.ts";
 import { blocks, read } from "./pages.ts";
 import type { Project } from "./project.ts";
 
