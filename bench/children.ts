@@ -1,6 +1,6 @@
 /**
  * What children cost: the memory of parents that wait for them, and the time of one child as a family grows. It is a
- * task of its own, `deno task bench:children`.
+ * task of its own, `deno task bench children`.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * Growth of a store: what an event costs to store, to read again, to export, to import, to copy and to compact when
  * there are ten and a hundred times as many. Takes minutes, so it is a task of its own, `deno task
- * bench:durable-growth`.
+ * bench durable-growth`.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * Growth: what a message costs when there are more of them, and more actors, beside as many bare queues. Takes minutes,
- * so it is a task of its own, `deno task bench:growth`.
+ * so it is a task of its own, `deno task bench growth`.
  *
  * @module
  */

@@ -2,7 +2,7 @@
  * What a queue costs, on SQLite: workflows through a queue with room beside the same without one, and one admission
  * with 1,000 and with 100,000 waiting. The sides alternate.
  *
- *     deno task bench:queues
+ *     deno task bench queues
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * What one tick of a schedule costs on SQLite, with its run, among 100 and among 100,000 schedules. The same 100 tick
- * in both stores, in turns; the others wait for a later instant. `deno task bench:schedules`.
+ * in both stores, in turns; the others wait for a later instant. `deno task bench schedules`.
  *
  * @module
  */

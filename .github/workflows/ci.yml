@@ -29,7 +29,7 @@ jobs:
         with:
           node-version: 24
       - run: npx -y deno@2.9.6 task bench:smoke
-      - run: npx -y deno@2.9.6 task test:membership
+      - run: npx -y deno@2.9.6 task test:slow membership
 
   runtimes:
     runs-on: ubuntu-latest
@@ -39,4 +39,4 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
-      - run: npx -y deno@2.9.6 task test:runtimes
+      - run: npx -y deno@2.9.6 task test:slow runtimes

@@ -2,8 +2,8 @@
  * Makes `cluster/observer/gen/assets.ts` from `cluster/observer/page/`: the observer's page as three texts, so that the
  * package reads no file to serve it.
  *
- * `deno task page` writes the file. With `--check`, as in the gate, it only compares it with what is there, so that
- * nobody changes one and forgets the other.
+ * `deno task generate page` writes the file. With `--check`, as in the gate, it only compares it with what is there, so
+ * that nobody changes one and forgets the other.
  *
  * The modules of the page are joined into one, those that are imported before those that import them. Nothing is
  * renamed: two modules that have the same name at their top level are a mistake, which is told.
@@ -91,7 +91,7 @@ async function generate(): Promise<string> {
     `  "${name}": {\n    type: "${type}",\n    text: ${quote(text)},\n  },\n`
   );
   return `/**
- * The observer's page. Generated from \`${PAGE}/\` by \`deno task page\`. Do not edit.
+ * The observer's page. Generated from \`${PAGE}/\` by \`deno task generate page\`. Do not edit.
  * @module
  */
 
@@ -107,7 +107,7 @@ const generated = await generate();
 if (Deno.args.includes("--check")) {
   const current = await Deno.readTextFile(TARGET).catch(() => "");
   if (current !== generated) {
-    console.error(`${TARGET} is not what ${PAGE}/ says: run deno task page`);
+    console.error(`${TARGET} is not what ${PAGE}/ says: run deno task generate page`);
     Deno.exitCode = 1;
   }
 } else {

@@ -1,8 +1,8 @@
 /**
  * Makes the pictures of the observer's page that the README shows: text, so that they can be compared and kept in git.
  *
- * `deno task pictures` writes them. Each is the page itself, its elements and its styles, in an SVG that needs nothing
- * else: no script, no font, no other file.
+ * `deno task generate pictures` writes them. Each is the page itself, its elements and its styles, in an SVG that needs
+ * nothing else: no script, no font, no other file.
  *
  * @module
  */

@@ -1,8 +1,8 @@
 /**
  * Makes `proto/gen/` from `proto/envelope.proto`: the static code of protobufjs, and its types.
  *
- * `deno task proto` writes the files. With `--check`, as in the gate, it only compares them with what is there, so that
- * nobody changes one and forgets the other.
+ * `deno task generate proto` writes the files. With `--check`, as in the gate, it only compares them with what is
+ * there, so that nobody changes one and forgets the other.
  *
  * @module
  */
@@ -17,7 +17,7 @@ const TYPES = "proto/gen/envelope.d.ts";
  * nobody should download who only runs an example.
  */
 const TOOL = "npm:protobufjs-cli@2.7.1/pbjs.js";
-const NOTICE = `// Generated from ${SCHEMA} by \`deno task proto\`. Do not edit.\n`;
+const NOTICE = `// Generated from ${SCHEMA} by \`deno task generate proto\`. Do not edit.\n`;
 
 /** What is used of the tool. */
 interface Pbjs {
@@ -98,7 +98,7 @@ if (Deno.args.includes("--check")) {
   for (const [path, text] of generated) {
     const current = await Deno.readTextFile(path).catch(() => "");
     if (current === text) continue;
-    console.error(`${path} is not what ${SCHEMA} says: run deno task proto`);
+    console.error(`${path} is not what ${SCHEMA} says: run deno task generate proto`);
     Deno.exitCode = 1;
   }
 } else {

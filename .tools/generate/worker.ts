@@ -2,7 +2,7 @@
  * Compiles the program of the SQLite thread into one text. A thread that starts from a text needs no permission to read
  * a module, and no bundler, minifier or loader rewrites it.
  *
- * `deno task worker` writes the file. With `--check`, as in the gate, it only compares.
+ * `deno task generate worker` writes the file. With `--check`, as in the gate, it only compares.
  *
  * Comments and types are left out, and of `limits.ts` only the imported values are taken, so the text changes only when
  * the thread's code does.
@@ -61,7 +61,7 @@ const modules = {};
 ${[...modules.values()].join("")}modules["${ENTRY}"].serve(parent);
 }`;
 const generated = `/**
- * Generated from \`../worker/\` by \`deno task worker\`. Do not edit.
+ * Generated from \`../worker/\` by \`deno task generate worker\`. Do not edit.
  * @module
  */
 
@@ -73,6 +73,6 @@ if (!Deno.args.includes("--check")) {
   await Deno.writeTextFile(new URL(TARGET, ROOT), generated);
   console.log(`Wrote ${TARGET}`);
 } else if ((await Deno.readTextFile(new URL(TARGET, ROOT))).replaceAll("\r\n", "\n") !== generated) {
-  console.error(`${TARGET} is out of date: run deno task worker`);
+  console.error(`${TARGET} is out of date: run deno task generate worker`);
   Deno.exitCode = 1;
 }

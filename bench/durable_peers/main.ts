@@ -1,9 +1,9 @@
 /**
  * Durable actors and workflows beside plain SQL, workerd, Restate, Temporal and DBOS, on Linux:
  *
- *     deno task bench:durable-peers                                # everything
- *     deno task bench:durable-peers rooms cinema workerd           # one part, on some systems
- *     deno task bench:durable-peers workflows postgres --rounds=5
+ *     deno task bench durable-peers                                # everything
+ *     deno task bench durable-peers rooms cinema workerd           # one part, on some systems
+ *     deno task bench durable-peers workflows postgres --rounds=5
  *
  * This file finds out which systems can run, installs the peers into `npm/`, and starts `rounds.ts` without a network.
  *

@@ -34,7 +34,7 @@ interface Contender {
 
 const { systems, parts, rounds } = optionsOf(Deno.args);
 if (systems.some(({ isPeer }) => isPeer) && Deno.networkInterfaces().some(({ name }) => name !== "lo")) {
-  throw new Error("Cannot start peers where they can reach a network: use `deno task bench:durable-peers`");
+  throw new Error("Cannot start peers where they can reach a network: use `deno task bench durable-peers`");
 }
 const interruption = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, () => interruption.abort());

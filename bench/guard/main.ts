@@ -2,11 +2,11 @@
  * Runs the benchmarks of this checkout and of a commit in turns, and prints those that differ beyond the noise. It
  * fails if one has become slower, or cannot be run here.
  *
- *     deno task bench:guard main                      # every comparison of `deno task bench`, and the Savina programs
- *     deno task bench:guard main ask sieve            # those whose file has one of these words in its path
- *     deno task bench:guard main tell --rounds=30     # at most 30 rounds instead of 12, to see smaller differences
- *     deno task bench:guard main --cpu                # CPU time, for a busy machine; it does not see waiting
- *     deno task bench:guard main --all                # also prints those that do not differ
+ *     deno task bench guard main                      # every comparison of `deno task bench`, and the Savina programs
+ *     deno task bench guard main ask sieve            # those whose file has one of these words in its path
+ *     deno task bench guard main tell --rounds=30     # at most 30 rounds instead of 12, to see smaller differences
+ *     deno task bench guard main --cpu                # CPU time, for a busy machine; it does not see waiting
+ *     deno task bench guard main --all                # also prints those that do not differ
  *
  * Each side runs its own `*_bench.ts`, since these import internal modules; they are matched by name. The Savina
  * programs of this checkout run on both sides.
@@ -38,7 +38,7 @@ const flags = Deno.args.filter((arg) => arg.startsWith("--") && !["--all", "--cp
 const roundsMax = Number(flags[0]?.replace("--rounds=", "") ?? 12);
 if (commit === undefined || flags.length > 1 || !Number.isInteger(roundsMax) || roundsMax < ROUNDS_MIN) {
   console.error(
-    `Usage: deno task bench:guard COMMIT [WORD...] [--rounds=N] [--cpu] [--all], with N at least ${ROUNDS_MIN}`,
+    `Usage: deno task bench guard COMMIT [WORD...] [--rounds=N] [--cpu] [--all], with N at least ${ROUNDS_MIN}`,
   );
   Deno.exit(2);
 }

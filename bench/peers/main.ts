@@ -2,7 +2,7 @@
  * The same local workloads on Cinema, on the floor and on the libraries that a TypeScript developer might pick instead,
  * in one run and in turns:
  *
- *     deno task bench:peers
+ *     deno task bench peers
  *
  * With `--smoke` it does very little of everything, to see that it runs.
  *

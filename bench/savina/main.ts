@@ -4,10 +4,10 @@
  * result is checked. `cinema/` awaits every send. `tuned/` has those programs that can be made faster by returning a
  * send from a handler that is not `async`.
  *
- *     deno task bench:savina                      # everything; Erlang takes part where it is installed
- *     deno task bench:savina --quick              # only Cinema beside the floor, in three rounds instead of five
- *     deno task bench:savina sieve big cinema     # two programs, and only Cinema beside the floor
- *     deno task bench:savina --smoke              # only shows that all of them work
+ *     deno task bench savina                      # everything; Erlang takes part where it is installed
+ *     deno task bench savina --quick              # only Cinema beside the floor, in three rounds instead of five
+ *     deno task bench savina sieve big cinema     # two programs, and only Cinema beside the floor
+ *     deno task bench savina --smoke              # only shows that all of them work
  *
  * @module
  */

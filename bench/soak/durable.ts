@@ -1,6 +1,6 @@
 /**
  * Processes that make payments between durable accounts are killed again and again on the same store, for so many
- * minutes: `deno task soak:durable 10`. In the end every account must have what it must have.
+ * minutes: `deno task soak durable 10`. In the end every account must have what it must have.
  *
  * @module
  */
@@ -10,7 +10,7 @@ import { payUnderKills } from "../../tests/support/payments_kills.ts";
 
 const minutes = Number(Deno.args[0] ?? 5);
 const seed = Number(Deno.args[1] ?? Math.floor(Math.random() * 1e9));
-if (!(minutes > 0 && seed >= 0)) throw new RangeError("Usage: deno task soak:durable [minutes] [seed]");
+if (!(minutes > 0 && seed >= 0)) throw new RangeError("Usage: deno task soak durable [minutes] [seed]");
 console.log(`${minutes} minutes with seed ${seed}`);
 const end = performance.now() + minutes * 60_000;
 const folder = await Deno.makeTempDir({ prefix: "cinema-" });

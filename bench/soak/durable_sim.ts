@@ -1,6 +1,6 @@
 /**
  * Payments between durable actors, and the model check of collections, on a store that fails in every way, in virtual
- * time and on thousands of seeds: `deno task soak:durable-sim 5000 1` runs so many from the first one. Each seed that
+ * time and on thousands of seeds: `deno task soak durable-sim 5000 1` runs so many from the first one. Each seed that
  * has found something wrong is told with what it was, and shows it again.
  *
  * @module
@@ -10,7 +10,7 @@ import { play } from "../../tests/sim/payments.ts";
 import { checkInCluster, checkInOneProcess } from "../../tests/src/durable/collection/model_runs.ts";
 
 const [count = 5_000, first = Math.floor(Math.random() * 1e9)] = Deno.args.map(Number);
-if (!(count > 0 && first >= 0)) throw new RangeError("Usage: deno task soak:durable-sim [how many seeds] [the first]");
+if (!(count > 0 && first >= 0)) throw new RangeError("Usage: deno task soak durable-sim [how many seeds] [the first]");
 console.log(`${count} seeds from ${first}`);
 let wrong = 0;
 for (let seed = first; seed < first + count; seed++) {

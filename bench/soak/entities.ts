@@ -1,6 +1,6 @@
 /**
  * Whole clusters of durable actors in virtual time, with nodes, network and store that fail, one for each seed. A judge
- * compares what clients were told with what is stored: `deno task soak:entities 1 1000`. Ends with 1 where it finds
+ * compares what clients were told with what is stored: `deno task soak entities 1 1000`. Ends with 1 where it finds
  * something.
  *
  * @module
@@ -9,7 +9,7 @@
 import { play } from "../../tests/sim/sharded_world.ts";
 
 const [first = 1, last = first + 99] = Deno.args.map(Number);
-if (!(first >= 0 && last >= first)) throw new RangeError("Usage: deno task soak:entities [first seed] [last seed]");
+if (!(first >= 0 && last >= first)) throw new RangeError("Usage: deno task soak entities [first seed] [last seed]");
 
 let found = 0;
 for (let seed = first; seed <= last; seed++) {

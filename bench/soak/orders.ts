@@ -1,6 +1,6 @@
 /**
  * Processes that work on orders are killed again and again on the same store, while a service outside charges, ships
- * and refunds: `deno task soak:orders 300 80`. In the end each order is done or undone, and each thing has happened
+ * and refunds: `deno task soak orders 300 80`. In the end each order is done or undone, and each thing has happened
  * once.
  *
  * @module
@@ -11,7 +11,7 @@ import { orderUnderKills } from "../../tests/support/orders_kills.ts";
 
 const [orders = 300, kills = 80, seed = Math.floor(Math.random() * 1e9)] = Deno.args.map(Number);
 if (!(orders >= 1 && kills >= 1 && seed >= 0)) {
-  throw new RangeError("Usage: deno task soak:orders [orders] [kills] [seed]");
+  throw new RangeError("Usage: deno task soak orders [orders] [kills] [seed]");
 }
 console.log(`${orders} orders and ${kills} kills with seed ${seed}`);
 const folder = await Deno.makeTempDir({ prefix: "cinema-" });

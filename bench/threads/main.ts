@@ -1,5 +1,5 @@
 /**
- * Threads beside two processes and bare wires: `deno task bench:threads`. All that is compared takes turns in one run.
+ * Threads beside two processes and bare wires: `deno task bench threads`. All that is compared takes turns in one run.
  * Each figure is a median, with the least and the most.
  * @module
  */

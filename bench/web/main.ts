@@ -2,7 +2,7 @@
  * A gateway, which checks and stores each message, beside a bare `Deno.upgradeWebSocket` that does neither. The two
  * take turns, and the figures are medians.
  *
- *     deno task bench:web
+ *     deno task bench web
  *
  * @module
  */

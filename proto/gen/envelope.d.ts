@@ -1,4 +1,4 @@
-// Generated from proto/envelope.proto by `deno task proto`. Do not edit.
+// Generated from proto/envelope.proto by `deno task generate proto`. Do not edit.
 import type { Reader, Writer } from "protobufjs";
 
 /** The messages of the wire. */

@@ -1,5 +1,5 @@
 // @ts-self-types="./envelope.d.ts"
-// Generated from proto/envelope.proto by `deno task proto`. Do not edit.
+// Generated from proto/envelope.proto by `deno task generate proto`. Do not edit.
 /*eslint-disable block-scoped-var, id-length, no-control-regex, no-magic-numbers, no-mixed-operators, no-prototype-builtins, no-redeclare, no-shadow, no-var, sort-vars, default-case, jsdoc/require-param*/
 import $protobuf from "protobufjs/minimal.js";
 

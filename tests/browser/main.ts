@@ -1,9 +1,9 @@
 /**
  * Looks at the observer's page and the web demo in a real browser.
  *
- * `deno task test:browser` runs every check, or those with a word of the command line in their name. It needs Chromium:
- * that of the system, or the one that the variable CHROMIUM names. Where there is none it is installed if that is
- * possible without asking; otherwise nothing is checked, and the last line says so.
+ * `deno task test:slow browser` runs every check, or those with a word of the command line in their name. It needs
+ * Chromium: that of the system, or the one that the variable CHROMIUM names. Where there is none it is installed if
+ * that is possible without asking; otherwise nothing is checked, and the last line says so.
  *
  * @module
  */

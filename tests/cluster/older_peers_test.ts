@@ -1,5 +1,5 @@
 // Nodes of commit 002d5f1 in one cluster with those of today: what is new on the wire must not matter to the rest.
-// `deno task test:rolling` does the same with real processes of both.
+// `deno task test:slow rolling` does the same with real processes of both.
 
 import { assertEquals, assertRejects } from "@std/assert";
 import { Actor, type Context, Rejection, type Terminated } from "../../mod.ts";

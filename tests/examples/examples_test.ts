@@ -48,7 +48,7 @@ const SCENES: readonly Scene[] = [
 const RUN_ELSEWHERE = ["tracing/main.ts", "shop/demo.ts"];
 /** The files that no page starts, and that no example imports. */
 const NOT_ON_A_PAGE = ["tracing/shop.ts", "tracing/warehouse.ts", "service/main.ts", "service/service_test.ts"];
-/** The files that `deno task test:browser` runs. */
+/** The files that `deno task test:slow browser` runs. */
 const IN_A_BROWSER = ["web/main.ts", "web/page/main.ts"];
 
 async function ask(program: Program, line: string, answer: string): Promise<void> {

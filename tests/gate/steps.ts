@@ -42,7 +42,7 @@ const WITHOUT_DENO = [
   "cluster/testing/",
 ];
 
-/** These take long, and concern only membership. `deno task test:membership` runs them. */
+/** These take long, and concern only membership. `deno task test:slow membership` runs them. */
 const SLOW = "tests/sim/membership/";
 
 const config = JSON.parse(await Deno.readTextFile("deno.json"));
@@ -100,7 +100,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       name: "page, lint",
       args: ["lint", "--quiet", "--config", "cluster/observer/page/deno.json", "cluster/observer/page/"],
     },
-    // What runs them needs a browser, and is a task of its own: `deno task test:browser`.
+    // What runs them needs a browser, and is a task of its own: `deno task test:slow browser`.
     {
       name: "browser tests and web demo, types",
       args: [...await checkTogether(directory, ["tests/browser/", "examples/web/"]), ".tools/generate/pictures.ts"],
@@ -132,7 +132,7 @@ export async function checkSteps(directory: string): Promise<Step[]> {
       args: ["run", "--quiet", "--allow-all", "--config", "tests/postgres/deno.json", "tests/postgres/main.ts"],
       countsTests: true,
     },
-    // It needs npm, and downloads Node.js from there. All of it is `deno task test:runtimes`.
+    // It needs npm, and downloads Node.js from there. All of it is `deno task test:slow runtimes`.
     {
       name: "npm, dry run, and Node.js",
       args: ["test", "--no-check", "--allow-all", "tests/runtimes/main.ts", "--", "--short"],

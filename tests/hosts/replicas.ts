@@ -1,4 +1,4 @@
-// Replicas that are given only a URL, each on a host of its own. `deno task test:replicas` runs these tests.
+// Replicas that are given only a URL, each on a host of its own. `deno task test:slow replicas` runs these tests.
 
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { delay } from "@std/async";

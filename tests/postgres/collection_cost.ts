@@ -1,6 +1,6 @@
 /**
  * What a collection costs at 1,000 and at 1,000,000 rows, on SQLite and on PostgreSQL. The larger actor has 1 GB, and
- * `deno task bench:collections` runs all of it under a heap of 256 MB.
+ * `deno task bench collections` runs all of it under a heap of 256 MB.
  *
  * @module
  */

@@ -1,5 +1,5 @@
 // The examples on PostgreSQL, beside what they lose without it. They start many processes, so only
-// `deno task test:postgres` runs them.
+// `deno task test:slow postgres` runs them.
 
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { Program, runProgram } from "../support/program.ts";

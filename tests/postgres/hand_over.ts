@@ -1,5 +1,5 @@
 /**
- * How long callers wait while shards move: a node is killed, one comes, and shuts down: `deno task bench:hand-over`.
+ * How long callers wait while shards move: a node is killed, one comes, and shuts down: `deno task bench hand-over`.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * What 10,000 followed actors cost while nothing happens: in one process on SQLite, and in two on PostgreSQL, of which
  * one owns the actors and the other follows them. Each process is measured without followers, and then with them.
- * It is `deno task bench:following`.
+ * It is `deno task bench following`.
  *
  * @module
  */

@@ -2,7 +2,7 @@
  * An actor of 1 GB in 1,000,000 rows is written to PostgreSQL in the largest turns that are allowed, moved to SQLite
  * and back, and deleted. The task gives it a heap of 256 MB.
  *
- *     deno task test:large-rows
+ *     deno task test:slow large-rows
  *
  * @module
  */

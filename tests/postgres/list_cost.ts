@@ -2,7 +2,7 @@
  * What a page of `entities.list` costs among few and many workflows, and what their index costs a workflow. Each ratio
  * is of two medians, whose samples alternate. The rows of the pages are made in SQL, without journals.
  *
- *     deno task bench:list [workflows]
+ *     deno task bench workflow-lists [workflows]
  *
  * @module
  */

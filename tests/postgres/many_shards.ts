@@ -1,6 +1,6 @@
 /**
  * How long three nodes take to open 50 kinds of 64 shards on a database that is 25 ms away, and one of them to hand its
- * share over. It is a part of `deno task bench:hand-over`.
+ * share over. It is a part of `deno task bench hand-over`.
  *
  * @module
  */

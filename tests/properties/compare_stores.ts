@@ -4,7 +4,7 @@
  * 1 if anything else does.
  *
  * ```sh
- * deno task test:stores <commit> [scenes = 100] [seed = 1] [the only scene to play]
+ * deno task test:slow stores <commit> [scenes = 100] [seed = 1] [the only scene to play]
  * ```
  *
  * @module
@@ -61,7 +61,7 @@ function differenceOf(earlier: Written, today: Written): string[] {
 
 const [commit, count = "100", seed = "1", ...only] = Deno.args;
 if (commit === undefined || ![count, seed, ...only].every((text) => /^\d+$/.test(text))) {
-  console.error("Usage: deno task test:stores <commit> [scenes] [seed] [the only scene to play]");
+  console.error("Usage: deno task test:slow stores <commit> [scenes] [seed] [the only scene to play]");
   Deno.exit(2);
 }
 const args = [seed, count, ...only];

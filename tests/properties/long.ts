@@ -42,7 +42,7 @@ interface Row {
 }
 
 function option(name: string): string | undefined {
-  // The last one counts, so that `deno task fuzz --minutes 2` overrules what the task says.
+  // The last one counts, so that `deno task soak fuzz --minutes 2` overrules what the task says.
   const at = Deno.args.lastIndexOf(`--${name}`);
   return at < 0 ? undefined : Deno.args[at + 1];
 }

@@ -3,7 +3,7 @@
  * each other and what each has, ask, tell and watch, while the old ones are replaced one by one, and the new ones by
  * old ones again, as when a deployment is taken back.
  *
- *     deno task test:rolling [commit]
+ *     deno task test:slow rolling [commit]
  *
  * @module
  */

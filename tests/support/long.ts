@@ -1,5 +1,5 @@
 /**
- * The gate tries a sample of the seeds and cases of slow tests. `deno task test:long` tries all.
+ * The gate tries a sample of the seeds and cases of slow tests. `deno task test:slow long` tries all.
  * @module
  */
 

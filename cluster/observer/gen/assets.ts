@@ -1,5 +1,5 @@
 /**
- * The observer's page. Generated from `cluster/observer/page/` by `deno task page`. Do not edit.
+ * The observer's page. Generated from `cluster/observer/page/` by `deno task generate page`. Do not edit.
  * @module
  */
 

@@ -1,5 +1,5 @@
 /**
- * The long form of `typists.ts`: `deno task soak:web`. It needs Chromium and PostgreSQL.
+ * The long form of `typists.ts`: `deno task soak web`. It needs Chromium and PostgreSQL.
  * With `--slow`, the links of the tabs are slow. With `--http`, they use no WebSocket.
  * @module
  */

@@ -1,4 +1,4 @@
-// What takes too long for the gate, and 2 GB: `deno task test:threads`. It runs with type checks, which Deno
+// What takes too long for the gate, and 2 GB: `deno task test:slow threads`. It runs with type checks, which Deno
 // repeats in a thread with the types of a worker.
 
 import { assert, assertEquals } from "@std/assert";

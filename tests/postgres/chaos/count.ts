@@ -3,7 +3,7 @@
  * and a quarter roll back. Each workflow books in `transaction` steps, and every fifth is undone. Two nodes are killed
  * and frozen meanwhile. Each committed order must have one workflow, one tell in order, and one row for each client.
  *
- * It is a part of `deno task test:rolling`. The arguments name settings, by default all. Each takes two minutes.
+ * It is a part of `deno task test:slow rolling`. The arguments name settings, by default all. Each takes two minutes.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * A process is killed again and again, each time later, while it clears a large collection and removes its rows. On
  * SQLite and on PostgreSQL, the next one must find all old rows or only the new ones. It is a part of
- * `deno task test:large-rows`.
+ * `deno task test:slow large-rows`.
  *
  * @module
  */

@@ -2,7 +2,7 @@
  * The last commit of format 1 stores many workflows, on SQLite and on PostgreSQL. This checkout is killed several times
  * while it upgrades and indexes them, and must then list them all.
  *
- *     deno task test:upgrade [workflows]
+ *     deno task test:slow upgrade [workflows]
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * The real client of `b955204` uses today's gateway, and today's client the real gateway of `b955204`, with frames that
- * are long enough to go in parts. It is a part of `deno task test:rolling`.
+ * are long enough to go in parts. It is a part of `deno task test:slow rolling`.
  *
  * @module
  */

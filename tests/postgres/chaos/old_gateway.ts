@@ -1,6 +1,6 @@
 /**
  * A page uses actors on a real node of `cafcb1a` through the gateway of a new one, which then takes them over. It is a
- * part of `deno task test:rolling`.
+ * part of `deno task test:slow rolling`.
  *
  * @module
  */

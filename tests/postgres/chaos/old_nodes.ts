@@ -1,6 +1,6 @@
 /**
  * A node with collections shares a store with a real node of format 1, and then with one of format 2. It is a part of
- * `deno task test:rolling`.
+ * `deno task test:slow rolling`.
  *
  * @module
  */

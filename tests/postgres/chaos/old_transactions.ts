@@ -1,6 +1,6 @@
 /**
  * A real process of `b955204` holds workflows that have a `transaction` step, although its own code would fit their
- * histories with an ordinary step. It is a part of `deno task test:rolling`, and runs itself in that commit.
+ * histories with an ordinary step. It is a part of `deno task test:slow rolling`, and runs itself in that commit.
  *
  * @module
  */

@@ -1,7 +1,7 @@
 /**
  * A real node of `b955204` shares a cluster and a store with a new one that uses dates and maps. It holds or refuses
  * what it cannot read, misreads nothing, and the new code then resumes it all. It is a part of
- * `deno task test:rolling`.
+ * `deno task test:slow rolling`.
  *
  * @module
  */

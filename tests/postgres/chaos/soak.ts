@@ -5,7 +5,7 @@
  * PgBouncer for two of the nodes. The nodes use both of its clients, and their wall clocks are hours apart.
  * Registers and accounts have both synchronous and async handlers.
  *
- *     deno task soak:cluster [minutes] [seed] [--async] [--only=text] [--no-fence]
+ *     deno task soak cluster [minutes] [seed] [--async] [--only=text] [--no-fence]
  *
  * It exits with 1 where it finds an anomaly. With `--async` the replica lags, and only the commits that it lacks may be
  * lost. `--only` keeps the faults with that text in their name. `--no-fence` tests the checker: the database then takes
@@ -38,7 +38,7 @@ const isSynchronous = !flags.includes("--async");
 const only = flags.find((flag) => flag.startsWith("--only="))?.slice("--only=".length) ?? "";
 const [minutes = 20, seed = Date.now() % 100_000] = Deno.args.filter((arg) => !flags.includes(arg)).map(Number);
 if (!(minutes > 0 && Number.isInteger(seed)) || !flags.every((flag) => /^--(no-fence$|async$|only=)/.test(flag))) {
-  throw new RangeError("Usage: deno task soak:cluster [minutes] [seed] [--async] [--only=text] [--no-fence]");
+  throw new RangeError("Usage: deno task soak cluster [minutes] [seed] [--async] [--only=text] [--no-fence]");
 }
 
 /** Each fault is given the hosts in a random order. */

@@ -1,7 +1,8 @@
 /**
  * A cluster of each released commit, on PostgreSQL and under load, is replaced node by node by this checkout. The first
  * new node migrates the tables, if need be, while the old ones go on, and then the script adds the tables for replicas.
- * Every request must be answered, and the history is checked as in `soak.ts`. It is a part of `deno task test:rolling`.
+ * Every request must be answered, and the history is checked as in `soak.ts`. It is a part of `deno task test:slow
+ * rolling`.
  *
  * @module
  */

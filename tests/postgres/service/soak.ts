@@ -3,7 +3,7 @@
  * minute a node is killed or shut down, or both are killed. At the end each acknowledged transfer must have ended as it
  * should, and each wallet must have what the books of the clients say.
  *
- *     deno task soak:service [minutes, 60] [seed]
+ *     deno task soak service [minutes, 60] [seed]
  *
  * @module
  */
@@ -19,7 +19,7 @@ const PAUSE_MS = 50;
 const BURST = 40;
 
 const [minutes = 60, seed = Date.now() % 1e6] = Deno.args.map(Number);
-if (!(minutes > 0) || !Number.isInteger(seed)) throw new RangeError("Usage: deno task soak:service [minutes] [seed]");
+if (!(minutes > 0) || !Number.isInteger(seed)) throw new RangeError("Usage: deno task soak service [minutes] [seed]");
 console.log(`${minutes} minutes, seed ${seed}`);
 const random = new SeededRandom(seed);
 

@@ -2,7 +2,7 @@
  * Three processes on PostgreSQL work off queued trees of workflows while one after the other is killed, every second
  * time the one that has the queue. Each workflow must run once, and never more of them than the limits allow.
  *
- *     deno task soak:queues [trees]
+ *     deno task soak queues [trees]
  *
  * @module
  */

@@ -4,7 +4,7 @@ import { simulation } from "../scenes.ts";
 
 const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);
 
-// `deno task soak:sim` runs these for a thousand hours.
+// `deno task soak sim` runs these for a thousand hours.
 simulation("no healthy member is taken for down in a healthy cluster", () => {
   for (const [nodes, minutes, seeds] of [[3, 30, 2], [10, 10, 2], [30, 5, 1], [100, 1, 1]] as const) {
     assertEquals(sum(upTo(seeds).map((seed) => healthy(nodes, seed, minutes))), 0, `${nodes} nodes`);

@@ -1,6 +1,6 @@
 // The limits of a gateway on real sockets, in a process with a heap of 128 MiB, while another page goes on chatting.
 //
-//     deno task test:gateway
+//     deno task test:slow gateway
 
 import { assert, assertEquals, assertLess, assertRejects } from "@std/assert";
 import { delay } from "@std/async";

@@ -1,6 +1,6 @@
 // Readers of histories that are long, or change beneath them.
 //
-//     deno task test:gateway
+//     deno task test:slow gateway
 
 import { assertEquals } from "@std/assert";
 import { ActorSystem, systemClock } from "../../../mod.ts";

@@ -1,6 +1,6 @@
 // Just below each limit that bounds memory a process with a heap of 256 MB lives, and beyond it comes a refusal.
 //
-//     deno task test:small-heap
+//     deno task test:slow small-heap
 
 import { assertMatch } from "@std/assert";
 import { inFolder } from "../engines.ts";

@@ -5,7 +5,7 @@ import { isLong } from "../../../support/long.ts";
 
 export const HOUR = 3_600_000;
 
-/** The gate tries a sample of the kill points; `deno task test:kills` passes `--long`, and tries all. */
+/** The gate tries a sample of the kill points; `deno task test:slow kills` passes `--long`, and tries all. */
 export const sample = (points = 3): { maxPoints: number } => ({ maxPoints: isLong ? Infinity : points });
 
 const Alarms = workflow<number>("alarm");

@@ -1,5 +1,5 @@
 /**
- * Generated from `../worker/` by `deno task worker`. Do not edit.
+ * Generated from `../worker/` by `deno task generate worker`. Do not edit.
  * @module
  */
 

@@ -1,6 +1,6 @@
 /**
- * The program of the thread that owns a SQLite connection. The library does not import this folder: `deno task worker`
- * compiles it into the text in `../gen/program.ts`.
+ * The program of the thread that owns a SQLite connection. The library does not import this folder: `deno task generate
+ * worker` compiles it into the text in `../gen/program.ts`.
  * @module
  */
 

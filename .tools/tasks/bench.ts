@@ -1,0 +1,88 @@
+import { type Choices, POSTGRES } from "./choice.ts";
+
+/** What `deno task bench` runs without a choice. */
+export const DEFAULT_BENCHMARKS =
+  "bench --v8-flags=--expose-gc --allow-net --allow-run --allow-read --allow-write bench/";
+
+/** The choices of `deno task bench`. */
+export const BENCHMARKS: Choices = {
+  "guard": {
+    description: "The benchmarks here and at the commit that is named, in turns; prints what differs beyond the noise",
+    commands: ["run --quiet --allow-run --allow-read --allow-write bench/guard/main.ts"],
+  },
+  "start": {
+    description:
+      "The CPU time until the first durable answer on each runtime, and the size of the archive, here and at the commit that is named",
+    commands: ["run --quiet --allow-all bench/start/main.ts"],
+  },
+  "growth": {
+    description: "How the cost of each thing grows with its size, as tables, in a few minutes",
+    commands: ["run bench/growth.ts"],
+  },
+  "durable-growth": {
+    description: "How the cost of durable actors grows up to 1,000,000 events, as a table, in a few minutes",
+    commands: ["run --allow-read --allow-write bench/durable_growth.ts"],
+  },
+  "children": {
+    description: "The memory of 10,000 workflows that wait for children, and the cost of a child, in two minutes",
+    commands: ["run --v8-flags=--expose-gc --allow-read --allow-write bench/children.ts"],
+  },
+  "schedules": {
+    description: "What a tick of a schedule costs among 100 and among 100,000 of them, in a minute",
+    commands: ["run --allow-read --allow-write bench/schedules.ts"],
+  },
+  "queues": {
+    description:
+      "Workflows through a queue beside those without one, and an admission with 1,000 and 100,000 waiting; in two minutes",
+    commands: ["run --allow-read --allow-write bench/queues.ts"],
+  },
+  "collections": {
+    description:
+      "A collection of 1,000 rows beside one of 1,000,000 and 1 GB, on both databases and under a heap of 256 MB; in three minutes",
+    commands: [
+      "run --quiet --v8-flags=--max-old-space-size=256 --allow-all --config tests/postgres/deno.json tests/postgres/collection_cost.ts",
+    ],
+  },
+  "workflow-lists": {
+    description:
+      "A page of workflows among 1,000 and 1,000,000, and what their index costs, on SQLite and PostgreSQL; arguments can change the number",
+    commands: [`${POSTGRES} tests/postgres/list_cost.ts`],
+  },
+  "hand-over": {
+    description:
+      "How long callers wait while actors on PostgreSQL move between processes, and how long 3,200 distant shards take; in a minute",
+    commands: [`${POSTGRES} tests/postgres/hand_over.ts`, `${POSTGRES} tests/postgres/many_shards.ts`],
+  },
+  "following": {
+    description: "What 10,000 idle followed actors cost, in one process and across two nodes on PostgreSQL; in 90 s",
+    commands: [`${POSTGRES} tests/postgres/idle_followers.ts`],
+  },
+  "threads": {
+    description: "Threads beside two processes and bare wires, and what a thread costs to start, in a minute",
+    commands: ["run --allow-read --allow-net --allow-run bench/threads/main.ts"],
+  },
+  "web": {
+    description: "A gateway beside bare WebSockets with 1,000 readers, and what idle keys cost, in a minute",
+    commands: ["run --allow-net --allow-run --allow-read --allow-write bench/web/main.ts"],
+  },
+  "peers": {
+    description: "The same workloads on Cinema and on other libraries from npm, as one table, in two minutes",
+    commands: ["run --quiet --allow-run bench/peers/main.ts"],
+  },
+  "durable-peers": {
+    description:
+      "Durable actors and workflows beside plain SQL, workerd, Restate, Temporal and DBOS, in five minutes; parts and systems can be named",
+    commands: ["run --quiet --allow-all bench/durable_peers/main.ts"],
+  },
+  "savina": {
+    description: "Twenty programs in which actors wake each other, beside nact, Effect and Erlang; parts can be named",
+    commands: ["run --quiet --allow-run --allow-read --allow-write bench/savina/main.ts"],
+  },
+  "postgres": {
+    description:
+      "Durable actors on PostgreSQL beside the same statement without actors, with many keys and nodes, and 25 ms away; a million rows in the inbox; in about five minutes",
+    commands: [
+      "bench --quiet --allow-all --config tests/postgres/deno.json tests/postgres/store_bench.ts tests/postgres/growth_bench.ts tests/postgres/distance_bench.ts tests/postgres/inbox_bench.ts",
+    ],
+  },
+};

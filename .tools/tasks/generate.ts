@@ -1,0 +1,21 @@
+import type { Choices } from "./choice.ts";
+
+/** The choices of `deno task generate`, which write the files that are not written by hand. */
+export const GENERATORS: Choices = {
+  "proto": {
+    description: "Make proto/gen/ from proto/envelope.proto",
+    commands: ["run --no-lock --allow-read --allow-write=proto/gen --allow-env --allow-sys .tools/generate/proto.ts"],
+  },
+  "page": {
+    description: "Make cluster/observer/gen/ from the sources of the page in cluster/observer/page/",
+    commands: ["run --allow-read --allow-write=cluster/observer/gen .tools/generate/page.ts"],
+  },
+  "worker": {
+    description: "Compile the program of the SQLite thread into src/durable/store/sqlite/gen/",
+    commands: ["run --allow-read --allow-write=src/durable/store/sqlite/gen .tools/generate/worker.ts"],
+  },
+  "pictures": {
+    description: "Make the pictures of the page for the manual, in Chromium",
+    commands: ["run --quiet --config tests/browser/deno.json --allow-all .tools/generate/pictures.ts"],
+  },
+};

@@ -1,0 +1,95 @@
+import { type Choices, POSTGRES } from "./choice.ts";
+
+/** The choices of `deno task test:slow`: the tests that the gate has no time for. */
+export const SLOW_TESTS: Choices = {
+  "rolling": {
+    description:
+      "Real processes of an earlier commit and of today in one cluster, replaced one by one, also under load on PostgreSQL, and orders counted through kills; a commit can be named",
+    commands: [
+      `${POSTGRES} tests/postgres/chaos/upgrade.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_nodes.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_gateway.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_client.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_values.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_transactions.ts`,
+      `${POSTGRES} tests/postgres/chaos/count.ts`,
+      `${POSTGRES} tests/postgres/chaos/old_inbox.ts`,
+      "run --allow-net --allow-run --allow-read --allow-write tests/rolling/main.ts",
+    ],
+  },
+  "replicas": {
+    description:
+      "Replicas that have only a URL, on several hosts: a deployment, kills, partitions and PgBouncer; as root, in three minutes",
+    commands: ["run --allow-run --allow-sys=uid tests/hosts/main.ts replicas"],
+  },
+  "upgrade": {
+    description:
+      "100,000 workflows of format 1 are upgraded through kills and listed, on SQLite and PostgreSQL; arguments can change the number",
+    commands: [`${POSTGRES} tests/postgres/chaos/large_upgrade.ts`],
+  },
+  "stores": {
+    description:
+      "The same random programs on the commit that is named and on the working tree, and all rows of their stores compared; in a few minutes",
+    commands: [
+      "run --quiet --allow-run --allow-read --allow-write --config tests/properties/deno.json tests/properties/compare_stores.ts",
+    ],
+  },
+  "large-rows": {
+    description:
+      "An actor of 1 GB is written in the largest turns, moved between PostgreSQL and SQLite, and deleted, under a heap of 256 MB; a large collection is cleared through kills",
+    commands: [
+      "run --quiet --v8-flags=--max-old-space-size=256 --allow-all --config tests/postgres/deno.json tests/postgres/large_rows.ts",
+      `${POSTGRES} tests/postgres/chaos/large_clear.ts`,
+    ],
+  },
+  "long": {
+    description:
+      "The tests and the properties with all their seeds and cases, where the gate tries a sample; in ten minutes",
+    commands: [
+      "test --no-check --parallel --allow-net --allow-read --allow-write --allow-run tests/ -- --long",
+      "test --no-check --config tests/properties/deno.json tests/properties/ -- --long",
+    ],
+  },
+  "membership": {
+    description:
+      "Simulations of membership: how quickly failures are found, news spreads and partitions heal; in half a minute",
+    commands: ["test --no-check --parallel tests/sim/membership/"],
+  },
+  "kills": {
+    description:
+      "The tests of workflows, queues and schedules with a kill at every commit, where the gate tries a few; in a few minutes",
+    commands: [
+      "test --no-check --parallel --allow-read --allow-write tests/src/durable/workflow/ tests/src/durable/queue/ tests/src/durable/schedule/ -- --long",
+    ],
+  },
+  "threads": {
+    description: "64 threads, one that is silent for 30 s, and kills under load; in two minutes, with 2 GB",
+    commands: ["test --allow-read tests/cluster/threads/long.ts"],
+  },
+  "small-heap": {
+    description:
+      "Each limit that bounds the memory of an actor or a workflow, just below and beyond it, under a heap of 256 MB; in about half an hour",
+    commands: ["test --no-check --allow-run --allow-read --allow-write tests/src/durable/small_heap/long.ts"],
+  },
+  "gateway": {
+    description:
+      "Each limit of a gateway, just beyond it, on real sockets and with a small heap; a restore and a compaction; in a minute",
+    commands: [
+      "test --allow-net --allow-run --allow-read --allow-write tests/src/web/long.ts tests/src/web/long_history.ts",
+    ],
+  },
+  "runtimes": {
+    description:
+      "The package on Deno, Node.js and Bun, every way to install it, and under tsx, Jest, vitest and bundlers; about ten minutes",
+    commands: ["test --no-check --allow-all tests/runtimes/main.ts"],
+  },
+  "browser": {
+    description:
+      "The page of the observer and the web demo in Chromium; skipped, and said so, where there is none and it cannot be installed",
+    commands: ["run --quiet --config tests/browser/deno.json --allow-all tests/browser/main.ts"],
+  },
+  "postgres": {
+    description: "The PostgreSQL store with every client, and with servers that are killed, full, read-only or away",
+    commands: [`${POSTGRES} tests/postgres/main.ts --long`],
+  },
+};

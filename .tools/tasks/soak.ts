@@ -1,0 +1,64 @@
+import { type Choices, POSTGRES } from "./choice.ts";
+
+/** The choices of `deno task soak`: long runs with faults, which check that nothing is lost. */
+export const SOAKS: Choices = {
+  "fuzz": {
+    description: "The laws of tests/properties on millions of cases, and ten million damaged frames, for seven minutes",
+    commands: ["run --v8-flags=--expose-gc --config tests/properties/deno.json tests/properties/long.ts --minutes 7"],
+  },
+  "processes": {
+    description:
+      "Real processes that are killed, stopped and cut off, and every message accounted for; the argument is the minutes",
+    commands: ["run --allow-net --allow-run --allow-read bench/soak/processes.ts"],
+  },
+  "durable": {
+    description:
+      "Processes that use a store are killed while they do, and everything is accounted for; the argument is the minutes",
+    commands: ["run --allow-run --allow-read --allow-write bench/soak/durable.ts"],
+  },
+  "orders": {
+    description: "300 orders through 80 kills, against a service outside; arguments can change the numbers",
+    commands: ["run --allow-net --allow-run --allow-read --allow-write bench/soak/orders.ts"],
+  },
+  "cluster": {
+    description:
+      "Entities on four processes and PostgreSQL through kills, stops, cut networks and failovers, with everything accounted for; 20 minutes",
+    commands: [`${POSTGRES} tests/postgres/chaos/soak.ts`],
+  },
+  "queues": {
+    description:
+      "Three processes on PostgreSQL work off 5,000 queued trees of workflows through kills; arguments can change the number",
+    commands: [
+      "run --quiet --allow-all .tools/postgres/with_server.ts --quiet --allow-all --config tests/postgres/deno.json tests/postgres/trees/soak.ts",
+    ],
+  },
+  "entities": {
+    description:
+      "Clusters of durable actors in virtual time, from one seed to another, with a judge for their histories",
+    commands: ["run --quiet bench/soak/entities.ts"],
+  },
+  "following": {
+    description:
+      "Readers of actors and workflows on a simulated cluster with faults; the arguments are the number of seeds and the first one",
+    commands: ["run --quiet tests/src/durable/feed/story.ts"],
+  },
+  "durable-sim": {
+    description:
+      "Durable actors on a store that fails in every way, in virtual time; the arguments are the number of seeds and the first one",
+    commands: ["run bench/soak/durable_sim.ts"],
+  },
+  "service": {
+    description:
+      "examples/service on two nodes and PostgreSQL for an hour, with kills, and all accounted for; the argument is the minutes",
+    commands: [`${POSTGRES} tests/postgres/service/soak.ts`],
+  },
+  "web": {
+    description:
+      "Eight tabs of Chromium type through kills, a shutdown and a frozen node of three on PostgreSQL, in two minutes; --http is without WebSockets",
+    commands: ["run --quiet --config tests/browser/deno.json --allow-all tests/browser/gateway/soak.ts"],
+  },
+  "sim": {
+    description: "The long simulations of the cluster, a thousand hours and more of virtual time; parts can be named",
+    commands: ["run --allow-read bench/soak/simulate.ts"],
+  },
+};
