@@ -1,0 +1,28 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import { BENCHMARKS } from "../.tools/tasks/bench.ts";
+import { GENERATORS } from "../.tools/tasks/generate.ts";
+import { SLOW_TESTS } from "../.tools/tasks/slow_tests.ts";
+import { SOAKS } from "../.tools/tasks/soak.ts";
+import { needs } from "./support/permissions.ts";
+import { runProgram } from "./support/program.ts";
+import { isThere } from "./tidy/source_tree.ts";
+
+needs("read", "run");
+
+Deno.test("the files that the choices of the tasks run are there", () => {
+  const choices = [BENCHMARKS, GENERATORS, SLOW_TESTS, SOAKS].flatMap((task) => Object.values(task));
+  const words = choices.flatMap(({ commands }) => commands).flatMap((command) => command.split(" "));
+  assertEquals(words.filter((word) => !word.startsWith("-") && word.includes("/") && !isThere(word)), []);
+});
+
+Deno.test("a task lists its choices when it gets none or a wrong one, and passes the rest on to a right one", async () => {
+  const run = (...args: string[]) => runProgram("--allow-run", ".tools/tasks/main.ts", ...args);
+  for (const args of [["soak"], ["soak", "constructor"]]) {
+    const { code, stderr } = await run(...args);
+    assertEquals(code, 2);
+    assertStringIncludes(stderr, "\n  cluster ");
+  }
+  const { code, stderr } = await run("bench", "guard", "main", "--rounds=none");
+  assertEquals(code, 2);
+  assertStringIncludes(stderr, "Usage: deno task bench guard COMMIT");
+});
