@@ -312,6 +312,8 @@ export class StepRunner implements TaskHost {
   stored(name: string): void {
     this.#tasks.delete(name);
     this.#active.delete(name);
+    // Not earlier: retries can succeed faster than their outcomes are stored, and those would pile up.
+    this.#pauses?.endTurn(name);
     this.#skips?.resolve(name);
   }
 
@@ -571,7 +573,6 @@ export class StepRunner implements TaskHost {
     }
     if (isTransaction) result = await this.#endTransaction(step, result, kept);
     this.#abortable?.delete(name);
-    this.#pauses?.endTurn(name);
     this.#ended.push({ outcome: { name, ...result }, kept });
     this.#owner.stepChanged();
   }
@@ -623,7 +624,6 @@ export class StepRunner implements TaskHost {
     await this.#owner.record({ type: "undo", name, isSkipped, spent: kept });
     (this.#undone ??= new Set()).add(name);
     this.stored(name);
-    this.#pauses?.endTurn(name);
     this.#isUndoing = false;
     this.#owner.stepChanged();
   }

@@ -56,6 +56,22 @@ test("the retries of a wide fan-out wait for a slow store, and the first failure
   }, { store });
 });
 
+test("retries that succeed wait for a slow store too, so that their outcomes do not pile up", async () => {
+  let tries = 0;
+  let stall: PromiseWithResolvers<void> | undefined;
+  const store = interceptedStore(newWorld().store, { commit: async (commit) => (await stall?.promise, commit()) });
+  await live(fanOut((attempt) => (tries++, attempt === 2), 1_000), async (job, clock) => {
+    await job.start(1);
+    await clock.advance(1);
+    stall = Promise.withResolvers();
+    await clock.advance(1_000);
+    const retries = tries - SIZE;
+    stall.resolve();
+    await clock.advance(1);
+    assertEquals([retries, (await job.status()).done], [AWAKE_RETRIES_MAX + 100, SIZE]);
+  }, { store });
+});
+
 test("a step of a wide fan-out can be skipped while it pauses, and a cancel ends all pauses", async () => {
   let tries = 0;
   await live(fanOut(() => (tries++, false), 50_000), async (job, clock) => {
