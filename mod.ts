@@ -2,8 +2,8 @@
  * Typed actors for Deno, on web-standard APIs: bounded mailboxes, supervision, death watch, streams, timers and a
  * registry.
  *
- * An actor is a class with one method for each message, named by the `type` of the message; what the method returns is
- * the reply. {@linkcode ActorSystem.spawn} starts it and returns its address, the only way for other code to reach it.
+ * An actor is a class with one method for each message, and the method's result is the reply.
+ * {@linkcode ActorSystem.spawn} starts it and returns its address, the only way for other code to reach it.
  *
  * ```ts
  * import { Actor, ActorSystem, type Message } from "@cinema/cinema";
@@ -28,20 +28,20 @@
  * assertEquals(reply, "Hello, Cinema! You are number 2.");
  * ```
  *
- * Read on at {@linkcode Actor} for handlers and hooks, {@linkcode ActorRef} for sending, {@linkcode Context} for what
- * an actor can do, {@linkcode LateReply} for an answer that comes later, {@linkcode SupervisorStrategy} for failures
- * and {@linkcode SystemEvent} for what can be observed.
+ * See {@linkcode MethodActor} and {@linkcode ask} to get started, {@linkcode Actor} for typed messages and hooks,
+ * {@linkcode ActorRef} for sending, {@linkcode Context} for what an actor can do, {@linkcode LateReply} for an answer
+ * that comes later, {@linkcode SupervisorStrategy} for failures and {@linkcode SystemEvent} for what can be observed.
  *
- * The other entries of the package:
+ * The package's other entry points:
  *
  * - `@cinema/cinema/remote`: the same typed messages to actors of another process, encrypted, with back-pressure;
  * - `@cinema/cinema/cluster`: many processes as one system, and messages by name;
  * - `@cinema/cinema/durable`: state and workflows that survive the process, and actors by key;
  * - `@cinema/cinema/web` and `@cinema/cinema/client`: pages that call those actors and follow their events;
- * - `@cinema/cinema/observer`: a page that shows what all of them are doing;
+ * - `@cinema/cinema/observer`: a live dashboard;
  * - `@cinema/cinema/threads`: an actor system on every core;
  * - `@cinema/cinema/telemetry`: traces and metrics, by OpenTelemetry;
- * - `@cinema/cinema/testing`: virtual time, an actor that records what it gets, and a simulated cluster.
+ * - `@cinema/cinema/testing`: virtual time, test probes, crash tests and a simulated cluster.
  *
  * @module
  */

@@ -35,7 +35,7 @@ export function sayOn(link: Link, payload: Uint8Array): boolean {
   return true;
 }
 
-/** Whether a frame is one of the channel. */
+/** Whether a frame belongs to the channel. */
 export function isChannel({ messageType, targetActor, isResponse }: Envelope): boolean {
   return targetActor.length === 0 && messageType === CHANNEL_TYPE && !isResponse;
 }
@@ -61,7 +61,7 @@ export class Channel implements LinkSession, ChannelPeer {
     });
   }
 
-  /** Whether the other side has announced that it closes. */
+  /** Whether the other side has announced that it is closing. */
   get isLeft(): boolean {
     return this.#isLeft;
   }

@@ -1,5 +1,5 @@
 /**
- * The errors of the remote layer. Those about one message say what became of it in `outcome`.
+ * The errors of the remote layer. Those about one message say what happened to it in `outcome`.
  * @module
  */
 
@@ -96,7 +96,7 @@ export class ConnectionLostError extends MessageError {
 
   /** The name of the class. */
   override name = "ConnectionLostError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" | "unknown";
 
   /** Called by the runtime. */
@@ -134,7 +134,7 @@ export class NoRouteError extends MessageError {
 
   /** The name of the class. */
   override name = "NoRouteError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" = "not-delivered";
 }
 
@@ -168,7 +168,7 @@ export class ReplyLostError extends MessageError {
 
   /** The name of the class. */
   override name = "ReplyLostError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "handled" = "handled";
 }
 

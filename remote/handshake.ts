@@ -37,7 +37,7 @@ export interface ServerPeer {
   readonly node: string;
   /** Identifies one start of the node. Absent for Cinema-rs peers. */
   readonly uid?: string;
-  /** Bytes of the largest frame that it takes. */
+  /** The largest frame that it accepts, in bytes. */
   readonly frameBytesMax: number;
   /** Messages that may be sent to each actor before its first grant. */
   readonly windowMessages: number;
@@ -79,7 +79,7 @@ export interface ServerHandshakeOptions extends HandshakeOptions {
 
 /** A connection whose handshake is done. */
 export interface Connected<P> {
-  /** The connection, encrypted where there is a key. */
+  /** The connection, encrypted if there is a key. */
   readonly connection: Connection;
   /** May hold bytes that arrived right after the handshake. */
   readonly decoder: FrameDecoder;
@@ -88,7 +88,7 @@ export interface Connected<P> {
 }
 
 /**
- * Shakes hands as a client. When that fails the connection is closed.
+ * Performs the client's side of the handshake, and closes the connection if that fails.
  *
  * @throws {HandshakeError} When the two do not agree.
  */
@@ -103,7 +103,7 @@ export function shakeHandsWithServer(
 }
 
 /**
- * Shakes hands as a server. When that fails the connection is closed.
+ * Performs the server's side of the handshake, and closes the connection if that fails.
  *
  * @throws {HandshakeError} When the two do not agree, or `admit` refuses.
  */

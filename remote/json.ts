@@ -27,7 +27,7 @@ const VALUE_OPTIONS = { keepsNegativeZero: true } as const;
 
 /** The codec returned by `json()`. `protocol()` accepts it only for message types that it can carry. */
 export interface JsonCodec<in out T> extends Codec<T> {
-  /** Phantom: never present at run time. */
+  /** A marker for the compiler, never present at run time. */
   readonly "~json"?: "JSON" | undefined;
 }
 
@@ -68,8 +68,8 @@ export function json<T>(): JsonCodec<T>;
 /**
  * A JSON codec that validates incoming values. `check` receives the parsed value and returns it as a `T`. If `check`
  * throws, the message is refused and no handler sees it. The `parse` function of a Zod, Valibot or ArkType schema fits
- * here. Only plain JSON travels, so the peer cannot construct any object. Because `check` can, objects with `toJSON()`,
- * such as a `Date`, may be sent with this codec.
+ * here. Only plain JSON travels, so the peer cannot construct any object. You may still send objects with `toJSON()`,
+ * such as a `Date`, because `check` can rebuild them.
  *
  * @typeParam T The type of the encoded values.
  *

@@ -42,7 +42,7 @@ export const LARGE_BYTES = 65_536;
 /** Senders that may wait for credit on one connection, as for one mailbox. */
 export const WAITING_MAX = 10_000;
 
-/** Connections that a server takes. */
+/** The maximum number of connections of a server. */
 export const CONNECTIONS_MAX = 1_024;
 
 /** Concurrent handshakes per server. A further one aborts the oldest. */
@@ -51,16 +51,19 @@ export const HANDSHAKES_MAX = 128;
 /** How long a client has to reconnect when asked. After that, the server disconnects it once the session is idle. */
 export const RENEWAL_MS = 1_000;
 
-/** Ms that a handshake may take: several round trips to the other side of the world. */
+/** Milliseconds that a handshake may take: several round trips to the other side of the world. */
 export const HANDSHAKE_TIMEOUT_MS = 5_000;
 
-/** Ms that an attempt to connect may take, the handshake included. */
+/** Milliseconds that an attempt to connect may take, the handshake included. */
 export const CONNECT_TIMEOUT_MS = 10_000;
 
 /** A peer is pinged after this much silence. */
 export const HEARTBEAT_MS = 5_000;
 
-/** Ms of silence after which a connection counts as lost: three heartbeats, so that one that is late does no harm. */
+/**
+ * Milliseconds of silence after which a connection counts as lost: three heartbeats, so that one that is late does no
+ * harm.
+ */
 export const SILENCE_MS = 15_000;
 
 /** The delay before the first attempt to reconnect, without jitter. It doubles with each attempt. */
@@ -69,19 +72,19 @@ export const RECONNECT_MIN_MS = 50;
 /** The longest delay between two attempts to reconnect, without jitter. */
 export const RECONNECT_MAX_MS = 5_000;
 
-/** Ms that senders wait for a lost connection; then they fail, and new ones fail at once. */
+/** How long senders wait for a lost connection to return. After that they fail, and new sends fail at once. */
 export const OUTAGE_MS = 5_000;
 
-/** Ms that a close waits for open messages, as the shutdown of a system does. */
+/** Milliseconds that a close waits for open messages, as the shutdown of a system does. */
 export const CLOSE_TIMEOUT_MS = 10_000;
 
-/** Ms that an ask may take, the same as within a process. */
+/** Milliseconds that an ask may take, the same as within a process. */
 export const ASK_TIMEOUT_MS = 5_000;
 
 /** Servers that a pool keeps connections to. */
 export const POOL_MAX = 64;
 
-/** Bytes of a frame during the handshake, while the peer has not proved who it is. */
+/** The maximum frame size during the handshake, while the peer has not proved who it is. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 4_096;
 
 /** A channel's write buffer limit. Further payloads are dropped, so a peer that never reads uses bounded memory. */

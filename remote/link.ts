@@ -30,7 +30,7 @@ export interface LinkSession {
  * a pong, which peers of earlier versions ignore.
  */
 export interface Preamble {
-  /** Called before each write. Returns the payloads to send first: none unless there is news. */
+  /** Called before each write. Returns the payloads to send first: none unless something has changed. */
   next(): readonly Uint8Array[];
   /** Called with a payload of the peer, before any later frame is handled. */
   received(payload: Uint8Array): void;
@@ -44,7 +44,7 @@ export interface LinkOptions {
   readonly clock: Clock;
   /** The heartbeat interval; 0 disables heartbeats. */
   readonly heartbeatMs: number;
-  /** Ms without a whole frame after which the connection is lost. */
+  /** Milliseconds without a whole frame after which the connection is lost. */
   readonly silenceMs: number;
   /**
    * Set by clients. A server stops reading while its actors are behind, so a stalled write does not mean that it is

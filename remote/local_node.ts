@@ -11,7 +11,7 @@ import type { ActorRef, AnyMessage } from "../mod.ts";
  * @typeParam M The messages that the actor takes.
  */
 export interface RemoteHandler<in M extends AnyMessage> {
-  /** Phantom: never present at run time. */
+  /** A marker for the compiler, never present at run time. */
   readonly "~messages"?: ((m: M) => void) | undefined;
   /** The name under which other nodes reach the actor. */
   readonly name: string;

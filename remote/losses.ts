@@ -1,6 +1,6 @@
 /**
- * Reports what a client, a server or a cluster node loses while the program does not read its events. They belong to no
- * actor system, so the reports go to the console, summed up like those of a system.
+ * Reports the lost messages of a client, server or cluster node while the program does not read its events. These
+ * objects belong to no actor system, so the reports go to the console, summarized like those of a system.
  * @module
  */
 

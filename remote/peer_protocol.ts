@@ -31,9 +31,9 @@ import {
 export interface PeerProtocol {
   /** Whether idle connections exchange heartbeats. */
   readonly hasHeartbeat: boolean;
-  /** Shakes hands over a connection that this side has made; where that fails, the connection is closed. */
+  /** Performs the handshake on an outgoing connection, and closes the connection if that fails. */
   shakeHandsWithServer(connection: Connection, options: ClientHandshakeOptions): Promise<Connected<ServerPeer>>;
-  /** Shakes hands over a connection that this side has accepted; where that fails, the connection is closed. */
+  /** Performs the handshake on an incoming connection, and closes the connection if that fails. */
   shakeHandsWithClient(connection: Connection, options: ServerHandshakeOptions): Promise<Connected<ClientPeer>>;
   /** Opens the session of a client. */
   openClientSession<A, T>(

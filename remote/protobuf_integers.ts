@@ -1,12 +1,12 @@
 /**
  * Checks the integer fields of protobufjs reflection types. protobufjs itself encodes `NaN` as 0 and cuts off the high
- * bits of a number that is too large, so the receiver would get another number than the one that was sent.
+ * bits of a number that is too large, so the receiver would get a different number from the one that was sent.
  * @module
  */
 
 import { keepEnd, keepStart } from "../src/spi.ts";
 
-/** As much of a protobufjs `Type` as is used here. */
+/** The part of a protobufjs `Type` that is used here. */
 interface ReflectedType {
   readonly fieldsArray: readonly ReflectedField[];
 }
@@ -150,7 +150,7 @@ function listCheck(check: Check): Check {
 
 function mapCheck(field: ReflectedField, checkValue: Check | undefined): Check | undefined {
   const keyType = field.keyType!;
-  // A key of 64 bits is text that no number could hold.
+  // A 64-bit key is a string, because a number could not hold it.
   const checkKey = keyType.endsWith("32") ? integerCheck(keyType, field) : undefined;
   if (checkKey === undefined && checkValue === undefined) return undefined;
   return (map) => {

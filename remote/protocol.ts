@@ -98,7 +98,7 @@ export type ProtocolTable<M extends AnyMessage> = [M] extends [never]
  * @typeParam M The messages.
  */
 export interface Protocol<in out M extends AnyMessage> {
-  /** Phantom: never present at run time. */
+  /** A marker for the compiler, never present at run time. */
   readonly "~messages"?: ((m: M) => M) | undefined;
   /** The `type` of each message. */
   readonly types: readonly M["type"][];
@@ -180,7 +180,7 @@ export class MessageCodecs {
   readonly replyName: string;
   /** Whether the reply carries a value, instead of only confirming that the message was handled. */
   readonly hasReply: boolean;
-  /** Whether answers are behind a `json(check)`, so that the peer's rejections must not construct objects either. */
+  /** Whether answers are decoded by `json(check)`, so that the peer's rejections must not construct objects either. */
   readonly takesOnlyJson: boolean;
   readonly #request: AnyCodec;
   readonly #reply: AnyCodec | undefined;
@@ -207,13 +207,13 @@ export class MessageCodecs {
     return encodeRoute(this.name, target);
   }
 
-  /** Encodes a message; throws what the codec throws. */
+  /** Encodes a message; rethrows the codec's errors. */
   encode(message: AnyMessage): Uint8Array {
     this.#checkRequest?.(message);
     return finish(encodeWith(this.#request, message));
   }
 
-  /** Decodes a message; throws what the codec throws. */
+  /** Decodes a message; rethrows the codec's errors. */
   decode(payload: Uint8Array): AnyMessage {
     const decoded = this.#request.decode(payload);
     if (typeof decoded !== "object" || decoded === null) {
@@ -233,13 +233,13 @@ export class MessageCodecs {
     }
   }
 
-  /** Encodes a reply; throws what the codec throws. */
+  /** Encodes a reply; rethrows the codec's errors. */
   encodeReply(value: unknown): Uint8Array {
     this.#checkReply?.(value);
     return this.#reply === undefined ? NOTHING : finish(encodeWith(this.#reply, value));
   }
 
-  /** Decodes a reply; throws what the codec throws. */
+  /** Decodes a reply; rethrows the codec's errors. */
   decodeReply(payload: Uint8Array): unknown {
     return this.#reply === undefined ? undefined : this.#reply.decode(payload);
   }

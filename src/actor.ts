@@ -11,9 +11,9 @@ import type { AnyMessage, Reply } from "./message.ts";
 import type { Terminated } from "./watch.ts";
 
 /**
- * Names that the `type` of a message must not have, because they are methods already: the hooks (`started`, `stopped`,
- * `terminated`) and what every object has (`toString` and so on). An actor with such a message does not compile, and a
- * message that still arrives with such a `type` counts as unhandled: it never calls the method.
+ * Names that cannot be the `type` of a message, because they are already methods: the hooks (`started`, `stopped`,
+ * `terminated`) and the methods of every object (`toString` and so on). An actor with such a message does not compile,
+ * and a message that still arrives with such a `type` counts as unhandled: it never calls the method.
  *
  * @example
  * ```ts
@@ -93,8 +93,8 @@ export type Handlers<M extends AnyMessage> = {
 };
 
 /**
- * What `spawn` requires of an actor besides its handlers: the phantom from which `M` is inferred, and the hooks. The
- * hooks are repeated as properties because methods are bivariant, and only properties are checked strictly.
+ * What `spawn` requires of an actor besides its handlers: the type marker from which `M` is inferred, and the hooks.
+ * The hooks are repeated as properties because methods are bivariant, and only properties are checked strictly.
  * {@linkcode Factory} uses this type. Every subclass of {@linkcode Actor} satisfies it, so you never need to name it.
  *
  * @typeParam M The protocol of the actor.
@@ -163,18 +163,17 @@ export abstract class Actor<in M extends AnyMessage = never> {
     brand(this, "Actor");
   }
 
-  /** Phantom: never present at run time; it is required, so that only subclasses are actors. */
+  /** A marker for the compiler, never present at run time. It is required, so that only subclasses are actors. */
   declare readonly "~messages": (m: M) => void;
   /**
    * Runs before the first message of an incarnation: after `spawn` and again after each restart. Messages wait until it
-   * has settled. A failure in it leaves nothing to resume: `resume` then stops the actor.
+   * has settled. If it fails, there is nothing to resume, so the `resume` strategy stops the actor.
    */
   started?(ctx: Context<M>): void | Promise<unknown>;
   /**
-   * Runs once for each incarnation whose `started` was called, when it ends and its children have ended: the place to
-   * close what the actor holds. Its `ctx` is closed already. It has `stopTimeout` ms, and it is skipped after a handler
-   * was abandoned. A failure in this hook is reported as an event and, if the actor is stopping, becomes its stop
-   * reason.
+   * Runs when an incarnation whose `started` was called ends, after its children have ended. Close the actor's
+   * resources here. Its `ctx` is already closed. The hook may take `stopTimeout` ms, and is skipped if a handler was
+   * abandoned. A failure in this hook is reported as an event and, if the actor is stopping, becomes its stop reason.
    */
   stopped?(ctx: Context<M>): void | Promise<unknown>;
   /**
@@ -209,8 +208,8 @@ export type MessagesOf<A> = A extends { readonly "~messages": (m: infer M extend
   : never;
 
 /**
- * Makes the actor: once at `spawn` and once for each restart (`ctx.restarts` counts them), which is why `spawn` takes a
- * factory and not an instance. Every message must have its handler, and every handler and hook the right type. If the
+ * Creates the actor: once at `spawn` and once for each restart (`ctx.restarts` counts them), which is why `spawn` takes
+ * a factory and not an instance. Every message must have its handler, and every handler and hook the right type. If the
  * factory throws, the actor has failed and its strategy applies.
  *
  * @example
@@ -240,8 +239,8 @@ export type MessagesOf<A> = A extends { readonly "~messages": (m: infer M extend
 export type Factory<M extends AnyMessage> = () => Spawnable<M> & Handlers<M>;
 
 /**
- * A class of actors with protocol `M`, abstract or not: what {@linkcode ActorSystem.lookup} takes to know the type of
- * the address it returns.
+ * A class of actors with protocol `M`, abstract or not: {@linkcode ActorSystem.lookup} takes it to determine the type
+ * of the address that it returns.
  *
  * @example
  * ```ts

@@ -7,7 +7,7 @@ import type { AnyMessage, MessageOfType, Reply } from "./message.ts";
 import type { Terminated } from "./watch.ts";
 
 /**
- * How a `send` or `doSend` may end early.
+ * Options that limit how long a `send` or `doSend` waits.
  *
  * @example
  * ```ts
@@ -32,31 +32,31 @@ import type { Terminated } from "./watch.ts";
  */
 export interface SendOptions {
   /**
-   * The time in ms that the whole send may take, the wait for room included. `Infinity` means no limit. The time-out
-   * never fires early. It can be up to 10 ms late, or more if a busy process delays its timers. It must be a number
-   * >= 0.
+   * The time in ms that the whole send may take, including the wait for room in the mailbox. `Infinity` means no limit.
+   * The timeout never fires early. It can be up to 10 ms late, or more if a busy process delays its timers. It must be
+   * a number >= 0.
    *
    * @default {5000} for `send` (see `askTimeout` of the system); no limit for `doSend`
    */
   readonly timeout?: number | undefined;
   /**
    * Ends the wait when it aborts: `send` rejects with its reason, `doSend` resolves with `"aborted"` if it still waits
-   * for room. An ask whose handler has not started is then never handled; one that has started goes on, and its reply
+   * for room. An ask whose handler has not started is then never handled; one that has started continues, and its reply
    * is dropped. A message that `doSend` has put into the mailbox stays there.
    */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * What `trySend` did:
+ * The result of `trySend`:
  *
  * - `"sent"`: the message is in the mailbox, which does not mean that it will be handled successfully;
- * - `"full"`: there is no room, or others wait for room already;
+ * - `"full"`: the mailbox has no room, or other senders are already waiting;
  * - `"closed"`: the actor has ended or is stopping;
- * - `"refused"`: the message itself cannot be taken: it is not an object with a string `type`, or the mailbox's
- *   `size()` threw or did not give a finite number >= 0 for it.
+ * - `"refused"`: the message is invalid: it is not an object with a string `type`, or the mailbox's `size()` threw or
+ *   did not return a finite number >= 0 for it.
  *
- * After anything but `"sent"` nothing has changed: the actor never sees the message.
+ * With any result but `"sent"`, the actor never sees the message.
  *
  * @example
  * ```ts
@@ -81,10 +81,10 @@ export interface SendOptions {
 export type TrySendResult = "sent" | "full" | "closed" | "refused";
 
 /**
- * What `doSend` did: as {@linkcode TrySendResult}, or its wait for room ended early:
+ * The result of `doSend`: a {@linkcode TrySendResult}, or the reason why its wait for room ended early:
  *
- * - `"full"`: as many senders as `maxWaiting` allows wait for room already;
- * - `"closed"`: the actor has ended or is stopping, or it did so while the sender waited;
+ * - `"full"`: `maxWaiting` senders are already waiting for room;
+ * - `"closed"`: the actor has ended or is stopping, or it began to stop while the sender waited;
  * - `"timeout"`: there was no room within `timeout` ms;
  * - `"aborted"`: the `signal` aborted before there was room.
  *
@@ -175,32 +175,33 @@ export interface Send<in M extends AnyMessage> {
  * ```
  */
 export interface ActorRef<in M extends AnyMessage> {
-  /** Names the actor within its system: the labels from the top of the tree down, as in `/store-1/cache`. */
+  /** The actor's path within its system: the names of its ancestors and its own, as in `/store-1/cache`. */
   readonly id: string;
   /**
-   * Asks: resolves with the reply of the handler, or rejects, always within its time-out. If the mailbox is full, it
-   * first waits for room, in the same queue as `doSend`.
+   * Sends a message and resolves with the handler's reply. The promise always settles within the timeout. If the
+   * mailbox is full, it first waits for room, in the same queue as `doSend`.
    *
    * @throws {ActorFailedError} When the handler threw; `cause` is what it threw.
    * @throws {Rejection} When the handler threw a `Rejection`: this same object.
    * @throws {AskTimeoutError} When `timeout` ms have passed.
    * @throws {MailboxClosedError} When the actor has ended or is stopping, or does so before the handler has started.
-   * @throws {MailboxFullError} When as many senders as `maxWaiting` allows wait for room already.
+   * @throws {MailboxFullError} When `maxWaiting` senders are already waiting for room.
    * @throws {UnhandledMessageError} When the actor has no handler for the `type` of the message.
-   * @throws {MessageRefusedError} When the message itself cannot be taken.
+   * @throws {MessageRefusedError} When the message is invalid.
    * @throws {HandlerAbandonedError} When the actor was stopping and the handler aborted or did not settle in time, or
    * the actor ended before its {@linkcode LateReply} was settled.
    * @throws {RangeError} When `timeout` is not a number >= 0.
    */
   readonly send: Send<M>;
   /**
-   * Tells: waits for room in the mailbox and resolves with what happened; it never rejects, so it need not be
-   * awaited. Senders are admitted first come, first served. A message that was not sent is a dead letter.
+   * Sends a message without waiting for its reply. It waits for room in the mailbox, and resolves with the result. It
+   * never rejects, so it need not be awaited. Senders are admitted first come, first served. A message that was not
+   * sent is a dead letter.
    *
    * @throws {RangeError} At once, when `timeout` is not a number >= 0.
    */
   doSend(msg: M, options?: SendOptions): Promise<SendResult>;
-  /** Tells without ever waiting. An unsent message is left to the caller, and does not become a dead letter. */
+  /** Sends a message if the mailbox has room now, and never waits. An unsent message does not become a dead letter. */
   trySend(msg: M): TrySendResult;
   /**
    * A stream whose chunks are sent to the actor, with back-pressure: `readable.pipeTo(addr.writable())`. Closing or
@@ -238,8 +239,8 @@ export interface ActorRef<in M extends AnyMessage> {
 }
 
 /**
- * An actor of this process: what `spawn` returns. It stays the same over restarts, and it may be kept after the actor
- * has ended: nothing is sent then.
+ * The address of an actor in this process, as returned by `spawn`. It stays the same across restarts. You may keep it
+ * after the actor has ended, but sends then fail.
  *
  * @typeParam M The messages that can be sent.
  *
@@ -277,7 +278,7 @@ export interface Addr<in M extends AnyMessage> extends ActorRef<M> {
    * waits for it would spin forever.
    */
   readonly ready: Promise<void>;
-  /** Whether it takes messages: `true` also while it restarts, `false` from the moment its stop was requested. */
+  /** Whether the actor accepts messages. It stays `true` during a restart, and is `false` once a stop is requested. */
   readonly isAlive: boolean;
   /**
    * Resolves when the actor has ended, after its `stopped` hook; it never rejects. Restarts do not count. Awaiting this
@@ -287,8 +288,8 @@ export interface Addr<in M extends AnyMessage> extends ActorRef<M> {
 }
 
 /**
- * Any local address: the top of `Addr`, because `Addr` is contravariant. Nothing can be sent to it. Addresses of other
- * processes are an `ActorRef<never>`, too.
+ * The type that every local address fits. It can be watched and stopped, but nothing can be sent to it. To include
+ * remote addresses, use `ActorRef<never>`.
  *
  * @example
  * ```ts

@@ -6,18 +6,18 @@
 import { brand } from "./internal/brand.ts";
 import { MessageError, type MessageErrorOptions } from "./message_errors.ts";
 
-/** What {@linkcode AskTimeoutError} knows: the message, and what the actor was doing. */
+/** The details of an {@linkcode AskTimeoutError}: the message, and what the actor was doing. */
 export interface AskTimeoutErrorOptions extends MessageErrorOptions {
-  /** The time-out in ms. */
+  /** The timeout in ms. */
   readonly timeoutMs: number;
-  /** Whether the handler had started; `undefined` where that cannot be known. */
+  /** Whether the handler had started; `undefined` if that cannot be known. */
   readonly started: boolean | undefined;
-  /** How many messages were queued for the actor; `undefined` where that cannot be known. */
+  /** How many messages were queued for the actor; `undefined` if that cannot be known. */
   readonly queued: number | undefined;
   /** How long in ms the actor's current handler has been running; `undefined` when none runs. */
   readonly busyMs: number | undefined;
   /**
-   * What became of the message.
+   * What happened to the message.
    *
    * @default {"not-delivered"} when `started` is `false`, otherwise `"unknown"`
    */
@@ -27,8 +27,9 @@ export interface AskTimeoutErrorOptions extends MessageErrorOptions {
 }
 
 /**
- * The reply did not come in time. When `started` is false, the message will not be handled any more; when it is true,
- * the handler goes on and its reply is dropped. `busyMs` and `queued` tell a hung handler from a long queue.
+ * The reply did not come in time. When `started` is false, the message will never be handled. When it is true, the
+ * handler continues and its reply is dropped. Use `busyMs` and `queued` to distinguish a hung handler from a long
+ * queue.
  *
  * @example
  * ```ts
@@ -57,15 +58,15 @@ export class AskTimeoutError extends MessageError {
 
   /** The name of the class. */
   override name = "AskTimeoutError";
-  /** What became of the message: `"unknown"` when its handler had started or may have. */
+  /** What happened to the message: `"unknown"` when its handler had started or may have. */
   readonly outcome: "not-delivered" | "unknown";
-  /** The time-out in ms. */
+  /** The timeout in ms. */
   readonly timeoutMs: number;
-  /** Whether the handler had started; `undefined` where the actor is in another process. */
+  /** Whether the handler had started; `undefined` if the actor is in another process. */
   readonly started: boolean | undefined;
   /**
    * How many messages were queued in the actor's mailbox. For a remote actor, how many wait in this process to be sent
-   * to it, or `undefined` if the remote process detected the time-out.
+   * to it, or `undefined` if the remote process detected the timeout.
    */
   readonly queued: number | undefined;
   /** How long in ms the actor's current handler has been running; `undefined` when none runs. */
@@ -93,7 +94,7 @@ export function localStateOf({ started, queued = 0, busyMs }: AskTimeoutErrorOpt
   return `its handler had ${started ? "" : "not "}started, ${messagesAre(queued)} queued, ${activity}`;
 }
 
-/** Describes how far a message to another process had come. */
+/** Describes how far a message to another process had travelled. */
 function remoteStateOf(outcome: "not-delivered" | "unknown", queued: number | undefined): string {
   const sent = outcome === "unknown" ? "it was sent" : "it was not sent";
   if (queued === undefined) return `${sent}, but the receiver did not answer in time`;

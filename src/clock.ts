@@ -47,11 +47,13 @@ export interface ClockTimer {
  */
 export interface Clock {
   /**
-   * Ms between checks of send deadlines, which expire up to two ticks late and never early. `0` for a virtual clock,
-   * whose time stands still between timers: deadlines are then exact.
+   * Milliseconds between checks of send deadlines, which expire up to two ticks late and never early. `0` for a virtual
+   * clock, whose time stands still between timers: deadlines are then exact.
    */
   readonly tickMs: number;
-  /** Ms since an arbitrary fixed moment. Monotonic, so that changing the wall clock never expires anything. */
+  /**
+   * Milliseconds since an arbitrary fixed moment. Monotonic, so that changing the wall clock never expires anything.
+   */
   now(): number;
   /** Calls back once, after at least `delayMs` ms, never synchronously. `delayMs` is finite and >= 0. */
   schedule(delayMs: number, callback: () => void): ClockTimer;
@@ -59,7 +61,7 @@ export interface Clock {
   yield(): Promise<void>;
 }
 
-// Not in the web's own types: Deno and Node have it, and it costs 2 us where a MessageChannel costs 5.
+// `setImmediate` is not a web standard, but Deno and Node.js have it. It costs 2 us where a MessageChannel costs 5.
 const realSetImmediate = unfaked<((callback: () => void) => unknown) | undefined>("setImmediate");
 
 /** `queueMicrotask`, which Jest and Sinon replace by a function that waits until the test moves its time. */
@@ -120,7 +122,7 @@ function hasOtherFakes(): boolean {
 /** Advances the time as far as `source` has advanced. When the source is swapped or set back, the time stays. */
 function follow(source: unknown, reading: number): number {
   followed ??= { time: platformNow.call(platformPerformance), source: undefined, reading };
-  // From a whole number, whole ms add up without rounding errors, which would make a timer 1 ms late.
+  // Starting from a whole number avoids rounding errors, which would make a timer 1 ms late.
   if (source !== followed.source) followed.time = Math.ceil(followed.time);
   else if (reading > followed.reading) followed.time += reading - followed.reading;
   followed.source = source;
@@ -139,7 +141,7 @@ export function isFaked(clock: Clock): boolean {
  * was set earlier may never fire.
  */
 export function currentTimers(): unknown {
-  // Every ask comes here. On Deno `setTimeout` is a getter, so it is read only if there is a sign of fakes.
+  // Every ask calls this. On Deno `setTimeout` is a getter, so it is read only if there is a sign of fakes.
   return Date === PlatformDate && followed === undefined ? platformSetTimeout : setTimeout;
 }
 
@@ -149,8 +151,8 @@ export function unixMs(): number {
 }
 
 /**
- * The real clock, which a system has unless told otherwise: `performance.now()`, `setTimeout` (of any length, and never
- * early) and a macrotask to yield. It looks at deadlines every 5 ms.
+ * The real clock, which a system uses by default: `performance.now()`, `setTimeout` (of any length, and never early)
+ * and a macrotask to yield. It checks deadlines every 5 ms.
  *
  * It follows the fake timers of vitest, Jest and Sinon, and others that replace `Date` and `setTimeout`. A
  * `ManualClock` (from `@cinema/cinema/testing`) does more: at each step it also waits for the actors to finish their
@@ -184,7 +186,7 @@ export const backgroundClock: Clock = {
   ...systemClock,
   schedule(delayMs: number, callback: () => void): ClockTimer {
     const id = setTimeout(callback, delayMs);
-    // In a browser it is a number, and there is no process to keep alive.
+    // In a browser the timer is a number, and there is no process to keep alive.
     (id as { unref?: () => void }).unref?.();
     return { cancel: () => clearTimeout(id) };
   },

@@ -1,5 +1,5 @@
 /**
- * What an actor sees of the runtime while it handles a message.
+ * The context through which an actor uses the runtime.
  * @module
  */
 
@@ -12,10 +12,10 @@ import type { SpawnOptions } from "./options.ts";
 import type { TimerHandle } from "./timers.ts";
 
 /**
- * What an actor with protocol `M` sees of the runtime: the second argument of every handler and the last of every hook.
- * It belongs to one incarnation. Once that has ended, the methods that would change the actor throw
- * {@linkcode ContextClosedError}: `spawnChild`, `stopChild`, `runLater`, `runInterval`, `addStream`, `pipeToSelf`,
- * `watch` and `unwatch`. `stop` then does nothing.
+ * An actor's access to the runtime. It is the second argument of every handler, and the last argument of every hook. It
+ * belongs to one incarnation, which is one instance of the actor between restarts. Once that has ended, the methods
+ * that would change the actor throw {@linkcode ContextClosedError}: `spawnChild`, `stopChild`, `runLater`,
+ * `runInterval`, `addStream`, `pipeToSelf`, `watch` and `unwatch`. `stop` then does nothing.
  *
  * @typeParam M The protocol of the actor.
  *
@@ -48,11 +48,11 @@ import type { TimerHandle } from "./timers.ts";
  * ```
  */
 export interface Context<in M extends AnyMessage> {
-  /** The actor's own address; the same over restarts. */
+  /** The actor's own address; it stays the same across restarts. */
   readonly address: Addr<M>;
   /** The actor's `id`. */
   readonly id: string;
-  /** The system it lives in. */
+  /** The system that the actor belongs to. */
   readonly system: ActorSystem;
   /**
    * Aborts as soon as a stop or a restart is requested, so that a handler can cancel its own I/O; with `drain`, when
@@ -104,8 +104,8 @@ export interface Context<in M extends AnyMessage> {
    */
   stop(): void;
   /**
-   * Starts a child, which ends with this incarnation. The factory is called at once; what it throws is a failure of the
-   * child, not of the caller.
+   * Starts a child, which ends with this incarnation. The factory is called at once; if it throws, the child fails, not
+   * the caller.
    *
    * @throws {NameTakenError} When another child that has not ended has the name.
    * @throws {TypeError | RangeError} When an option is wrong.
@@ -113,7 +113,7 @@ export interface Context<in M extends AnyMessage> {
    */
   spawnChild<C extends AnyMessage>(factory: Factory<C>, options?: SpawnOptions<NoInfer<C>>): Addr<C>;
   /**
-   * Requests the stop of a child, as `stop` does for the actor itself; `terminated` tells when it has ended.
+   * Requests the stop of a child, as `stop` does for the actor itself; `terminated` is called when the child has ended.
    *
    * @throws {TypeError} When it is not a child of this actor.
    * @throws {ContextClosedError} When this incarnation has ended.
@@ -151,7 +151,7 @@ export interface Context<in M extends AnyMessage> {
    */
   sleep(ms: number): Promise<void>;
   /**
-   * Sends `msg` to the actor itself once, after `ms` ms. Such a message is taken even when the mailbox is full. The
+   * Sends `msg` to the actor itself once, after `ms` ms. The message is accepted even when the mailbox is full. The
    * timer ends with this incarnation. A drain does not wait for a pending timer, and its message does not become a dead
    * letter. Do work that must finish before the actor ends in a handler, with {@linkcode Context.sleep} for any waits.
    *
@@ -160,8 +160,8 @@ export interface Context<in M extends AnyMessage> {
    */
   runLater(ms: number, msg: M): TimerHandle;
   /**
-   * Sends `msg` to the actor itself every `ms` ms, the first time after `ms` ms. While one is unhandled no second one
-   * is queued: missed ticks are skipped. The interval does not drift. The timer ends with this incarnation.
+   * Sends `msg` to the actor itself every `ms` ms, the first time after `ms` ms. At most one tick is queued at a time,
+   * and missed ticks are skipped. The interval does not drift. The timer ends with this incarnation.
    *
    * @throws {RangeError} When `ms` is not a finite number > 0.
    * @throws {ContextClosedError} When this incarnation has ended.
@@ -205,12 +205,12 @@ export interface Context<in M extends AnyMessage> {
   addStream<T>(items: ReadableStream<T> | AsyncIterable<T>, handler: StreamHandler<NoInfer<T>>): Disposable;
   /**
    * Sends the result of a promise to the actor itself, which meanwhile handles other messages. `onValue` and `onError`
-   * make the message. They run outside of any turn, so they should not touch the actor's state. Without `onError`, a
+   * create the message. They run outside of any turn, so they should not touch the actor's state. Without `onError`, a
    * rejection is a failure of the actor.
    *
-   * The message is taken even when the mailbox is full. It is for this incarnation only: a stop, a drain or a restart
-   * does not wait for the promise, and a result that comes too late is a dead letter. Pass `signal` to the work, so
-   * that it is cancelled instead.
+   * The message is accepted even when the mailbox is full. It is delivered only to this incarnation: a stop, a drain or
+   * a restart does not wait for the promise, and a result that comes too late is a dead letter. Pass `signal` to the
+   * work, so that it is cancelled instead.
    *
    * @throws {ContextClosedError} When this incarnation has ended.
    *
@@ -282,7 +282,7 @@ export interface Context<in M extends AnyMessage> {
    * Stops watching an actor, which may be a child. No notice is delivered afterwards, even if one is already queued.
    *
    * @throws {TypeError} When `ref` is not an address of this process or of a cluster.
-   * @throws {ContextClosedError} When this incarnation has ended: the watch may be of use to the next one.
+   * @throws {ContextClosedError} When this incarnation has ended, because the next one may still need the watch.
    */
   unwatch(ref: ActorRef<never>): void;
 }

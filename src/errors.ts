@@ -1,12 +1,12 @@
 /**
- * The errors of the runtime: one tree under {@linkcode CinemaError}. Each says what it did to the state.
+ * The errors of the runtime, which all extend {@linkcode CinemaError}. Each documents what has and has not happened.
  * @module
  */
 
 import { brand } from "./internal/brand.ts";
 
 /**
- * Root of the errors of Cinema: `catch` it to tell them from everything else.
+ * The base class of Cinema's errors. Use `instanceof` to distinguish them from other errors.
  *
  * @example
  * ```ts
@@ -149,7 +149,7 @@ export class Rejection<out T = undefined> extends CinemaError {
 
   /** The name of the class. */
   override name = "Rejection";
-  /** What the asker needs to know besides the text. */
+  /** Data for the asker, in addition to the message. */
   readonly detail: T;
 
   /** Creates a rejection to throw; `detail` is required where `T` is not `undefined`. */

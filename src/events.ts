@@ -10,16 +10,16 @@ import type { AnyMessage } from "./message.ts";
 import type { StopReason } from "./watch.ts";
 
 /**
- * Why a message became a dead letter. It was not handled, or not to the end:
+ * Why a message became a dead letter. A dead letter is a message that was not handled, or whose handler did not finish:
  *
- * - `"closed"`, `"full"`, `"timeout"`, `"aborted"`, `"refused"`: it was never taken, and this is what `doSend` resolved
- *   with (see {@linkcode SendResult});
+ * - `"closed"`, `"full"`, `"timeout"`, `"aborted"`, `"refused"`: the mailbox never accepted it, and this is what
+ *   `doSend` resolved with (see {@linkcode SendResult});
  * - `"unhandled"`: the actor has no handler for its type;
- * - `"failed"`: the handler threw; `error` says what;
- * - `"rejected"`: the handler threw the {@linkcode Rejection} in `error`, and nobody asked;
- * - `"stopped"`: the actor ended while it was queued, and nobody asked;
- * - `"abandoned"`: the actor was to end, and the handler gave up because `ctx.signal` had aborted, or it did not settle
- *   within the stop time-out; `error` says which.
+ * - `"failed"`: the handler threw `error`;
+ * - `"rejected"`: the handler threw the {@linkcode Rejection} in `error`, and the message was a tell;
+ * - `"stopped"`: the actor ended while it was queued, and the message was a tell;
+ * - `"abandoned"`: the actor was stopping, and the handler gave up because `ctx.signal` had aborted, or it did not
+ *   settle within the stop timeout; `error` says which.
  *
  * A message that `trySend` did not send is not a dead letter, because its sender knows. Neither is an ask that rejects
  * before its handler starts, unless it is `"unhandled"`. If nothing reads the events, the dead letters of tells are
@@ -69,16 +69,16 @@ export type DeadLetterReason =
  * - `"failed"`: the factory, a handler, a hook or a stream of an actor threw `error`, or a child escalated it. Later
  *   events show what becomes of the actor. Also emitted when an ask sent by the actor fails and its rejection is never
  *   handled;
- * - `"stopped"`: an actor has ended, for `reason`; one that ended before its `started` had settled was never
- *   `"started"`;
+ * - `"stopped"`: an actor has ended, for `reason`; if its `started` hook never finished, there was no `"started"`
+ *   event;
  * - `"blocked"`: a sender has waited for room in the mailbox of `to` for `waitedMs` ms (5,000) and still waits. `from`
  *   is the sending actor, or `undefined` if the sender is not an actor. With `cycle`, the event reports a deadlock
  *   after one turn of the event loop: the handler of each actor in `cycle` waits for the next actor, and the last for
  *   the first. If one of them waits for room, the mailbox of `to` exceeds its bound so that they can continue; this is
  *   reported once per mailbox. If all wait for replies, they continue when an ask times out. A handler that does not
  *   await its send can also appear in a cycle, and continues by itself;
- * - `"dead-letter"`: `message`, which was for `addr`, was not handled, for `reason`; `error` is what was thrown, where
- *   something was;
+ * - `"dead-letter"`: `message`, which was for `addr`, was not handled, for `reason`; `error` is the thrown value, if
+ *   any;
  * - `"missed"`: this subscriber was too slow, and `count` events were dropped at this point in the stream. `"failed"`
  *   events are dropped last.
  *
@@ -178,7 +178,7 @@ class Subscription<E extends { readonly kind: string }> {
     this.#flush();
   }
 
-  /** Hands everything over and ends the stream, so that what was buffered can still be read. */
+  /** Moves the buffered events into the stream and closes it, so that they can still be read. */
   close(): void {
     for (let next = this.#take(); next !== undefined; next = this.#take()) this.#controller.enqueue(next);
     this.#controller.close();
@@ -217,7 +217,7 @@ export interface TroubleListener<E> {
   closed(): void;
 }
 
-/** The events of a system, or of a part of one, and who reads them. */
+/** Distributes the events of a system, or of a part of one, to their readers. */
 export class Events<E extends { readonly kind: string } = SystemEvent> {
   readonly #subscriptions: Set<Subscription<E>> = new Set();
   // Created with the first listener.
@@ -262,7 +262,7 @@ export class Events<E extends { readonly kind: string } = SystemEvent> {
     return subscription.readable;
   }
 
-  /** Tells every reader. */
+  /** Emits an event to every subscriber. */
   emit(event: E): void {
     for (const subscription of this.#subscriptions) subscription.push(event);
   }

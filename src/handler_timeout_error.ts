@@ -41,7 +41,7 @@ export class HandlerTimeoutError extends CinemaError {
   readonly target: string;
   /** The `type` of the message that it handled. */
   readonly messageType: string;
-  /** The time-out in ms. */
+  /** The timeout in ms. */
   readonly timeoutMs: number;
 
   /** Creates the error. Normally only the runtime calls this. */

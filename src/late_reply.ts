@@ -40,12 +40,12 @@ export let promiseReply: (reply: LateReply<unknown>, cell: Cell, ask: Ask | unde
  * with its next message. A later turn settles it, which answers the asker. Use it to build locks, pools, rate limiters
  * and queues. Other systems call it `reply` or `replyTo`.
  *
- * - The ask's time-out still applies. Once the asker gives up, `isWanted` is `false`, so that a queue can skip the
+ * - The ask's timeout still applies. Once the asker gives up, `isWanted` is `false`, so that a queue can skip the
  *   reply, and `signal` aborts, to cancel work in progress. A result then has no effect; an error other than an abort
  *   or a {@linkcode Rejection} goes to `onUnobservedFailure`.
- * - When the incarnation ends first, after its children and its `stopped`, the asker gets a
- *   {@linkcode HandlerAbandonedError}. A drain does not wait for late replies, but children that end and `stopped` may
- *   still settle them. A child that waits for one itself gets that error before it ends.
+ * - If the reply is still open when the actor has stopped or restarted, the asker gets a
+ *   {@linkcode HandlerAbandonedError}. A drain does not wait for late replies, but stopping children and the `stopped`
+ *   hook may still settle them. If the asker is one of those children, it gets the error before it ends.
  * - The first settlement counts. It may come before the handler returns, and from anywhere.
  * - If the message was a tell, nobody waits for the reply, and `isWanted` is `false`.
  * - It belongs to one ask: returning it twice fails the actor with a `TypeError`.

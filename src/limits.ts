@@ -3,37 +3,49 @@
  * @module
  */
 
-/** Messages that a mailbox holds unless told otherwise: as in Cinema-rs, and enough to work in batches. */
+/** The default capacity of a mailbox: the same as in Cinema-rs, and enough to work in batches. */
 export const MAILBOX_CAPACITY = 256;
 
 /** Senders that may wait for room in one mailbox: about 2 MB. Bulk `Promise.all` fits, a runaway loop does not. */
 export const WAITING_MAX = 10_000;
 
-/** Ms that an ask may take. Long enough for any healthy actor, short enough that a person still waits. */
+/** Milliseconds that an ask may take. Long enough for any healthy actor, short enough that a person still waits. */
 export const ASK_TIMEOUT_MS = 5_000;
 
-/** Ms that a handler or a `stopped` hook may go on after a stop was requested: OTP's default for workers. */
+/**
+ * Milliseconds that a handler or a `stopped` hook may keep running after a stop was requested: OTP's default for
+ * workers.
+ */
 export const STOP_TIMEOUT_MS = 5_000;
 
-/** Ms that a whole shutdown may take: two stop time-outs, so that one hung actor still leaves time for the others. */
+/**
+ * Milliseconds that a whole shutdown may take: two stop timeouts, so that one hung actor still leaves time for the
+ * others.
+ */
 export const SHUTDOWN_TIMEOUT_MS = 10_000;
 
-/** Ms that a sender waits for room before a `blocked` event is raised. */
+/** Milliseconds that a sender waits for room before a `blocked` event is raised. */
 export const BLOCKED_AFTER_MS = 5_000;
 
-/** Events kept for a subscriber that does not read; beyond it the oldest go, and a `missed` event counts them. */
+/**
+ * Events kept for a subscriber that does not read; beyond this, the oldest are dropped, and a `missed` event counts
+ * them.
+ */
 export const EVENT_BUFFER = 1_024;
 
-/** Characters of a name, and of an error, in a line that is logged: what fits on a screen; the rest is cut off. */
+/** The maximum length of a name or an error in a log line: about what fits on a screen. */
 export const LOGGED_CHARS_MAX = 500;
 
 /** Different failures that the default logger tells apart at a time. Further ones are counted together. */
 export const LOGGED_GROUPS_MAX = 100;
 
-/** Ms after which the default logger sums up a failure that keeps repeating: six lines an hour. */
+/** Milliseconds after which the default logger summarizes a failure that keeps repeating: six lines an hour. */
 export const LOGGED_REPEATS_MS = 600_000;
 
-/** Ms between two reports of the tells that one actor keeps dropping for one reason: soon, but never a flood. */
+/**
+ * Milliseconds between two reports of the tells that one actor keeps dropping for one reason: prompt, without flooding
+ * the log.
+ */
 export const DROPS_REPORTED_EVERY_MS = 1_000;
 
 /**
@@ -42,20 +54,23 @@ export const DROPS_REPORTED_EVERY_MS = 1_000;
  */
 export const TURNS_PER_YIELD = 2_048;
 
-/** Ms of turns after which actors let timers and sockets run. A quarter of a 60 Hz frame. */
+/** Milliseconds of turns after which actors let timers and sockets run. A quarter of a 60 Hz frame. */
 export const YIELD_AFTER_MS = 4;
 
 /** The most turns between two clock reads. A read costs about 0.14 us, so this keeps it below 5 ns a turn. */
 export const TURNS_PER_LOOK = 32;
 
-/** Ms between two checks of ask deadlines. A deadline expires up to two ticks late and never early. */
+/** Milliseconds between two checks of ask deadlines. A deadline expires up to two ticks late and never early. */
 export const DEADLINE_TICK_MS = 5;
 
-/** Ms that the deadline timer may sleep while nothing new comes in: how long it may keep an idle process alive. */
+/**
+ * Milliseconds that the deadline timer may sleep while no deadline is added. This is how long it may keep an idle
+ * process alive.
+ */
 export const DEADLINE_SLEEP_MS = 50;
 
-/** Ms that one `setTimeout` can wait (2^31 - 1): beyond it, timers of the web fire at once. */
+/** Milliseconds that one `setTimeout` can wait (2^31 - 1): a longer timer would fire at once. */
 export const TIMER_MAX_MS = 2_147_483_647;
 
-/** Characters of a cause that another process gets whole. An error may refer to a request with all of its data. */
+/** The maximum length of a cause that is sent in full. An error may refer to a request with all of its data. */
 export const CAUSE_LENGTH_MAX = 16_384;

@@ -51,17 +51,17 @@ import type { AnyMessage } from "./message.ts";
  */
 export interface MailboxOptions<in M extends AnyMessage> {
   /**
-   * How many messages the mailbox holds: short for `mailbox: new CountQueuingStrategy({ highWaterMark: capacity })`, so
-   * it cannot be given together with `mailbox`. It must be > 0; `Infinity` means no bound.
+   * How many messages the mailbox holds. This is short for `mailbox: new CountQueuingStrategy({ highWaterMark: capacity
+   * })`, so it cannot be given together with `mailbox`. It must be > 0; `Infinity` means no bound.
    *
    * @default {256}
    */
   readonly capacity?: number;
   /**
    * Any queuing strategy, so that a mailbox can be bounded in bytes. Its `size` is called once for each message and
-   * must give a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its
-   * `highWaterMark` is the bound; without it, that is 256. A message is accepted while there is any room, so the bound
-   * is exceeded by at most one message.
+   * must return a finite number >= 0, or the message is `"refused"`; without `size`, messages are counted. Its
+   * `highWaterMark` is the bound; the default is 256. A message is accepted while there is any room, so the bound is
+   * exceeded by at most one message.
    */
   readonly mailbox?: QueuingStrategy<M>;
   /**
@@ -125,7 +125,7 @@ export class Mailbox implements Resumable {
   readonly #waitingMax: number | undefined;
   readonly #queue: Queue<Queued> = new Queue();
   #used = 0;
-  /** The senders that wait; made with the first of them. */
+  /** The senders that wait; created on first use. */
   #line: WaitingLine | undefined;
   #stream: OpenStream | undefined;
   #isWanted = false;
@@ -144,7 +144,7 @@ export class Mailbox implements Resumable {
     return this.#queue.length;
   }
 
-  /** The room that is taken, in the unit of the strategy. */
+  /** The capacity in use, in the unit of the strategy. */
   get used(): number {
     return this.#used;
   }
@@ -154,7 +154,7 @@ export class Mailbox implements Resumable {
     return this.#line?.senders ?? 0;
   }
 
-  /** Whether a message would be taken now. */
+  /** Whether a message would be accepted now. */
   get hasRoom(): boolean {
     return this.#used < this.#mark && (this.#line === undefined || this.#hasRoomForMore());
   }
@@ -176,7 +176,7 @@ export class Mailbox implements Resumable {
     return this.#roomy.promise;
   }
 
-  /** Asks the strategy for the size of a message; throws what it throws, or a `RangeError`. */
+  /** Returns the size of a message. Rethrows an error of `size()`, and throws a `RangeError` for an invalid size. */
   measure(message: AnyMessage): number {
     return this.#size === undefined ? 1 : checkSize(this.#size(message as never));
   }
@@ -255,13 +255,13 @@ export class Mailbox implements Resumable {
     await this.#stream.reader.read();
   }
 
-  /** Ends a {@linkcode read} although nothing may have arrived. */
+  /** Ends a pending {@linkcode read}, even if nothing has arrived. */
   wake(): void {
     this.#isWoken = true;
     if (this.#isWanted) this.#flush();
   }
 
-  /** Turns the waiting senders away; turns of the runtime that stood among them are queued. */
+  /** Refuses the waiting senders. Runtime turns that were waiting among them are queued. */
   turnAway(): void {
     for (let waiter = this.#first; waiter !== undefined; waiter = this.#first) {
       if (waiter.isTurn) this.#enqueue(waiter.queued);

@@ -1,5 +1,5 @@
 /**
- * What actors say to each other: plain objects (or instances of a class) with a `type`.
+ * Messages: plain objects (or instances of a class) with a `type`.
  * @module
  */
 
@@ -45,14 +45,14 @@ export abstract class Message<in R = void> {
   // A string key, not a unique symbol: `isolatedDeclarations` refuses a computed name in a class and `deno doc --lint`
   // a private symbol. `~` sorts last in completions.
   /**
-   * Phantom: never present at run time. The reply is a parameter because the asker consumes it: a caller that accepts a
-   * wider reply type may ask an actor that returns a narrower one, but not the reverse.
+   * A marker for the compiler, never present at run time. The reply is a parameter because the asker consumes it: a
+   * caller that accepts a wider reply type may ask an actor that returns a narrower one, but not the reverse.
    */
   declare readonly "~reply"?: ((reply: R) => void) | undefined;
 }
 
 /**
- * Any message. `Message` is contravariant in its reply, so `never` is the top and no `any` is needed.
+ * Any message. `Message` is contravariant in its reply, so every message fits `Message<never>`, and no `any` is needed.
  *
  * @example
  * ```ts
@@ -66,8 +66,8 @@ export abstract class Message<in R = void> {
 export type AnyMessage = Message<never>;
 
 /**
- * The type of the reply of message `M`. Of a union of messages it is the union of their replies. Where `type` is any
- * `string`, as of {@linkcode AnyMessage}, it is `unknown`.
+ * The type of the reply of message `M`. For a union of messages, it is the union of their replies. If `type` is any
+ * `string`, as in {@linkcode AnyMessage}, it is `unknown`.
  *
  * @example
  * ```ts

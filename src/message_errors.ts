@@ -1,5 +1,5 @@
 /**
- * The errors about one message. Each says whom the message was for, which it was, and what became of it.
+ * The errors about one message. Each has the message's target, its type and its outcome.
  * @module
  */
 
@@ -7,7 +7,7 @@ import { CinemaError } from "./errors.ts";
 import { brand } from "./internal/brand.ts";
 import type { Outcome } from "./outcome.ts";
 
-/** What a {@linkcode MessageError} knows: whom the message was for and which it was. */
+/** The details of a {@linkcode MessageError}: the target and the type of the message. */
 export interface MessageErrorOptions extends ErrorOptions {
   /** The `id` of the actor that the message was for. */
   readonly target: string;
@@ -17,7 +17,7 @@ export interface MessageErrorOptions extends ErrorOptions {
 
 /**
  * An error about one message. `send` always rejects with one, except for a {@linkcode Rejection}, the reason of a
- * `signal`, and the `RangeError` for an invalid time-out.
+ * `signal`, and the `RangeError` for an invalid timeout.
  *
  * @example
  * ```ts
@@ -48,7 +48,7 @@ export abstract class MessageError extends CinemaError {
   readonly target: string;
   /** The `type` of the message. */
   readonly messageType: string;
-  /** What became of the message. */
+  /** What happened to the message. */
   abstract readonly outcome: Outcome;
 
   /** Creates the error. Normally only the runtime calls this. */
@@ -60,9 +60,9 @@ export abstract class MessageError extends CinemaError {
 }
 
 /**
- * The actor failed while it handled the message; `cause` is what was thrown. The handler ran in part: what it did
- * before it threw stays done, unless the actor's strategy restarts it with fresh state. Whether the actor lives on is
- * for its strategy to say: without one, it ends.
+ * The actor failed while it handled the message; `cause` is what was thrown. The handler ran in part: its effects
+ * before the error remain, unless the actor's strategy restarts it with fresh state. The strategy also decides whether
+ * the actor continues. By default, it ends.
  *
  * An asker also gets this error when a {@linkcode LateReply} is rejected, with the reason as `cause`. In that case the
  * actor has not failed.
@@ -95,7 +95,7 @@ export class ActorFailedError extends MessageError {
 
   /** The name of the class. */
   override name = "ActorFailedError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "handled" = "handled";
 }
 
@@ -129,12 +129,13 @@ export class MailboxClosedError extends MessageError {
 
   /** The name of the class. */
   override name = "MailboxClosedError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" = "not-delivered";
 }
 
 /**
- * As many senders as `maxWaiting` allows wait for room already. The message was not taken and will not be handled.
+ * The mailbox is full, and `maxWaiting` senders are already waiting. The message was not accepted and will not be
+ * handled.
  *
  * @example
  * ```ts
@@ -163,14 +164,13 @@ export class MailboxFullError extends MessageError {
 
   /** The name of the class. */
   override name = "MailboxFullError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" = "not-delivered";
 }
 
 /**
- * The message itself cannot be taken: it is not an object with a string `type`, or the `size()` of the mailbox's
- * strategy threw or did not give a finite number >= 0 (`cause` says which). The message was not handled, and the actor
- * lives on.
+ * The message is invalid: it is not an object with a string `type`, or the `size()` of the mailbox's strategy threw or
+ * did not return a finite number >= 0 (`cause` says which). The message was not handled, and the actor keeps running.
  *
  * @example
  * ```ts
@@ -199,12 +199,12 @@ export class MessageRefusedError extends MessageError {
 
   /** The name of the class. */
   override name = "MessageRefusedError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" = "not-delivered";
 }
 
 /**
- * The actor has no handler for the `type` of the message. It was not handled, and the actor lives on. The compiler
+ * The actor has no handler for the `type` of the message. It was not handled, and the actor keeps running. The compiler
  * catches this mistake, unless the message bypasses type checking.
  *
  * @example
@@ -235,16 +235,16 @@ export class UnhandledMessageError extends MessageError {
 
   /** The name of the class. */
   override name = "UnhandledMessageError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "not-delivered" = "not-delivered";
 }
 
 /**
- * There is no reply because the actor was stopping or restarting. What the handler did until then stays done. One of
- * three things has happened, and the text says which:
+ * There is no reply because the actor was stopping or restarting. The handler's effects until then remain. One of three
+ * things has happened, and the error's message says which:
  *
- * - its handler gave up when it was told to, by throwing the reason of {@linkcode Context.signal};
- * - its handler did not settle within the stop time-out, so the actor went on without it. Whatever the handler still
+ * - its handler gave up, by throwing the reason of {@linkcode Context.signal};
+ * - its handler did not settle within the stop timeout, so the actor stopped waiting for it. Whatever the handler still
  *   does happens outside of the actor: its `ctx` is closed, and its reply is dropped;
  * - its handler had returned a {@linkcode LateReply}, which was not settled.
  *
@@ -275,6 +275,6 @@ export class HandlerAbandonedError extends MessageError {
 
   /** The name of the class. */
   override name = "HandlerAbandonedError";
-  /** What became of the message. */
+  /** What happened to the message. */
   readonly outcome: "unknown" = "unknown";
 }

@@ -41,7 +41,7 @@ export abstract class MethodActor extends Actor {
     markTakesFields(this);
   }
 
-  /** Phantom: never present at run time. */
+  /** A marker for the compiler, never present at run time. */
   declare readonly "~messages": (m: MethodMessages<this>) => void;
 }
 
@@ -50,7 +50,7 @@ export abstract class MethodActor extends Actor {
  *
  * @typeParam A The class of the actor.
  */
-// An interface is resolved late. `Context<MessagesOf<A>>` would be circular within the class.
+// The compiler resolves an interface lazily. `Context<MessagesOf<A>>` would be circular within the class.
 export interface ContextOf<A> extends Context<MethodMessages<A>> {}
 
 /**
@@ -77,7 +77,7 @@ export interface ContextOf<A> extends Context<MethodMessages<A>> {}
  */
 export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendResult> }): Methods<M> {
   if (typeof addr?.doSend === "function") return new MethodCaller(addr as never) as unknown as Methods<M>;
-  // The address that a page has of an actor can start too, but has no id.
+  // A browser client's address of an actor also has `start`, but unlike a workflow's address it has no `id`.
   if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
     throw new TypeError(
       "id" in addr
@@ -115,12 +115,13 @@ export type MethodMessages<A, K = Exclude<keyof A, ReservedType | `~${string}`>>
   : never;
 
 /**
- * The message that calls a method. If none can, it has the reason, which the compiler shows at `spawn` or `host`.
+ * The message that calls a method. If the method cannot be called by a message, the type holds the reason, which the
+ * compiler shows at `spawn` or `host`.
  *
  * @typeParam A The class.
  * @typeParam K The name of the method.
  */
-// `| object` makes its condition true without a look at the context, whose type is made from this one.
+// `| object` makes the condition true without examining the context, whose type is derived from this one.
 export type MethodMessage<A, K extends keyof A & string> =
   & { readonly type: K }
   & (K extends "then" | "toJSON" ? { "~uncallable": `${K}() cannot be a message, because JavaScript itself calls it` }
@@ -145,7 +146,7 @@ export type MethodMessage<A, K extends keyof A & string> =
  *
  * @typeParam F The type of the method.
  */
-// An interface is resolved late, so that the inferred result of a method may depend on its context.
+// The compiler resolves an interface lazily, so that the inferred result of a method may depend on its context.
 export interface MethodReply<F> extends
   Message<
     // A context would fit options whose fields are all optional.

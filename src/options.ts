@@ -1,5 +1,5 @@
 /**
- * The options of a system and of what it does.
+ * The options of a system, and of spawning and stopping actors.
  * @module
  */
 
@@ -13,8 +13,7 @@ import type { Terminated } from "./watch.ts";
 /**
  * The order in which an actor's children, or a system's top-level actors, are stopped:
  *
- * - `"last-first"`: one after the other, the one spawned last first, so that each may still use those spawned before
- *   it;
+ * - `"last-first"`: one at a time, in reverse order of spawning, so that each may still use those spawned before it;
  * - `"together"`: all at the same time, which takes as long as the slowest of them.
  *
  * Either way an actor ends after its children.
@@ -89,8 +88,9 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    */
   readonly children?: ChildrenPolicy;
   /**
-   * Ms that a handler or the `stopped` hook may keep running once the actor is asked to stop, or to restart with its
-   * siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0; `Infinity` waits forever.
+   * Milliseconds that a handler or the `stopped` hook may keep running once the actor is asked to stop, or to restart
+   * with its siblings. After that it is abandoned: the actor no longer waits for it. It must be >= 0; `Infinity` waits
+   * forever.
    *
    * In a drain, the default applies to each handler in turn. A value that you set limits the actor's whole drain.
    *
@@ -98,26 +98,26 @@ export interface SpawnOptions<in M extends AnyMessage> extends MailboxOptions<M>
    */
   readonly stopTimeout?: number;
   /**
-   * Ms that the promise of a handler, a stream callback or a hook other than `stopped` may take. After that the actor
-   * fails with a {@linkcode HandlerTimeoutError}, the ask is rejected at once, and `ctx.signal` aborts. The actor's
-   * strategy is applied when the handler has settled or `stopTimeout` has passed. With `resume`, each turn has a signal
-   * of its own, so work that other turns have started goes on. The actor then takes its next message, unless the
-   * handler had to be abandoned. It must be > 0.
+   * Milliseconds that the promise of a handler, a stream callback or a hook other than `stopped` may take. After that
+   * the actor fails with a {@linkcode HandlerTimeoutError}, the ask is rejected at once, and `ctx.signal` aborts. The
+   * actor's strategy is applied when the handler has settled or `stopTimeout` has passed. With `resume`, each turn has
+   * a signal of its own, so work that other turns have started continues. The actor then takes its next message, unless
+   * the handler had to be abandoned. It must be > 0.
    *
    * @default {Infinity}
    */
   readonly handlerTimeout?: number;
   /**
-   * Ms without a message after which the actor and its children stop, as if it had called `ctx.stop()`. Useful for
-   * actors that are created on demand. Stream items and termination notices count as messages; the actor's own timer
-   * ticks do not. An actor with a running handler, a piped promise or an unsettled {@linkcode LateReply} is not idle. A
-   * later message is not lost silently: its sender gets `"closed"`. It must be > 0.
+   * Milliseconds without a message after which the actor and its children stop, as if it had called `ctx.stop()`.
+   * Useful for actors that are created on demand. Stream items and termination notices count as messages; the actor's
+   * own timer ticks do not. An actor with a running handler, a piped promise or an unsettled {@linkcode LateReply} is
+   * not idle. A later message is not lost silently: its sender gets `"closed"`. It must be > 0.
    *
    * @default {Infinity}
    */
   readonly idleTimeout?: number;
   /**
-   * In which order the children of this actor end when it ends or restarts.
+   * The order in which this actor's children end when it ends or restarts.
    *
    * @default {"last-first"}
    */
@@ -186,13 +186,13 @@ export interface UnobservedFailure extends Terminated {
  */
 export interface ActorSystemOptions {
   /**
-   * The default time-out of an ask, in ms. It must be >= 0; `Infinity` means no limit.
+   * The default timeout of an ask, in ms. It must be >= 0; `Infinity` means no limit.
    *
    * @default {5_000}
    */
   readonly askTimeout?: number;
   /**
-   * The time; a `ManualClock` from `@cinema/cinema/testing` makes it virtual.
+   * The source of time. Pass a `ManualClock` from `@cinema/cinema/testing` for virtual time.
    *
    * @default {systemClock}
    */
@@ -204,14 +204,14 @@ export interface ActorSystemOptions {
    * durable actors that have no caller come here unless `entities.events` has a reader.
    *
    * Unless the events have a subscriber, it is also called with `isFatal: false` for what no caller can see: dropped
-   * tells, summed up in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; hooks that a drain has
+   * tells, counted in `dropped`; the error of a {@linkcode LateReply} for which nobody waits; hooks that a drain has
    * skipped; and a rejected promise that a handler has started and nobody awaits.
    *
    * @default {`console.error`: the first failure with its causes and stack, and then only counts of its repeats}
    */
   readonly onUnobservedFailure?: (failure: UnobservedFailure) => void;
   /**
-   * In which order the top-level actors end when the system shuts down.
+   * The order in which the top-level actors end when the system shuts down.
    *
    * @default {"last-first"}
    */
@@ -221,7 +221,7 @@ export interface ActorSystemOptions {
    * shut down. They go to `onUnobservedFailure` with `isFatal: false` and an address whose id is `"(unknown)"`, even if
    * the events have a subscriber.
    *
-   * Set it in a service, above all on Bun, which cannot trace a rejection that `Promise.all`, `then` or a built-in API
+   * Set it in a service, especially on Bun, which cannot trace a rejection that `Promise.all`, `then` or a built-in API
    * passes on. It covers the program's own rejections too, because they look the same. On Deno these include a failed
    * top-level `await`, so declare the system with `await using`, which shuts it down first.
    *
@@ -258,21 +258,21 @@ export interface ActorSystemOptions {
 export interface SystemStopOptions {
   /**
    * Whether queued messages are handled first. Otherwise queued asks reject with `MailboxClosedError`, and other queued
-   * messages become dead letters. Senders that wait for room are turned away in both cases. A later stop without
-   * `drain` overrules it. A failure ends the drain unless the strategy is `resume`: a stopping actor does not restart.
+   * messages become dead letters. Senders that wait for room are refused in both cases. A later stop without `drain`
+   * cancels the drain. A failure ends the drain unless the strategy is `resume`: a stopping actor does not restart.
    *
-   * Then its children drain, the one spawned last first, and finally `stopped` runs. By then the actor accepts nothing,
-   * so messages from its children become dead letters (`"closed"`); send results that matter to another actor. A drain
-   * does not wait for pending timers (which leave no dead letter), for an unsettled {@linkcode LateReply}, or for the
-   * rest of a stream, which is cancelled.
+   * After the actor's queue, its children drain in reverse order of spawning, and finally `stopped` runs. By then the
+   * actor accepts nothing, so messages from its children become dead letters (`"closed"`); send results that matter to
+   * another actor. A drain does not wait for pending timers (which leave no dead letter), for an unsettled
+   * {@linkcode LateReply}, or for the rest of a stream, which is cancelled.
    *
    * @default {false}
    */
   readonly drain?: boolean;
   /**
-   * Ms from now until a handler that has not settled is abandoned, and with `drain` the rest of the queue too. It must
-   * be >= 0; `Infinity` waits for ever. Children do not begin to drain after that; one that has begun gets at least its
-   * `stopTimeout`. The `stopped` hook has the `stopTimeout` too. Dropped tells go to `onUnobservedFailure`.
+   * Milliseconds after which a running handler is abandoned and, with `drain`, the rest of the queue is dropped. It
+   * must be >= 0; `Infinity` waits forever. Children do not begin to drain after that; one that has begun gets at least
+   * its `stopTimeout`. The `stopped` hook may also take `stopTimeout` ms. Dropped tells go to `onUnobservedFailure`.
    *
    * @default {the `stopTimeout` of the actor; if that is not set, a drain has 5,000 for each handler}
    */
@@ -314,8 +314,8 @@ export interface ShutdownOptions {
    */
   readonly drain?: boolean;
   /**
-   * Ms for the whole shutdown. After that, handlers that are still running are abandoned. It must be >= 0; `Infinity`
-   * means no limit but each actor's own `stopTimeout`.
+   * Milliseconds for the whole shutdown. After that, handlers that are still running are abandoned. It must be >= 0;
+   * `Infinity` leaves only each actor's own `stopTimeout` as a limit.
    *
    * @default {10_000}
    */

@@ -1,10 +1,10 @@
 /**
- * What is known of a message that was not answered.
+ * The outcome of a message that was not answered.
  * @module
  */
 
 /**
- * What became of a message that `send` failed for:
+ * What happened to a message whose `send` failed:
  *
  * - `"not-delivered"`: no handler has seen it, and none will;
  * - `"handled"`: a handler has run, at least in part;

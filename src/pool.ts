@@ -20,8 +20,8 @@ import { MessageRefusedError } from "./message_errors.ts";
  * - `"round-robin"`: one after the other;
  * - `"least-busy"`: the one with the fewest unfinished messages. For a worker on another node these are the asks of
  *   this node that have no answer yet, and its tells that have not reached the mailbox;
- * - `{ key }`: the same worker for the same key, so that messages with one key keep their order. When a worker comes or
- *   goes, only its keys move. A message for which `key` throws, or gives no string, is refused.
+ * - `{ key }`: the same worker for the same key, so that messages with one key keep their order. When a worker is added
+ *   or removed, only its keys move. If `key` throws or does not return a string, the message is refused.
  *
  * @typeParam M The messages that can be sent.
  */
@@ -43,9 +43,9 @@ export interface PoolOptions<in M extends AnyMessage> {
 
 /**
  * One address for several workers: each message goes to one of them. Replies, errors and back-pressure are those of
- * that worker, and messages to different workers keep no order. Workers of this process that have ended are left out.
- * One that is restarting gets only the messages of its keys, unless all are restarting.
- * The pool does not own its workers: supervise, watch and stop them as other actors.
+ * that worker, and messages to different workers may be handled in any order. Local workers that have ended are
+ * skipped. So are restarting workers, unless the routing is by key or all are restarting. The pool does not own its
+ * workers: supervise, watch and stop them like any other actor.
  *
  * @throws {TypeError} When there is no worker, a worker is not an address, or the routing is unknown.
  *
@@ -104,7 +104,7 @@ export interface PoolSource {
   readonly id: string;
   /** The workers that take messages now. */
   readonly workers: () => readonly PoolWorker[];
-  /** Gets the messages while there is no worker, and so gives the error that fits. */
+  /** Receives the messages while there is no worker, and fails them with the appropriate error. */
   readonly fallback: ActorRef<AnyMessage>;
   /** Reports a tell that has no key. */
   readonly deadLetter: (message: AnyMessage, error: MessageRefusedError) => void;
@@ -198,7 +198,9 @@ function isRestarting({ ref }: PoolWorker): boolean {
   return loop !== undefined && (loop.stage === "restarting" || loop.incarnation!.isAborted);
 }
 
-/** The index of the worker with the least to do. The search begins at `start`, so that equal ones take turns. */
+/**
+ * The index of the worker with the least to do. The search begins at `start`, so that equally busy workers take turns.
+ */
 function leastBusy(workers: readonly PoolWorker[], start: number): number {
   let best = start;
   let least = Infinity;

@@ -25,7 +25,7 @@ export interface Random {
 }
 
 /**
- * The randomness of the platform.
+ * The platform's source of random numbers.
  *
  * @example
  * ```ts
@@ -46,6 +46,6 @@ export const systemRandom: Random = {
 
 /** A random UUID. */
 export function randomUuid(): string {
-  // It is in lower case already. But Node.js returns a sum of many texts, which takes 500 bytes until it is read.
+  // The UUID is already in lower case. The call flattens the string, which on Node.js otherwise takes 500 bytes.
   return unwrapped(crypto.randomUUID).call(crypto).toLowerCase();
 }

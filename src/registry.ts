@@ -6,7 +6,7 @@
 import { NameTakenError } from "./errors.ts";
 import type { Cell } from "./internal/cell.ts";
 
-/** Names of living actors. An entry vanishes in the turn in which its actor ends. */
+/** Names of living actors. An entry is removed in the turn in which its actor ends. */
 export class Registry {
   readonly #cells: Map<string, Cell> = new Map();
   readonly #names: Map<Cell, Set<string>> = new Map();

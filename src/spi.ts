@@ -1,6 +1,7 @@
 /**
  * The local runtime's interface for the layers above: extension points and shared utilities. The package does not
- * export it. Of durable actors it has only types, so that programs without them do not load them: see `durable/spi.ts`.
+ * export it. It exports only the types of durable actors, so that programs that do not use them do not load their code:
+ * see `durable/spi.ts`.
  * @module
  */
 export { backgroundClock, type Clock, type ClockTimer, queueRealMicrotask, systemClock, unixMs } from "./clock.ts";

@@ -8,12 +8,12 @@ import { runThen } from "./internal/thenable.ts";
 import { LocalEnvelope, type Turn } from "./internal/envelope.ts";
 
 /**
- * What an actor does with a stream it attached with `ctx.addStream`. The callbacks run as turns of the actor, one at a
- * time; the next item is read only when the last one was handled. A promise that a callback returns is waited for,
- * whatever it resolves with, so that `item: (line) => room.doSend({ type: "line", line })` slows the stream to the pace
- * of `room`. What a callback throws is a failure of the actor. When the stream is cancelled, for example because the
- * incarnation ends, no callback runs any more. If a failure, a restart or a drain cancels it, an item that was read
- * but not handled becomes a dead letter with the message `{ type: "(stream item)", item }`.
+ * The callbacks for a stream that an actor has attached with `ctx.addStream`. The callbacks run as turns of the actor,
+ * one at a time; the next item is read only when the last one was handled. If a callback returns a promise, it is
+ * awaited, so `item: (line) => room.doSend({ type: "line", line })` slows the stream to the pace of `room`. If a
+ * callback throws, the actor fails. When the stream is cancelled, for example because the incarnation ends, no callback
+ * runs any more. If a failure, a restart or a drain cancels it, an item that was read but not handled becomes a dead
+ * letter with the message `{ type: "(stream item)", item }`.
  *
  * @typeParam T The type of the items.
  *
@@ -42,9 +42,9 @@ import { LocalEnvelope, type Turn } from "./internal/envelope.ts";
 export interface StreamHandler<in T> {
   /** Handles one item. The next one is not read before this has settled. */
   readonly item: (item: T) => unknown;
-  /** The stream has ended: nothing comes after this. */
+  /** The stream has ended. No callback follows. */
   readonly finished?: () => unknown;
-  /** The stream errored: nothing comes after this. Without this callback, the actor fails with the stream's error. */
+  /** The stream errored. No callback follows. Without this callback, the actor fails with the stream's error. */
   readonly failed?: (error: unknown) => unknown;
 }
 
@@ -60,7 +60,7 @@ export interface StreamHome {
   pushItem(envelope: LocalEnvelope): void;
   /** Reports an item that was taken from its source and will not be handled. */
   dropItem(item: unknown): void;
-  /** The stream is over. */
+  /** Called when the stream has ended. */
   forget(pump: Disposable): void;
   /** Reports an error outside of any turn: the source threw while it was being cancelled. */
   report(error: unknown): void;
@@ -107,7 +107,7 @@ export class StreamPump<T> implements Disposable {
 
   #take(item: T): unknown {
     this.#unhandled = undefined;
-    // After a failure the next read waits for a turn, which comes only if the strategy lets this incarnation go on.
+    // After a failure the next read waits for a turn, which comes only if the strategy lets this incarnation continue.
     const pullIfResumed = (): void => this.#home.push(this.#turnOf(() => this.#pull()));
     return runThen(() => this.#handler.item(item), () => this.#pull(), pullIfResumed);
   }

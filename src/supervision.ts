@@ -34,9 +34,10 @@ import { checkDelay, checkNumber } from "./internal/check_number.ts";
  */
 export interface RestartOptions {
   /**
-   * How long in ms the actor waits before it restarts, or a function of the attempt: 1 for the first restart within the
-   * window, and so on. It is a finite number >= 0; a negative result of the function counts as 0. Messages queue
-   * meanwhile. When the function throws or returns anything else, the actor ends with reason `"failed"`.
+   * How long in ms the actor waits before it restarts, or a function that computes this from the attempt, which is 1
+   * for the first restart within the window. The delay must be a finite number >= 0; a negative result of the function
+   * counts as 0. Messages queue meanwhile. When the function throws or returns anything else, the actor ends with
+   * reason `"failed"`.
    *
    * @default {0}
    */
@@ -84,7 +85,7 @@ export interface RestartOptions {
  */
 export type ChildrenPolicy = "one-for-one" | "one-for-all" | "rest-for-one";
 
-/** A failure, as the rules see it. */
+/** The facts about a failure that a strategy needs. */
 export interface Failure {
   /** Whether the actor was running: a factory or a `started` hook that failed left nothing to resume. */
   readonly hasStarted: boolean;
@@ -92,14 +93,14 @@ export interface Failure {
   readonly now: number;
 }
 
-/** What is to be done about a failure. */
+/** A strategy's decision about a failure. */
 export type Directive =
   | { readonly kind: "stop"; readonly reason: "failed" | "restart-limit" }
   | { readonly kind: "restart"; readonly backoffMs: number }
   | { readonly kind: "escalate" }
   | { readonly kind: "resume" };
 
-/** The times of the restarts that still count. Belongs to one actor, which hands it in with each failure. */
+/** The times of the restarts that still count. Belongs to one actor, which passes it with each failure. */
 export type RestartHistory = number[];
 
 /** Decides about a failure; records a restart in `history`. Throws what a `backoff` function throws. */
@@ -116,7 +117,7 @@ const STOP: Directive = { kind: "stop", reason: "failed" };
 /**
  * What happens to an actor that failed: {@linkcode SupervisorStrategy.stop} (the default),
  * {@linkcode SupervisorStrategy.restart}, {@linkcode SupervisorStrategy.escalate} or
- * {@linkcode SupervisorStrategy.resume}. Belongs to the options of `spawn`, so each actor has its own.
+ * {@linkcode SupervisorStrategy.resume}. Pass it as the `strategy` option of `spawn`.
  *
  * An actor fails when its factory, a handler, a hook or a callback of a stream throws, and when a child escalates.
  * Whatever the strategy says, the message that was being handled is not handled again: its asker gets an
@@ -146,7 +147,7 @@ const STOP: Directive = { kind: "stop", reason: "failed" };
  * ```
  */
 export class SupervisorStrategy {
-  /** The actor ends with reason `"failed"`; its parent and its watchers are told. */
+  /** The actor ends with reason `"failed"`; its parent and its watchers are notified. */
   static readonly stop: SupervisorStrategy = new SupervisorStrategy(() => STOP);
   /**
    * The actor ends with reason `"escalated"`, and its parent fails with the same error, to which the parent's own
@@ -154,14 +155,14 @@ export class SupervisorStrategy {
    */
   static readonly escalate: SupervisorStrategy = new SupervisorStrategy(() => ({ kind: "escalate" }));
   /**
-   * The actor keeps its state and takes its next message. After a failed factory or `started` there is nothing to keep:
-   * it then ends with reason `"failed"`.
+   * The actor keeps its state and takes its next message. After a failed factory or `started` there is no state to
+   * keep, so the actor ends with reason `"failed"`.
    */
   static readonly resume: SupervisorStrategy = new SupervisorStrategy(({ hasStarted }) =>
     hasStarted ? { kind: "resume" } : STOP
   );
 
-  /** Phantom: never present at run time. It keeps other objects from passing for a strategy. */
+  /** A marker for the compiler, never present at run time. It stops other objects from being accepted as a strategy. */
   declare readonly "~strategy": true;
 
   private constructor(decide: Decide) {
@@ -172,7 +173,7 @@ export class SupervisorStrategy {
    * The actor restarts with fresh state: its children, timers and streams end, its `stopped` runs, and the factory
    * makes a new one behind the same address and mailbox. If that would exceed `maxRestarts` within the last `withinMs`
    * ms, the actor ends with reason `"restart-limit"` instead. Back-off delays count towards the window, so choose
-   * `withinMs` longer than their sum. `restart(Infinity, Infinity)` restarts for ever.
+   * `withinMs` longer than their sum. `restart(Infinity, Infinity)` restarts forever.
    *
    * The message that failed is not retried. To retry a job with back-off, pass it to the constructor of a dedicated
    * actor and run it in `started`, which each restart calls again.

@@ -29,12 +29,13 @@ import { checkRuntime } from "./internal/requirements.ts";
 // Runs at load time, ahead of any obscure error that an old runtime would cause.
 checkRuntime();
 
-/** The inside of a system, for the layers above. */
+/** Gives the layers above access to a system's internals. */
 export let runtimeOf: (system: ActorSystem) => Runtime;
 
 /**
- * The actors of one program: the root of their tree, their names and their events. `await using` shuts it down at the
- * end of the block, so that no actor, timer or stream is left behind. There may be several; they share nothing.
+ * The actors of one program: it spawns them, and keeps their names and events. `await using` shuts it down at the end
+ * of the block, so that no actor, timer or stream is left behind. A program may have several systems, which share
+ * nothing.
  *
  * @example
  * ```ts
@@ -69,7 +70,7 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * Creates a system without actors. It holds no resource until an actor does.
+   * Creates a system without actors. It holds no resources of its own.
    *
    * @throws {RangeError} When `askTimeout` is not a number >= 0.
    * @throws {TypeError} When `stopOrder` is invalid.
@@ -102,11 +103,11 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * A stream of the system's events from now on. Each read of this property is a subscription of its own, with a buffer
-   * of 1,024 events; a reader that falls behind loses the oldest, failures last of all, and gets a `missed` event with
-   * their number. It ends with the system; what it has buffered by then can still be read. Cancel a stream that nobody
-   * reads any more: until then it keeps its buffer, and failures count as observed. {@linkcode SystemEvent} has an
-   * example.
+   * A stream of the system's events from now on. Each access creates a new subscription, with a buffer of 1,024 events;
+   * a reader that falls behind loses the oldest events, but failures only as a last resort, and gets a `missed` event
+   * with their count. The stream ends with the system, and buffered events can still be read afterwards. Cancel a
+   * stream that nobody reads any more: until then it keeps its buffer, and failures count as observed.
+   * {@linkcode SystemEvent} has an example.
    */
   get events(): ReadableStream<SystemEvent> {
     return this.#runtime.events.subscribe();
@@ -118,8 +119,8 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * Starts a top-level actor. The factory is called at once; `started` runs in a microtask. What either throws is a
-   * failure of the actor, not of the caller. Messages can be sent at once; they wait until `started` has settled.
+   * Starts a top-level actor. The factory is called at once; `started` runs in a microtask. If either throws, the actor
+   * fails, not the caller. Messages can be sent at once; they wait until `started` has settled.
    *
    * @throws {TypeError | RangeError} When an option is wrong.
    * @throws {NameTakenError} When a top-level actor that has not ended has the name.
@@ -133,8 +134,8 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * Gives an actor of this system a name that {@linkcode ActorSystem.lookup} finds; it may have several. The entry
-   * vanishes with the actor; a restart keeps it. It has nothing to do with the `name` an actor was spawned with.
+   * Gives an actor of this system a name that {@linkcode ActorSystem.lookup} finds; it may have several. The name
+   * survives restarts, and is released when the actor ends. It is unrelated to the `name` option of `spawn`.
    *
    * @throws {NameTakenError} When another living actor holds the name.
    * @throws {TypeError} When the actor has ended or is stopping, is not of this system, or the name is empty.
@@ -183,12 +184,12 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * Stops an actor after its current message, its children first, and resolves when it has ended; at once when it has
-   * ended already. From now on it takes no messages. A handler must not await this for its own actor or for an
+   * Stops an actor after its current message. It accepts no further messages, and its children end first. Resolves when
+   * the actor has ended, or at once if it already has. A handler must not await this for its own actor or for an
    * ancestor: it would wait for itself until it is abandoned. Call `ctx.stop()` instead.
    *
    * @throws {TypeError} When the address is not of this system.
-   * @throws {RangeError} When the time-out is not a number >= 0.
+   * @throws {RangeError} When the timeout is not a number >= 0.
    */
   async stop(addr: AnyAddr, options?: SystemStopOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -198,12 +199,12 @@ export class ActorSystem implements AsyncDisposable {
   }
 
   /**
-   * Stops all actors, the one spawned last first unless the system was given another `stopOrder`, each after its
-   * children, and resolves when everything has ended and the events have been closed. Nothing can be spawned any more.
-   * Calling it again returns the same promise: the first time-out counts. A handler must not await this: it would wait
-   * for itself until it is abandoned.
+   * Stops all actors, in reverse order of spawning unless `stopOrder` says otherwise, and each after its children.
+   * Resolves when they have ended and the event streams are closed. Nothing can be spawned afterwards. Further calls
+   * return the same promise and do not change the timeout. A handler must not await this: it would wait for itself
+   * until it is abandoned.
    *
-   * @throws {RangeError} At once, when the time-out is not a number >= 0.
+   * @throws {RangeError} At once, when the timeout is not a number >= 0.
    */
   shutdown(options?: ShutdownOptions): Promise<void> {
     checkTimeout(options?.timeout);
@@ -216,7 +217,7 @@ export class ActorSystem implements AsyncDisposable {
     return this.#shutdown;
   }
 
-  /** Shuts the system down, with the default time-out. */
+  /** Shuts the system down, with the default timeout. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.shutdown();
   }

@@ -53,11 +53,14 @@ export interface TimerHome {
   readonly isBusy: boolean;
   /** Queues a turn. */
   push(envelope: LocalEnvelope): void;
-  /** The timer is over. */
+  /** Called when the timer has finished. */
   forget(timer: Disposable): void;
 }
 
-/** One timer, once or every `ms`. It is its own turn. A tick is skipped while the one before it is unhandled. */
+/**
+ * A one-off or repeating timer, which is also the turn that its tick runs. A tick is skipped while the one before it is
+ * unhandled.
+ */
 export class Timer implements TimerHandle, Turn {
   readonly #home: TimerHome;
   readonly #message: AnyMessage;
@@ -84,7 +87,7 @@ export class Timer implements TimerHandle, Turn {
     return true;
   }
 
-  /** Whether a tick that is still queued has nothing to do any more. */
+  /** Whether the timer was cancelled, so that a queued tick must be skipped. */
   get isVoid(): boolean {
     return this.#isOver;
   }
@@ -119,7 +122,7 @@ export class Timer implements TimerHandle, Turn {
     this.#home.push(this.#envelope);
   }
 
-  /** Keeps to the grid of the first tick, so that an interval does not drift; ticks that were missed are left out. */
+  /** Schedules relative to the first tick, so that an interval does not drift. Missed ticks are skipped. */
   #repeat(everyMs: number): void {
     const now = this.#home.clock.now();
     const missed = Math.max(0, Math.floor((now - this.#dueAt) / everyMs));

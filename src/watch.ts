@@ -8,15 +8,14 @@ import type { ActorRef } from "./addr.ts";
 /**
  * Why an actor ended:
  *
- * - `"stopped"`: it was asked to, by itself (`ctx.stop`), its parent (`ctx.stopChild`) or `system.stop`;
+ * - `"stopped"`: a stop was requested by the actor itself (`ctx.stop`), its parent (`ctx.stopChild`) or `system.stop`;
  * - `"failed"`: it failed and its strategy said stop, or it failed while it was stopping;
  * - `"restart-limit"`: it failed more often than its restart strategy allows;
  * - `"escalated"`: it failed and handed the failure to its parent, if it has one;
- * - `"abandoned"`: its handler or hook did not settle within the stop time-out;
+ * - `"abandoned"`: its handler or hook did not settle within the stop timeout;
  * - `"parent"`: its parent ended or restarted;
  * - `"shutdown"`: the system shut down;
- * - `"node-down"`: the node it lives on cannot be reached any more, has left or has started anew (actors of a
- *   cluster only).
+ * - `"node-down"`: its node is unreachable, has left or has restarted (only in a cluster).
  *
  * @example
  * ```ts
@@ -69,12 +68,12 @@ export type StopReason =
  */
 export interface Terminated {
   /**
-   * The actor that ended: the very object that `spawn` returned or `watch` was given, so it can be the key of a
+   * The actor that ended: the same object that `spawn` returned or `watch` was given, so it can be the key of a
    * `Map<ActorRef<never>, ...>`.
    */
   readonly addr: ActorRef<never>;
   /** Why it ended. */
   readonly reason: StopReason;
-  /** What was thrown, where the reason is `"failed"`, `"restart-limit"` or `"escalated"`; otherwise it is missing. */
+  /** The thrown value, if the reason is `"failed"`, `"restart-limit"` or `"escalated"`; otherwise it is missing. */
   readonly error?: unknown;
 }

@@ -284,7 +284,7 @@ export class RemoteClient implements AsyncDisposable {
     this.#outbox.close();
   }
 
-  /** Serves one connection after the other until the client is closed. */
+  /** Serves each successive connection until the client is closed. */
   async #run(first: Dialled | undefined): Promise<void> {
     const { signal } = this.#stop;
     for (let dialled = first ?? await this.#connect(); dialled !== undefined;) {

@@ -35,7 +35,7 @@ interface ClientLinkOptions {
 export class ClientLink implements LinkSession {
   readonly #outbox: Outbox;
   readonly #link: Link;
-  // A plain `ClientSession`, unless the server is of Cinema-rs.
+  // A plain `ClientSession`, unless the server runs Cinema-rs.
   readonly #session: Session;
   readonly #encrypted: EncryptedConnection | undefined;
 
@@ -97,7 +97,7 @@ export class ClientLink implements LinkSession {
     return this.#link.drained();
   }
 
-  /** Closes the connection at once; what is in flight fails with `cause`. */
+  /** Closes the connection at once; messages in flight fail with `cause`. */
   close(cause?: unknown): void {
     this.#link.close(cause);
   }
@@ -123,7 +123,7 @@ export class ClientLink implements LinkSession {
     this.#outbox.checkIfDone();
     // An older server cannot rekey, so reconnect to get a new key when this one reaches its usage limit.
     if (this.#encrypted?.needsNewConnection(this.#session.isIdle)) this.#session.leave();
-    // The server is closing, or the key is used up. Everything has its answer, so disconnecting loses nothing.
+    // The server is closing, or the key is used up. Every message has been answered, so disconnecting loses nothing.
     if (this.#session.isClosing && this.#session.isIdle) this.#link.close();
   }
 }

@@ -121,7 +121,9 @@ export class Outbox {
     return target;
   }
 
-  /** Sends a tell if there is room now. While the first connection is being made, a window's worth of them wait. */
+  /**
+   * Sends a tell if there is room now. While the first connection is being made, up to one window of tells is queued.
+   */
   tryTell(outgoing: OutgoingMessage): TrySendResult {
     if (this.#refusal !== undefined) return "closed";
     if (this.#tellNow(outgoing)) return "sent";

@@ -33,7 +33,7 @@ export interface KeyedSendOptions extends SendOptions {
   readonly streamed?: StreamedTell | undefined;
 }
 
-/** A message that was encoded, and where it goes. */
+/** An encoded message and its destination. */
 export interface OutgoingMessage extends Extras {
   /** The original message, for dead-letter events. */
   readonly message: AnyMessage;

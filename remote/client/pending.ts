@@ -215,7 +215,10 @@ export class PendingAsk extends PendingSend {
 /** The entries of protocols whose missing reply has been logged. */
 const warnedOf: WeakSet<MessageCodecs> = new WeakSet();
 
-/** Does not fail the ask: its sender may ignore the reply, as while a new reply is deployed to the clients first. */
+/**
+ * Only warns, because the sender may ignore the reply, for example while a new reply type is rolled out to clients
+ * first.
+ */
 function warnOfMissingReply(outgoing: OutgoingMessage): void {
   if (warnedOf.has(outgoing.codecs)) return;
   warnedOf.add(outgoing.codecs);

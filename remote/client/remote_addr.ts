@@ -108,16 +108,16 @@ const MESSAGE_OVERHEAD = 64;
 /** Bytes that the `traceparent` field needs besides its text: the tag, and a length below 128. */
 const TRACE_OVERHEAD = 3;
 
-/** Characters of the longest key that can be sent. */
+/** The maximum length of a key, in characters. */
 const KEY_CHARS_MAX = Math.floor(KEY_BYTES_MAX / 3);
 
 /** An address shared by many recipients, such as entities. The key of each message selects the recipient. */
 export interface KeyedAddr {
-  /** Asks. */
+  /** Sends an ask. */
   send(msg: AnyMessage, options?: KeyedSendOptions): Promise<unknown>;
-  /** Tells as soon as there is room. */
+  /** Sends a tell as soon as there is room. */
   doSend(msg: AnyMessage, options?: KeyedSendOptions): Promise<SendResult>;
-  /** Tells if there is room now. */
+  /** Sends a tell if there is room now. */
   trySend(msg: AnyMessage, options?: KeyedSendOptions): TrySendResult;
 }
 

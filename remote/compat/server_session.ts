@@ -13,7 +13,7 @@ import { Inbound, type ServerEffects, type ServerSide } from "../wire/server_ses
 interface CinemaRsSessionOptions {
   /** The node of this side. */
   readonly node: string;
-  /** Messages that may be open at a time; beyond it nothing more is read. */
+  /** Messages that may be open at a time; at this limit, reading pauses. */
   readonly asksMax: number;
 }
 
@@ -76,7 +76,7 @@ export class CinemaRsServerSession implements ServerSide {
     return hasReply;
   }
 
-  /** Counts a message as accepted; such a peer is not told. */
+  /** Counts a message as accepted; a Cinema-rs peer gets no acknowledgement. */
   acknowledge(message: Inbound): void {
     if (!message.isAsk) this.#open.delete(message);
     message.window.accept(message.sequence, message.envelope.payload.length);

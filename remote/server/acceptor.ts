@@ -61,7 +61,7 @@ export interface AcceptorOptions extends Omit<BindOptions, "hostname" | "port" |
   readonly gate: ReadGate;
   /** The server's events. */
   readonly events: Events<ServerEvent>;
-  /** Reports what no reader of the events sees. */
+  /** Reports losses while nobody reads the events. */
   readonly losses: Losses;
   /** The number of blocks that one traffic key may encrypt. Only tests lower it. */
   readonly keyBlocksMax?: number;
@@ -96,7 +96,7 @@ export class Acceptor {
   readonly #protocol: PeerProtocol;
   readonly #handshakes: Set<IncomingConnection> = new Set();
   readonly #links: Set<ServerLink> = new Set();
-  // By the uid of the client.
+  // The connections, keyed by the client's uid.
   readonly #clients: Map<string, IncomingConnection> = new Map();
   readonly #serving: Set<Promise<void>> = new Set();
   #isClosing = false;
@@ -124,7 +124,7 @@ export class Acceptor {
   }
 
   /**
-   * Tells every client that the server is closing, and resolves when all have disconnected. Those that have not after
+   * Tells every client that the server is closing, and resolves when all have disconnected. Clients that remain after
    * `timeoutMs` are disconnected.
    */
   async close(timeoutMs: number): Promise<void> {
@@ -158,7 +158,7 @@ export class Acceptor {
     }
   }
 
-  /** Shakes hands and opens the session. */
+  /** Performs the handshake and opens the session. */
   async #openSession(incoming: IncomingConnection): Promise<ServerLink> {
     const { connection, decoder } = await this.#shakeHands(incoming);
     incoming.stop.signal.throwIfAborted();

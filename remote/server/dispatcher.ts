@@ -34,7 +34,7 @@ export interface DispatcherOptions {
   readonly protocol: PeerProtocol;
   /** Called for each message that no actor accepted, and for failures that the peer cannot be told about. */
   readonly undelivered: (message: Envelope, error: unknown) => void;
-  /** Reports what neither the peer nor a reader of the events learns. */
+  /** Reports failures that reach neither the peer nor a reader of the events. */
   readonly losses: Losses;
   /** The largest frame that the peer accepts, in bytes. */
   readonly frameBytesMax: number;
@@ -69,7 +69,7 @@ export class Dispatcher {
     this.#ownActors = { id: `(called by ${options.node})` };
   }
 
-  /** Routes a message, and sees to it that the message is acknowledged and an ask is answered. */
+  /** Routes a message, and ensures that the message is acknowledged and an ask is answered. */
   deliver(message: Inbound): void {
     const { targetActor, messageType, payload } = message.envelope;
     const { routes, protocol, channel } = this.#options;

@@ -135,7 +135,7 @@ export class Routes {
     this.#byTarget.set(name, routes);
   }
 
-  /** Takes the routes of an actor away. */
+  /** Removes the routes of an actor. */
   remove(name: string): void {
     const routes = this.#byTarget.get(name);
     this.#byTarget.delete(name);

@@ -27,16 +27,16 @@ const RECORD_BLOCKS = 2;
 
 /** Options of an {@linkcode EncryptedConnection}. */
 export interface EncryptionOptions {
-  /** The first key that seals what this side sends. */
+  /** The first key for encrypting outgoing data. */
   readonly sendKey: CryptoKey;
-  /** The first key that opens what the other side has sealed. */
+  /** The first key for decrypting incoming data. */
   readonly receiveKey: CryptoKey;
   /** Derives the later keys, which are used once {@linkcode EncryptedConnection.renewKeys} has been called. */
   readonly next?: { readonly sendKeys: KeySeries; readonly receiveKeys: KeySeries };
   /** Bytes that came together with the end of the handshake. */
   readonly rest: Uint8Array;
   /**
-   * Blocks that one key seals.
+   * The number of blocks that one key may encrypt.
    *
    * @default {2 ** 33}
    */
@@ -103,7 +103,7 @@ export class EncryptedConnection implements Connection {
   // The first read error. No data after a record that failed to decrypt may be read.
   #failure: { readonly error: unknown } | undefined;
 
-  /** Seals `inner` from here on. */
+  /** Encrypts all further traffic on `inner`. */
   constructor(inner: Connection, options: EncryptionOptions) {
     const { sendKey, receiveKey, next, rest, keyBlocksMax = KEY_BLOCKS_MAX } = options;
     this.#inner = inner;

@@ -90,7 +90,7 @@ export class MemoryNetwork implements Transport {
     return new MemoryConnection(address, back, there);
   }
 
-  /** Listens; rejects when the address is taken. It refuses no connection by itself. */
+  /** Starts listening, or rejects if the address is in use. The listener itself never refuses a connection. */
   listen(at: Address, _options?: TransportListenOptions): Promise<Listener> {
     const { hostname, port } = at;
     const address = { hostname, port: port === 0 ? this.#freePort(hostname) : port };

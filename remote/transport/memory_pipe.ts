@@ -60,7 +60,7 @@ export class Pipe {
   #reader: PromiseWithResolvers<Uint8Array | undefined> | undefined;
   #writers: PromiseWithResolvers<void>[] = [];
 
-  /** Creates an open pipe; `over` is called when nothing can come any more. */
+  /** Creates an open pipe; `over` is called when no more data can arrive. */
   constructor(clock: Clock, random: Random, faults: Faults, over: () => void) {
     this.#clock = clock;
     this.#random = random;

@@ -41,7 +41,7 @@ async function listen({ hostname, port }: Address): Promise<Listener> {
   const { createServer } = await import("node:net");
   const server = createServer(SOCKET_OPTIONS);
   return await new Promise((resolve, reject) => {
-    // The handler stays: a later error is an accept that has failed, and the server goes on with the next one.
+    // Keep the handler: a later error means that one accept has failed, and the server continues with the next.
     server.on("error", reject);
     // Without `exclusive`, the workers of `node:cluster` would share one port and get each other's connections.
     server.listen(
@@ -55,7 +55,7 @@ function withoutBrackets(hostname: string): string {
   return hostname.replace(/^\[(.*)\]$/, "$1");
 }
 
-/** A connected socket. It stops reading while its buffer is full, which holds up the peer. */
+/** A connected socket. It stops reading while its buffer is full, which slows the peer down. */
 class SocketConnection implements Connection {
   readonly remote: Address;
   readonly #socket: Socket;

@@ -1,5 +1,5 @@
 /**
- * TCP, with `Deno.connect` and `Deno.listen`. Other runtimes get that of `node_tcp.ts`.
+ * TCP, with `Deno.connect` and `Deno.listen`. Other runtimes use `node_tcp.ts`.
  * @module
  */
 
@@ -43,7 +43,8 @@ class TcpConnection implements Connection {
       conn.setNoDelay(true);
       conn.setKeepAlive(true);
     } catch {
-      // Some platforms refuse options to a connection that the peer has reset already: the first read will tell.
+      // Some platforms refuse to set options on a connection that the peer has already reset. The first read reports
+      // that.
     }
   }
 

@@ -1,5 +1,5 @@
 /**
- * TLS, and mutual TLS, over any transport. It stands on `node:tls` because `Deno.listenTls` cannot ask for a client
+ * TLS, and mutual TLS, over any transport. It uses `node:tls` because `Deno.listenTls` cannot ask for a client
  * certificate.
  * @module
  */
@@ -189,7 +189,7 @@ class TlsListener implements Listener {
       this.#readyChanged.resolve();
       this.#readyChanged = Promise.withResolvers();
     } catch (error) {
-      // The client gets no answer but the alert of TLS.
+      // The client gets only the TLS alert.
       carrier.destroy();
       if (!this.#isClosed) this.#watch.refused?.(connection.remote, error);
     } finally {

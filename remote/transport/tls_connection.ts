@@ -11,7 +11,7 @@ import type { Address, Connection } from "./transport.ts";
 /** Decrypted bytes that may wait for a reader; beyond it no more encrypted ones are read. */
 const READ_AHEAD_BYTES = 64 * 1024;
 
-/** Ms that a handshake whose connection has closed waits for TLS to report the cause. */
+/** Milliseconds that a handshake whose connection has closed waits for TLS to report the cause. */
 const CAUSE_WAIT_MS = 10;
 
 /** Bytes encrypted at a time, so that a large write is not duplicated in memory. */
@@ -27,7 +27,7 @@ export class TlsConnection implements Connection {
   #endWait: (() => void) | undefined;
   #failWrite: ((error: unknown) => void) | undefined;
 
-  /** Takes the socket and its carrier over. */
+  /** Takes ownership of the socket and its carrier. */
   constructor(socket: TLSSocket, carrier: Carrier, remote: Address) {
     this.#socket = socket;
     this.#carrier = carrier;
@@ -100,7 +100,7 @@ export class Carrier extends Duplex {
   readonly #connection: Connection;
   #isReading = false;
 
-  /** Puts a stream on `connection`, which is closed with it. */
+  /** Wraps `connection` in a stream. Closing the stream closes the connection. */
   constructor(connection: Connection) {
     super({
       read() {

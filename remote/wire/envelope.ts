@@ -94,7 +94,7 @@ export class Envelope {
   isVoid = false;
 }
 
-/** Where a frame lies. */
+/** The position of a frame in a buffer. */
 export interface FrameRange {
   /** The bytes that hold it. */
   readonly bytes: Uint8Array;
@@ -203,7 +203,7 @@ function textAt(reader: Reader, bytesMax: number): number {
   throw malformed(`a name of ${length} bytes is too long: the limit is ${bytesMax}`);
 }
 
-/** A part of a frame: a view where that may be kept, otherwise a copy. */
+/** A part of a frame: a view if the bytes may be kept, otherwise a copy. */
 function part({ bytes, isOwned }: FrameRange, start: number, end: number): Uint8Array {
   if (start === end) return NOTHING;
   return isOwned ? bytes.subarray(start, end) : copyOf(bytes, start, end);

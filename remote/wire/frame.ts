@@ -16,7 +16,7 @@ const PARTIAL_BYTES_MIN = 4_096;
  * Call `push` with a chunk, then call `next` until it returns false.
  */
 export class FrameDecoder {
-  /** The largest frame that is taken, in bytes without its header. */
+  /** The largest frame that is accepted, in bytes without its header. */
   limit: number;
   /** Holds the current frame. */
   bytes: Uint8Array = NOTHING;

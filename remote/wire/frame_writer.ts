@@ -12,7 +12,7 @@ import { utf8Of } from "./slab.ts";
 const BUFFER_BYTES_MIN = 512;
 /** A larger buffer is not used again, so that one large frame does not hold memory for the life of the connection. */
 const BUFFER_BYTES_KEPT = 262_144;
-/** Up to here a loop copies faster than `set()`. */
+/** Up to this size, a loop copies faster than `set()`. */
 const SHORT_FIELD_BYTES = 16;
 
 /** The name of a message and of its actor, encoded once for all messages that go there. */

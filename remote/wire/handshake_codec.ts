@@ -17,7 +17,7 @@ export interface Hello {
   readonly versionMax: number;
   /** The name of the client's node. */
   readonly node: string;
-  /** Random, made once for each client; with the epoch it names a session. */
+  /** A random id, created once for each client. Together with the epoch, it identifies a session. */
   readonly uid: string;
   /** Counts the connections of this client. */
   readonly epoch: number;
@@ -39,7 +39,7 @@ export interface Challenge {
   readonly version: number;
   /** The name of the server's node. */
   readonly node: string;
-  /** Random, made once for each server. */
+  /** A random id, created once for each server. */
   readonly uid: string;
   /** 32 random bytes. */
   readonly nonce: Uint8Array;
@@ -65,7 +65,7 @@ export interface Welcome {
   readonly version: number;
   /** The name of the server's node. */
   readonly node: string;
-  /** Random, made once for each server. */
+  /** A random id, created once for each server. */
   readonly uid: string;
   /** The largest frame that the server takes, in bytes. */
   readonly frameBytesMax: number;

@@ -16,7 +16,7 @@ export class Heartbeat {
   #silent = 0;
   #stuck = 0;
 
-  /** Creates a heartbeat that gives up after so many silent beats. */
+  /** Creates a heartbeat that gives up after the given number of silent beats. */
   constructor(silentMax: number) {
     this.#silentMax = silentMax;
   }

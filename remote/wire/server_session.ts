@@ -62,7 +62,7 @@ export interface ServerSide {
   fault(message: Inbound, reason: FaultReason): void;
   /** Acknowledges everything that was accepted and not acknowledged yet. */
   grantAll(): void;
-  /** Says that this side is closing. */
+  /** Announces that this side is closing. */
   goodbye(): void;
   /** Whether the peer is told when a message fails. */
   readonly tellsFaults: boolean;
@@ -127,7 +127,7 @@ export class ServerSession implements ServerSide {
     this.#options = options;
   }
 
-  /** Never: the client disconnects when it has all its answers. */
+  /** Always false: the client disconnects when it has all its answers. */
   get mayDisconnect(): boolean {
     return false;
   }
@@ -144,7 +144,7 @@ export class ServerSession implements ServerSide {
     return this.#unknownNames >= UNKNOWN_NAMES_MAX && this.isIdle;
   }
 
-  /** Never: the windows bound what comes in. */
+  /** Always false: the windows limit the incoming messages. */
   get isFull(): boolean {
     return false;
   }
@@ -207,7 +207,7 @@ export class ServerSession implements ServerSide {
     for (const window of this.#unacknowledged) this.#grant(window);
   }
 
-  /** Says that this side is closing. */
+  /** Announces that this side is closing. */
   goodbye(): void {
     this.#writer.append({ control: "goodbye" });
     this.#effects.wantFlush();

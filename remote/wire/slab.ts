@@ -9,10 +9,10 @@ const SLAB_BYTES = 8_192;
 /** Larger payloads get a buffer of their own, so that a few of them do not waste most of a shared one. */
 const PIECE_BYTES_MAX = 1_024;
 
-/** Up to here the slab's own code is faster than `encodeInto` or a writer's `finish`. */
+/** Up to this size, the slab's own code is faster than `encodeInto` or a writer's `finish`. */
 const SHORT_BYTES_MAX = 128;
 
-/** Up to here a loop copies faster than `set()` with a view. */
+/** Up to this size, a loop copies faster than `set()` with a view. */
 const COPY_LOOP_BYTES_MAX = 48;
 
 const UTF8 = new TextEncoder();

@@ -15,9 +15,9 @@ export interface Abortable {
 export class AbortListener {
   /** Notified when the signal aborts. */
   readonly target: Abortable;
-  /** The one that came before it, and still waits. */
+  /** The previous listener in the list. */
   previous: AbortListener | undefined;
-  /** The one that came after it. */
+  /** The next listener in the list. */
   next: AbortListener | undefined;
   #all: AbortListeners | undefined;
 
@@ -39,8 +39,8 @@ export class AbortListener {
 
 /**
  * All waits for one signal. Adding a listener to an `EventTarget`, and taking it off again, takes time in proportion to
- * the listeners that it has, so 40,000 waits with one signal would cost the square of that. Here the signal has one
- * listener, which calls all of them.
+ * its number of listeners, so 40,000 waits on one signal would take quadratic time. Here the signal has one listener,
+ * which calls all of them.
  */
 class AbortListeners {
   readonly #signal: AbortSignal;
@@ -105,7 +105,7 @@ function leaveAll(): void {
   for (const listeners of all) listeners.leave();
 }
 
-// On the signal itself: with a `WeakMap` a wait with a signal of its own takes 1 us more, most of it in the collector.
+// Stored on the signal, because a `WeakMap` adds 1 us for each new signal, mostly in garbage collection.
 const LISTENERS: unique symbol = Symbol("abort listeners");
 
 /** Notifies `target` once when `signal` aborts. The signal must not have aborted yet. */
@@ -114,7 +114,7 @@ export function listenTo(signal: AbortSignal & { [LISTENERS]?: AbortListeners },
 }
 
 /**
- * Calls `callback` once when `signal` aborts, at once where it has aborted already; `callback` must not throw. Returns
+ * Calls `callback` once when `signal` aborts, or at once if it has already aborted; `callback` must not throw. Returns
  * a function that unsubscribes.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {

@@ -4,7 +4,7 @@
  * @module
  */
 
-/** Causes of one error that are read. They may form a cycle. */
+/** The maximum number of causes to follow, because they may form a cycle. */
 const CAUSES_MAX = 8;
 
 /** Whether `error` is the reason of `signal`, is caused by it, or is an `AbortError` that names no cause. */

@@ -1,6 +1,6 @@
 /**
- * Finds the busy and the troubled actors in families that are too large to show in full. Each snapshot examines only a
- * limited number of actors and the next continues from there, so the cost does not depend on how many actors exist.
+ * Finds the busy and the troubled actors among siblings that are too many to show in full. Each snapshot examines only
+ * a limited number of actors and the next continues from there, so the cost does not depend on how many actors exist.
  * @module
  */
 
@@ -13,7 +13,7 @@ const STRIDE = 2_500;
 /** Snapshots for which an actor keeps its place after it was last active, so that rows do not flicker. */
 const LINGER = 10;
 
-/** What is remembered of a family. Nothing here keeps an actor alive that has ended. */
+/** The sweep's state for one set of siblings. It does not keep ended actors in memory. */
 interface Family {
   readonly cursor: WeakRef<Cell> | undefined;
   /** How many messages each actor had taken at the previous snapshot. */

@@ -36,7 +36,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
   readonly to: Cell;
   /** Whether it is settled. */
   isDone = false;
-  /** Ms until it expires. */
+  /** Milliseconds until it expires. */
   readonly timeoutMs: number;
   /** See {@linkcode Deadline}. */
   expiresAt = 0;
@@ -61,7 +61,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     this.timeoutMs = timeoutMs;
   }
 
-  /** Itself. */
+  /** This ask, which is its own envelope. */
   get ask(): Ask {
     return this;
   }
@@ -76,7 +76,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return false;
   }
 
-  /** The actor that asks, where that is known. */
+  /** The asking actor, if known. */
   get asker(): Cell | undefined {
     return this.#asker;
   }
@@ -160,7 +160,7 @@ export class Ask extends Wrapper implements Abortable, Deadline, Wait {
     return typeOf(this.message);
   }
 
-  /** Fails the ask with a time-out. */
+  /** Fails the ask with a timeout. */
   expire(): void {
     const { to, messageType, timeoutMs } = this;
     const { id: target, queued, busyMs } = to;
@@ -208,10 +208,10 @@ function causeOfDelay(cell: Cell): string | undefined {
   return stage === "starting" && cell.isBusy ? "Its started hook has not finished" : undefined;
 }
 
-/** Actors of a cycle that an error names. */
+/** The maximum number of actors of a cycle that an error lists. */
 const CYCLE_SHOWN_MAX = 8;
 
-/** {@linkcode closedError} for a local actor. It says so if a failure has ended the actor. */
+/** {@linkcode closedError} for a local actor. The message mentions a failure that has ended the actor. */
 export function closedErrorOf({ id, loop: { stop } }: Cell, messageType: string): MailboxClosedError {
   return closedError(
     id,
@@ -271,7 +271,7 @@ export class OpenAsks {
   #first: OpenAsk | undefined;
   #last: OpenAsk | undefined;
 
-  /** Adds one behind the others. */
+  /** Appends an ask. */
   add(open: OpenAsk): void {
     this.size++;
     open.before = this.#last;
@@ -315,7 +315,7 @@ function failOpen({ id: target }: Cell, ask: Ask): void {
 
 /**
  * A stopping or restarting actor waits for its children to end. A child that awaits a reply from that actor would block
- * it until the stop time-out, so asks from descendants fail now. If the actor is stopping, all other queued asks fail
+ * it until the stop timeout, so asks from descendants fail now. If the actor is stopping, all other queued asks fail
  * too, because it will handle no more messages.
  */
 export function failDeadAsks(cell: Cell): void {
@@ -340,7 +340,7 @@ function isBelow(asker: Cell | undefined, cell: Cell): boolean {
   return above !== undefined;
 }
 
-/** The error of a handler, or of a late reply, that ended with the reason of the signal. */
+/** The error for a handler or late reply that ended with the abort reason of `ctx.signal`. */
 export function gaveUpError(target: string, messageType: string): HandlerAbandonedError {
   const text = `Cannot answer "${messageType}": its handler was aborted, because ${target} is stopping`;
   return new HandlerAbandonedError(text, { target, messageType });

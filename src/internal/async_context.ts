@@ -19,19 +19,19 @@ interface Contexts {
   owner(): Cell | undefined;
 }
 
-/** As much of an `AsyncResource` as is used here: a captured context. */
+/** The part of an `AsyncResource` that is used here: a captured context. */
 interface AsyncScope {
   runInAsyncScope<T, R>(method: (this: T) => R, self: T): R;
 }
 
-/** As much of an `AsyncLocalStorage` as is used here. */
+/** The part of an `AsyncLocalStorage` that is used here. */
 interface Storage {
   run<R>(value: object, callback: () => R): R;
   enterWith(value: object): void;
   getStore(): object | undefined;
 }
 
-/** As much of `node:async_hooks` as is used here. */
+/** The part of `node:async_hooks` that is used here. */
 interface AsyncHooks {
   readonly AsyncLocalStorage: new () => Storage;
   readonly AsyncResource: new (type: string) => AsyncScope;
@@ -56,15 +56,15 @@ const platform = globalThis as unknown as {
 };
 
 /**
- * On Deno, `node:async_hooks` takes 20 ms to load, and a switch through it costs more than a whole ask. The primitives
- * below it cost a few ns. They are not public, so they are used only if they pass a check.
+ * On Deno, `node:async_hooks` takes 20 ms to load, and a switch through it costs more than a whole ask. The underlying
+ * primitives cost a few ns. They are not public, so they are used only if they pass a check.
  */
 function contextsOfDeno(): Contexts | undefined {
   const internal = platform.Deno?.internal;
   const core = internal === undefined ? undefined : platform.Deno![internal]?.core;
   if (core === undefined || !worksAsExpected(core)) return undefined;
   const { getAsyncContext, setAsyncContext } = core;
-  // Another copy of this library uses the same keys, and must not take this one's actors for its own.
+  // Another copy of this library uses the same keys, and must not mistake this copy's actors for its own.
   const cinemaCopy = {};
   return {
     run(cell, method, self) {
@@ -83,7 +83,7 @@ function contextsOfDeno(): Contexts | undefined {
   };
 }
 
-/** Whether a context that is made here and the variables of the program work together. */
+/** Whether a context created here works correctly with the program's own async variables. */
 function worksAsExpected(core: DenoCore): boolean {
   try {
     const outer = core.getAsyncContext();
@@ -111,7 +111,7 @@ function contextsOfAsyncHooks(): Contexts | undefined {
 }
 
 /**
- * On Node.js, a switch through an `AsyncResource` adds a tenth to an ask. The primitives below it are the static
+ * On Node.js, a switch through an `AsyncResource` adds a tenth to an ask. The underlying primitives are the static
  * methods of the frame that it has captured. They are not public, so they are returned only if they pass a check.
  */
 function framesOf(hooks: AsyncHooks, storage: Storage): NodeFrames | undefined {

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** As much of `AsyncLocalStorage` as is used here. */
+/** The part of `AsyncLocalStorage` that is used here. */
 export interface AsyncVariable<T> {
   run<R>(value: T, act: () => R): R;
   getStore(): T | undefined;

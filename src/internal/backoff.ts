@@ -3,7 +3,7 @@
  * @module
  */
 
-/** The delays between the tries of something that keeps failing. */
+/** The delays between the attempts of an operation that keeps failing. */
 export interface Backoff {
   /** The delay after the first failure. It doubles with each further one. */
   readonly minMs: number;

@@ -1,8 +1,8 @@
 /**
  * Makes `instanceof` work across copies of this library.
  *
- * A program has two copies when its packages need different versions. Each has classes of its own then, and a
- * `Rejection` that a handler throws from one of them would be an unknown error, and so a failure, to the other.
+ * A program has two copies when its packages need different versions. Each copy has its own classes, so one copy would
+ * treat the other's `Rejection` as an unknown error, and fail the actor.
  * @module
  */
 
@@ -11,10 +11,10 @@ const isInstance = Function.prototype[Symbol.hasInstance];
 /** The names of the classes that an object stands in for. */
 const CLASSES = Symbol.for("@cinema/cinema classes");
 
-/** The stand-ins whose class is certain only by its name. The others must not match another class of that name. */
+/** The stand-ins whose class is known only by its name. The others must not match another class of that name. */
 const namedOnly: WeakSet<object> = new WeakSet();
 
-/** Minifiers give such short names to different classes in different builds, so they identify none. */
+/** Minifiers give such short names to different classes in different builds, so they cannot identify a class. */
 const MINIFIED_LENGTH_MAX = 2;
 
 let hasWarnedOfMinified = false;
@@ -61,7 +61,10 @@ export function classesStoodInFor(value: object): readonly string[] | undefined 
   return Reflect.get(value, CLASSES);
 }
 
-/** A stand-in gets the methods of a class when `instanceof` finds that it is one, which is when code may call them. */
+/**
+ * A stand-in gets the methods of a class when `instanceof` matches it with that class, because code may call them from
+ * then on.
+ */
 function adopt(type: { readonly name: string; readonly prototype: object }, value: unknown): boolean {
   if (typeof value !== "object" || value === null || !namedOnly.has(value)) return false;
   const classes = classesStoodInFor(value)!;

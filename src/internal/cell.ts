@@ -1,5 +1,5 @@
 /**
- * The cell: what the runtime keeps of one actor over all its incarnations.
+ * The cell: the runtime's state for one actor, which lasts across restarts.
  * @module
  */
 
@@ -33,9 +33,9 @@ export const DEFAULT_OPTIONS: SpawnOptions<AnyMessage> = Object.freeze({});
 /** How an actor is to stop. */
 interface StopOptions {
   readonly drain?: boolean | undefined;
-  /** Ms for its current handler, or for its whole drain; replaces its `stopTimeout`. */
+  /** Milliseconds for its current handler, or for its whole drain; replaces its `stopTimeout`. */
   readonly timeout?: number | undefined;
-  /** Ms that are left of the drain of its parent. */
+  /** The time left for its parent's drain, in ms. */
   readonly parentLeftMs?: number;
 }
 
@@ -49,11 +49,11 @@ type OnClosed = (notice: Terminated) => void;
 
 /** One actor's place in the tree, mailbox and other data. Its {@linkcode RunLoop} runs it. */
 export class Cell {
-  /** What it shares with the other cells. */
+  /** The state that all cells of the system share. */
   readonly runtime: Runtime;
   /** The cell that spawned it; undefined at the top level. */
   readonly parent: Cell | undefined;
-  /** Makes its actor. */
+  /** Creates its actor. */
   factory: Factory<AnyMessage>;
   /** Its spawn options. Only the name or label is kept after it has ended. */
   options: SpawnOptions<never> & Described;
@@ -63,7 +63,7 @@ export class Cell {
   readonly loop: RunLoop;
   /** Whether it accepts messages: false from the moment that its stop is requested. */
   isAlive = true;
-  /** How it ended, when it has. */
+  /** How it ended; undefined until then. */
   terminated: Terminated | undefined;
   /** Whether its parent has unwatched it, or has already received its termination notice. */
   isUnwatched = false;
@@ -75,7 +75,7 @@ export class Cell {
   asyncContext: object | undefined;
   readonly #serial: number;
   #className = "Actor";
-  // Made when they are first needed, so that an idle actor stays small.
+  // Created when they are first needed, so that an idle actor stays small.
   #mailbox: Mailbox | undefined;
   #children: Children | undefined;
   #watches: Watches | undefined;
@@ -102,7 +102,7 @@ export class Cell {
     this.#className = classNameOf(this.loop.actorClass, this.options);
   }
 
-  /** Its labels from the top of the tree down. No recursion: a tree may be deeper than the stack. */
+  /** Its path: the labels of its ancestors and its own. Iterative, because a tree may be deeper than the stack. */
   get id(): string {
     let id = `/${this.label}`;
     for (let above = this.parent; above !== undefined; above = above.parent) id = `/${above.label}${id}`;
@@ -160,7 +160,7 @@ export class Cell {
     return this.#handlerWait?.isBusy ?? false;
   }
 
-  /** Ms that a handler or hook may keep running after a stop request; 0 once a shutdown has timed out. */
+  /** Milliseconds that a handler or hook may keep running after a stop request; 0 once a shutdown has timed out. */
   get stopTimeoutMs(): number {
     return this.runtime.isForced ? 0 : this.options.stopTimeout ?? STOP_TIMEOUT_MS;
   }
@@ -180,7 +180,10 @@ export class Cell {
     return this.#children;
   }
 
-  /** Whether {@linkcode endChildren} has anything to do. Before a restart it also fails the asks of ended ones. */
+  /**
+   * Whether {@linkcode endChildren} has anything to do. Before a restart, that method also fails the asks of children
+   * that have ended.
+   */
   get hasChildrenToEnd(): boolean {
     const children = this.#children;
     return children !== undefined && (children.size > 0 || children.group !== undefined || this.isAlive);
@@ -203,7 +206,7 @@ export class Cell {
     return this.#watches;
   }
 
-  /** Whether the `terminated` hook of another actor may hear of its end. */
+  /** Whether the `terminated` hook of another actor may be notified of its end. */
   get isWatched(): boolean {
     return this.#watches !== undefined || (this.parent?.loop.hasTerminatedHook ?? false);
   }
@@ -213,7 +216,7 @@ export class Cell {
     return this.#handlerWait ??= new HandlerWait(this.runtime.timers, this.loop);
   }
 
-  /** A wait has ended. Many actors wait only once, while they start, so what the first has needed is not kept. */
+  /** A wait has ended. Many actors wait only once, while they start, so the state of the first wait is released. */
   waitEnded(): void {
     if (this.#hasWaited) return;
     this.#hasWaited = true;
@@ -249,7 +252,8 @@ export class Cell {
   requestStop(reason: StopReason, { drain = false, timeout, parentLeftMs = Infinity }: StopOptions = {}): void {
     if (this.terminated !== undefined) return;
     if (drain && timeout === undefined && this.options.stopTimeout === undefined) {
-      // The default bounds each handler. Only the drain of an ancestor bounds the queue, and leaves at least as long.
+      // The default timeout applies to each handler. Only an ancestor's drain limits the whole queue, and never to less
+      // than that timeout.
       this.handlerWait.limitEach(STOP_TIMEOUT_MS);
       this.#close(reason, true, Math.max(parentLeftMs, STOP_TIMEOUT_MS));
     } else this.#close(reason, drain, timeout);
@@ -319,7 +323,7 @@ export class Cell {
     if (!isKnown && !events.isObserved) reports.failed({ addr, reason: "failed", error, isFatal: false });
   }
 
-  /** Records a tell that was not handled, or not to the end: as an event, a metric and a default report. */
+  /** Records a tell that was not fully handled: as an event, a metric and a default report. */
   dropTell(message: AnyMessage, reason: DeadLetterReason, error?: unknown): void {
     this.deadLetter(message, reason, error);
     if (!(reason === "closed" && this.options[IS_RESENT_TO])) this.reportDrop(message, reason, error);
@@ -328,7 +332,7 @@ export class Cell {
   /** Counts a dropped tell for `onUnobservedFailure`, unless the program reads the events. */
   reportDrop(message: AnyMessage, reason: DeadLetterReason, error?: unknown): void {
     const { events, reports } = this.runtime;
-    // Abandoned work may yield its result after the events have ended, and has no sender that could be told.
+    // Abandoned work may yield its result after the events have ended, and has no sender to notify.
     const isSeen = reason === "abandoned" ? events.isObserved : events.isRead;
     // The failure of a handler has a report of its own.
     if (isSeen || reason === "failed") return;
@@ -336,7 +340,7 @@ export class Cell {
     reports.dropped(this.addr, { reason, messageType: typeOf(message), because: causeOfDrop(this, reason), cause });
   }
 
-  /** Records a message that was not handled, or not to the end, and whose sender is told so. */
+  /** Records a message that was not fully handled, and whose sender is told so. */
   deadLetter(message: AnyMessage, reason: DeadLetterReason, error?: unknown): void {
     const { addr, runtime: { events } } = this;
     probeOf(this)?.deadLetter(reason);
@@ -357,7 +361,7 @@ export class Cell {
     return wasToldToEnd(this, error);
   }
 
-  /** Tells the event stream that an incarnation started. */
+  /** Emits the event that an incarnation has started. */
   emit(kind: "started" | "restarted"): void {
     const { events } = this.runtime;
     if (kind === "restarted") {

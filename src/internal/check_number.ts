@@ -5,13 +5,13 @@
 
 import { keepStart } from "./short_text.ts";
 
-/** What a number may be. */
+/** The allowed values of a number. */
 export interface NumberRule {
   /** The inclusive minimum; 0 by default. */
   readonly min?: number;
   /** The exclusive minimum; replaces `min`. */
   readonly above?: number;
-  /** Whether `Infinity` will do. */
+  /** Whether `Infinity` is allowed. */
   readonly orInfinity?: boolean;
   /** Whether it must be a whole number. */
   readonly isWhole?: boolean;
@@ -41,12 +41,12 @@ export function checkNumber(option: string, value: unknown, rule: NumberRule = {
   );
 }
 
-/** Like {@linkcode checkNumber} for a delay. A negative one, such as `dueAt - Date.now()`, is over, and counts as 0. */
+/** Like {@linkcode checkNumber} for a delay. A negative one, such as `dueAt - Date.now()`, counts as 0. */
 export function checkDelay(option: string, value: unknown): number {
   return typeof value === "number" && value < 0 && value > -Infinity ? 0 : checkNumber(option, value);
 }
 
-/** Throws a `RangeError` for text, where any number is allowed or the range is checked separately. */
+/** Throws a `RangeError` for a string. Use it where any number is allowed or the range is checked separately. */
 export function refuseText(name: string, value: unknown): void {
   if (typeof value !== "string") return;
   throw new RangeError(`Cannot use ${shown(value)} as ${name}: it must be a number, not a string`);

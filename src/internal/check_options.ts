@@ -1,5 +1,5 @@
 /**
- * Finds options that a call does not have. Plain JavaScript, and objects that are no literals, get past the compiler.
+ * Finds unknown options. The compiler misses them in plain JavaScript, and in objects that are not literals.
  * @module
  */
 
@@ -18,7 +18,10 @@ export function refuseUnknown(known: KnownOptions, options: unknown): void {
   if (name !== undefined) throw new TypeError(describe(known, name));
 }
 
-/** Warns of each unknown option once. It is for calls that have always ignored them. */
+/**
+ * Warns of each unknown option once. Use it for calls that have always ignored them, where an error would break
+ * programs.
+ */
 export function warnOfUnknown(known: KnownOptions, options: unknown): void {
   for (const name of unknownIn(known, options)) {
     const text = describe(known, name);

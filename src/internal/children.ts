@@ -15,7 +15,7 @@ import type { RestartGroup } from "./restart_group.ts";
 export class Children {
   /** The children that the parent is currently stopping: one, or all of them, depending on the stop order. */
   ending: readonly Cell[] | undefined;
-  /** What restarts them together; made when it is first needed. */
+  /** The group that restarts them together; created on first use. */
   group: RestartGroup | undefined;
   /** How many there are. */
   size = 0;
@@ -34,7 +34,7 @@ export class Children {
     throw new NameTakenError(`Cannot spawn "${name}": ${holder} has that name`);
   }
 
-  /** Adds a cell behind the others. */
+  /** Appends a cell. */
   add(cell: Cell, name: string | undefined): void {
     this.size++;
     cell.olderSibling = this.#youngest;
@@ -57,7 +57,7 @@ export class Children {
     if (name !== undefined) this.#names?.delete(name);
   }
 
-  /** Ends them all by `stop`, and resolves when they have ended. */
+  /** Calls `stop` for each child, and resolves when they have ended. */
   async end(order: StopOrder, stop: (cell: Cell) => void): Promise<void> {
     const cells = this.list().reverse();
     const groups = order === "together" ? [cells] : cells.map((cell) => [cell]);

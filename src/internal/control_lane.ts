@@ -1,30 +1,30 @@
 /**
- * The control lane: what an actor must do before its next message. It has no bound and refuses nothing, because all
- * that can be in it is one stop, one suspension and the failures of its own children.
+ * The control lane: what an actor must do before its next message. It has no bound and refuses nothing, because it can
+ * hold only one stop, one suspension and the failures of its own children.
  * @module
  */
 
 import type { RestartHistory } from "../supervision.ts";
 import type { StopReason } from "../watch.ts";
 
-/** Whether a failure is why an actor ended. */
+/** Whether a stop reason means that the actor failed. */
 export function isFailure(reason: StopReason): boolean {
   return reason === "failed" || reason === "restart-limit" || reason === "escalated";
 }
 
 /** A stop that was requested. */
 export interface StopRequest {
-  /** Why. */
+  /** The reason for the stop. */
   reason: StopReason;
-  /** What was thrown, where a failure is the reason. */
+  /** The thrown value, if the reason is a failure. */
   error: unknown;
   /** Whether an asker has received that failure. */
   isKnown: boolean;
-  /** Whether what is queued is handled first. */
+  /** Whether the queued messages are handled first. */
   drain: boolean;
   /** Whether it began as a drain. */
   readonly wasDraining: boolean;
-  /** The stop time-out in ms for a handler that was on the stack when the stop was requested. */
+  /** The stop timeout in ms for a handler that was on the stack when the stop was requested. */
   limitMs: number;
 }
 
@@ -56,7 +56,7 @@ export class Suspension {
 /** A shared empty list; never modified. */
 const NO_FAILURES: Failure[] = [];
 
-/** What is to be done next. */
+/** The next control request. */
 export type ControlRequest =
   | { readonly kind: "recover"; readonly failure: Failure }
   | { readonly kind: "end"; readonly stop: StopRequest }
@@ -68,7 +68,7 @@ export class ControlLane {
   stop: StopRequest | undefined;
   /** The suspension that is under way. */
   suspension: Suspension | undefined;
-  /** Whether a handler did not settle in time: the incarnation cannot go on. */
+  /** Whether a handler did not settle in time: the incarnation cannot continue. */
   isAbandoned = false;
   /** Ends the wait for a back-off or for a group restart, while there is one. */
   cutShort: (() => void) | undefined;
@@ -80,7 +80,7 @@ export class ControlLane {
     return this.#history ??= [];
   }
 
-  /** The actor has ended. */
+  /** Releases the history once the actor has ended. */
   forgetHistory(): void {
     this.#history = undefined;
   }
@@ -110,7 +110,7 @@ export class ControlLane {
     return this.stop;
   }
 
-  /** What comes first, with `queued` messages still waiting. */
+  /** Returns the request to run next, given that `queued` messages are still waiting. */
   next(queued: number): ControlRequest | undefined {
     const failure = this.takeFailure();
     if (failure !== undefined) return { kind: "recover", failure };

@@ -1,5 +1,5 @@
 /**
- * Time-outs that cost next to nothing: one queue and one coarse timer for the whole system, not a timer per ask.
+ * Cheap timeouts: one queue and one coarse timer for the whole system, not a timer per ask.
  * @module
  */
 
@@ -8,9 +8,9 @@ import { DEADLINE_SLEEP_MS } from "../limits.ts";
 import { runOutside } from "./async_context.ts";
 import { Heap } from "./heap.ts";
 
-/** Something that expires unless it is done by then. */
+/** A wait that expires unless it is done in time. */
 export abstract class Deadline {
-  /** Ms until it expires. */
+  /** Milliseconds until it expires. */
   readonly timeoutMs: number;
   /** Whether it no longer matters. */
   abstract readonly isDone: boolean;
@@ -38,7 +38,7 @@ export abstract class Deadline {
  *
  * Most asks are answered before the next tick, so adding one only appends it to a list, without reading the clock (0.1
  * us) or setting a timer (3 us). An answered ask is removed at once, because keeping it alive until the tick would
- * double its cost in garbage collection. The tick starts the time-out of each remaining deadline, so that start is at
+ * double its cost in garbage collection. The tick starts the timeout of each remaining deadline, so that start is at
  * most one tick late and never early.
  */
 export class Deadlines {
@@ -60,7 +60,7 @@ export class Deadlines {
     this.#clock = clock;
   }
 
-  /** Lets `deadline` expire after its time. */
+  /** Schedules `deadline` to expire after its timeout. */
   add(deadline: Deadline): void {
     if (this.#isClosed) return deadline.closed();
     const fresh = this.#fresh;
@@ -117,7 +117,10 @@ export class Deadlines {
     return fresh;
   }
 
-  /** Sets the timer. Each tick sets the next, so ticks leave the async context, or the first asker's would leak. */
+  /**
+   * Sets the timer. Each tick sets the next, so ticks run outside any async context. Otherwise the first asker's
+   * context would leak.
+   */
   #arm(delayMs: number): void {
     this.#setWith = currentTimers();
     this.#timer = this.#clock.schedule(delayMs, () => runOutside(() => this.#tick()));

@@ -16,15 +16,15 @@ import type { Resumable } from "./scheduler.ts";
 
 /** Something that the handler of an actor waits for. */
 export interface Wait {
-  /** The actor whose mailbox is full, or who is to reply. */
+  /** The actor whose mailbox is full, or whose reply is awaited. */
   readonly to: Cell;
-  /** Whether it is over. */
+  /** Whether the wait has ended. */
   readonly isDone: boolean;
   /** Whether the sender only waits for room. An asker also waits for the reply. */
   readonly isForRoom: boolean;
 }
 
-/** How many waits are kept before those that are over are dropped. */
+/** How many waits are kept before finished ones are dropped. */
 const PRUNE_AT = 16;
 
 /** What the handler of one actor waits for. */
@@ -71,13 +71,13 @@ export class Waits {
     return this.#last?.isDone === false || (this.#others?.some(({ isDone }) => !isDone) ?? false);
   }
 
-  /** The waits of the turn with this number; some of them may be over. */
+  /** The waits of the turn with this number, including finished ones. */
   of(turn: number): readonly Wait[] {
     return this.#turn === turn && this.#last !== undefined ? [...this.#others ?? [], this.#last] : [];
   }
 }
 
-/** What the current handler of an actor waits for; some of it may be over. */
+/** What the current handler of an actor waits for, including finished waits. */
 function waitsOf({ mailboxIfAny: mailbox }: Cell): readonly Wait[] {
   return mailbox?.waits?.of(mailbox.taken) ?? [];
 }
@@ -88,14 +88,14 @@ export function isWaiting(cell: Cell): boolean {
   return mailbox?.waits?.isWaiting(mailbox.taken) ?? false;
 }
 
-/** The actors that the current handlers of these wait for, directly or through others. */
+/** The actors that the given actors' current handlers wait for, directly or through others. */
 export function awaitedBy(cells: readonly Cell[]): Set<Cell> {
   const awaited = new Set<Cell>();
   const follow = (cell: Cell): void => {
     for (const { to, isDone } of cell.isBusy ? waitsOf(cell) : []) if (!isDone) awaited.add(to);
   };
   cells.forEach(follow);
-  // A set also visits what is added meanwhile.
+  // Iterating over a set also visits items that are added meanwhile.
   awaited.forEach(follow);
   return awaited;
 }
@@ -141,7 +141,7 @@ class Detector implements Resumable {
     this.#runtime = runtime;
   }
 
-  /** Follows the waits of `cell` when the event loop has had its turn: by then most are over. */
+  /** Follows the waits of `cell` when the event loop has had its turn: by then most have finished. */
   follow(cell: Cell): void {
     if (this.#fresh.push(cell) === 1) this.#runtime.scheduler.pauseFor(this);
   }

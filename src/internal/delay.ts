@@ -7,7 +7,7 @@ import type { Clock } from "../clock.ts";
 
 /** Waits on a clock, unless it is ended earlier. */
 export class Delay {
-  /** Resolves when the time is over or the delay was ended. */
+  /** Resolves when the time has passed or the delay was ended. */
   readonly over: Promise<void>;
   /** Ends it now. */
   readonly end: () => void;

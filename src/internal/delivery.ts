@@ -34,11 +34,11 @@ export function reportToOwnSystem(error: unknown): boolean {
 
 /** The callbacks of a remote ask, which needs no promise in this process. */
 export interface Asker {
-  /** Called when the mailbox has taken the message; never, when it did not. */
+  /** Called when the mailbox has taken the message, and not if it was refused. */
   readonly admitted: () => void;
   /** Called with the reply. */
   readonly replied: (value: unknown) => void;
-  /** Called with what `send` would reject with; returns false where the asker cannot be told. */
+  /** Called with what `send` would reject with; returns false if the asker cannot be notified. */
   readonly failed: (error: unknown) => unknown;
 }
 
@@ -59,7 +59,7 @@ export function offerTo(ref: ActorRef<AnyMessage>, message: AnyMessage, settled:
   else ref.doSend(message).then(settled);
 }
 
-/** Asks, within `timeoutMs`. */
+/** Sends an ask with a timeout of `timeoutMs`. */
 export function askActor(ref: ActorRef<AnyMessage>, message: AnyMessage, timeoutMs: number, asker: Asker): OpenAsk {
   const cell = cellOf(ref);
   if (cell !== undefined) {

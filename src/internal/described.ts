@@ -13,7 +13,7 @@ export const CLASS_NAME: unique symbol = Symbol("class name");
 /** Called after each turn that does not answer an ask: that of a tell, a timer or a stream. */
 export const AFTER_TURN: unique symbol = Symbol("after turn");
 
-/** Set if its host sends a message that it turns away as `"closed"` to its successor, so that none is lost. */
+/** Set if the actor's host resends messages that were refused as `"closed"` to the next actor, so none is lost. */
 export const IS_RESENT_TO: unique symbol = Symbol("is resent to");
 
 /** Set if the actor itself reports the errors of late replies for which no caller waits. */

@@ -1,5 +1,5 @@
 /**
- * Which method handles which message.
+ * Finds the method that handles a message.
  * @module
  */
 
@@ -7,7 +7,7 @@ import { Actor } from "../actor.ts";
 import type { AnyMessage } from "../message.ts";
 import type { ActorContext } from "./actor_context.ts";
 
-/** An actor as the runtime sees it: its protocol is the compiler's concern. */
+/** An actor of any protocol. Only the compiler checks protocols. */
 export type AnyActor = Actor<AnyMessage>;
 
 /** An actor that may be marked by {@linkcode markTakesFields}. */
@@ -48,7 +48,7 @@ export function handlerOf(actor: AnyActor, type: string): AnyHandler | undefined
 
 /**
  * A copy of {@linkcode handlerOf} for tells. V8 caches a computed property for each place in the source, as long as it
- * sees only one name there. With a place of its own, a stream of tells of one type stays fast between asks.
+ * sees only one name there. With a separate call site, a stream of tells of one type stays fast between asks.
  */
 export function tellHandlerOf(actor: AnyActor, type: string): AnyHandler | undefined {
   const handler: unknown = isAllowed(type) ? actor[type as keyof AnyActor] : firstHandlerOf(actor, type);

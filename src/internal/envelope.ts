@@ -19,9 +19,9 @@ export function typeOf(message: unknown): string {
 
 /** Work of the runtime that runs as a turn of the actor: a timer's tick, a stream's item, a termination notice. */
 export interface Turn {
-  /** Does the work; what it throws is a failure of the actor. */
+  /** Does the work; if it throws, the actor fails. */
   run(incarnation: Incarnation): unknown;
-  /** Whether there is nothing to do any more: the tick of a timer that was cancelled. */
+  /** Whether the turn must be skipped, as for the tick of a cancelled timer. */
   readonly isVoid?: boolean;
   /** Whether it is the tick of a timer, which does not keep an actor from being idle. */
   readonly isTick?: boolean;
@@ -34,7 +34,7 @@ export interface Turn {
  * because an object takes twice as long to create if its base class has fields.
  */
 export abstract class Wrapper {
-  /** The message, where there is one. */
+  /** The message, if any. */
   abstract readonly message: AnyMessage | undefined;
   /** How much of the mailbox it takes; 0 for a turn. */
   abstract readonly size: number;
@@ -77,7 +77,7 @@ export class TracedEnvelope extends LocalEnvelope {
   }
 }
 
-/** The ticket of what was queued, where it has one. */
+/** The ticket of a mailbox entry, if it has one. */
 export function ticketIn(envelope: Wrapper): Ticket | undefined {
   return envelope instanceof TracedEnvelope ? envelope.ticket : undefined;
 }

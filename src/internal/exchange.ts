@@ -12,7 +12,7 @@ export interface Exchangeable {
   readonly wrap: (real: never) => object;
 }
 
-/** What each wrapper stands for. */
+/** The original value behind each wrapper. */
 const reals: WeakMap<object, unknown> = new WeakMap();
 
 /** How many exchanges are in force. */
@@ -56,7 +56,7 @@ class Slot {
     const holder = this.#holder;
     const { name } = this.#global;
     this.#holder = undefined;
-    // What the program has put there meanwhile stays.
+    // If the program has replaced the wrapper meanwhile, keep the program's value.
     if (holder !== undefined && holder[name] === this.#wrapper) write(holder, name, this.#real);
   }
 }
@@ -95,7 +95,7 @@ export class Exchange {
     for (const slot of this.#slots) if (!slot.enter()) this.#readOnly ??= slot.name;
   }
 
-  /** Puts back what was there. */
+  /** Restores the original values. */
   leave(): void {
     if (!this.#isEntered) return;
     this.#isEntered = false;
@@ -104,7 +104,9 @@ export class Exchange {
   }
 }
 
-/** What a wrapper stands for, and any other value as it is. The library itself must not use the wrappers. */
+/**
+ * Returns the original behind a wrapper, and any other value unchanged. The library itself must not use the wrappers.
+ */
 export function unwrapped<T extends object>(value: T): T {
   return entered === 0 ? value : reals.get(value) as T ?? value;
 }

@@ -1,5 +1,5 @@
 /**
- * The default of `onUnobservedFailure`: writes failures to the console, and sums up repeats.
+ * The default of `onUnobservedFailure`: writes failures to the console, and counts repeats.
  * @module
  */
 
@@ -8,13 +8,16 @@ import { LOGGED_CHARS_MAX, LOGGED_GROUPS_MAX, LOGGED_REPEATS_MS } from "../limit
 import type { UnobservedFailure } from "../options.ts";
 import { lineOf } from "./short_text.ts";
 
-/** Causes of one error that are read. They may form a cycle. */
+/** The maximum number of causes to follow, because they may form a cycle. */
 const CAUSES_MAX = 8;
 
 /** Stack frames that are printed for each error. */
 const FRAMES_MAX = 10;
 
-/** The innermost frames, which identify where an error was thrown. With fewer, all users of a helper would be one. */
+/**
+ * The innermost frames, which identify where an error was thrown. With fewer, all callers of a helper would share one
+ * group.
+ */
 const PLACE_FRAMES = 3;
 
 /** Different texts from one place that get a line each. Further ones probably differ only by a key or a number. */
@@ -26,20 +29,20 @@ interface Thrown {
   readonly frames: readonly string[];
 }
 
-/** Failures whose first cause was thrown at the same place. */
+/** Failures whose root cause was thrown at the same place. */
 interface Group {
   readonly texts: Set<string>;
   count: number;
-  /** The count and the time at its last line. */
+  /** The count and the time when the group was last logged. */
   loggedCount: number;
   loggedAt: number;
   latest: string;
 }
 
 /**
- * Prints the first failure of a group with its causes and stack. Repeats are counted, and summed up at the 10th, the
- * 100th and so on, every ten minutes while they go on, and at the end. It has no timer, which would keep a process
- * alive.
+ * Prints the first failure of a group with its causes and stack. Repeats are counted, and the count is printed at the
+ * 10th, the 100th and so on, every ten minutes while they continue, and at the end. It has no timer, which would keep a
+ * process alive.
  */
 export class FailureLog {
   readonly #clock: Clock;
@@ -80,7 +83,7 @@ export class FailureLog {
     if (`${group.count}`.length > digitsBefore || now - group.loggedAt >= LOGGED_REPEATS_MS) this.#sumUp(group);
   }
 
-  /** Sums up the repeats that no line has counted yet. */
+  /** Prints the counts of repeats that have not been logged yet. */
   flush(): void {
     for (const group of this.#groups.values()) this.#sumUp(group);
   }
@@ -120,14 +123,14 @@ function chainOf(error: unknown): Thrown[] {
 }
 
 function framesOf({ stack = "", message }: Error): string[] {
-  // The stack begins with the message, whose lines must not pass for frames.
+  // The stack begins with the message, whose lines must not be mistaken for frames.
   const at = stack.indexOf(message);
   const lines = stack.slice(at === -1 ? 0 : at + message.length).split("\n");
   const frames = lines.filter((line) => /^\s+at /.test(line)).slice(0, FRAMES_MAX);
   return frames.map((frame) => lineOf(frame.trim(), LOGGED_CHARS_MAX));
 }
 
-/** The error in one line, with its first cause unless it quotes that. */
+/** The error in one line, with its root cause unless the message already includes it. */
 function summaryOf(chain: readonly Thrown[]): string {
   const [{ text }, origin] = [chain[0]!, chain.at(-1)!.text];
   return text.includes(origin.replace(/^\w+: /, "")) ? text : `${text} (${origin})`;

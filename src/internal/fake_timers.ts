@@ -4,7 +4,7 @@
  * @module
  */
 
-/** As much of the clock of `@sinonjs/fake-timers` as is used here. */
+/** The part of the clock of `@sinonjs/fake-timers` that is used here. */
 interface FakeClock {
   /** The fake date, which `setSystemTime` moves without firing timers. */
   readonly now: number;

@@ -1,11 +1,11 @@
 /**
- * Waiting for user code, but not for ever.
+ * Waits for user code, with a time limit.
  * @module
  */
 
 import { type Clock, type ClockTimer, queueRealMicrotask } from "../clock.ts";
 
-/** What a wait ends with when the user code did not settle in time. */
+/** The result of a wait when the user code did not settle in time. */
 export const ABANDONED: unique symbol = Symbol("abandoned");
 
 /** Receives the results of promises, one at a time. Each leads to exactly one call of `fulfilled` or `rejected`. */
@@ -22,7 +22,10 @@ export interface Waiting {
 
 const { then } = Promise.prototype;
 
-/** Waits for the promises of one actor's handlers and hooks, one at a time, within a limit that may come later. */
+/**
+ * Waits for the promises of one actor's handlers and hooks, one at a time, within a limit that may be set while the
+ * wait is in progress.
+ */
 export class HandlerWait {
   readonly #clock: Clock;
   readonly #waiting: Waiting;
@@ -32,13 +35,13 @@ export class HandlerWait {
   #currentUntil = Infinity;
   /** How long each wait may take. */
   #eachMs = Infinity;
-  /** When the current wait began; -1 where there is none. */
+  /** When the current wait began; -1 if there is none. */
   #busySince = -1;
   #timer: ClockTimer | undefined;
   /** The promise callbacks, which are reused until a promise is abandoned. */
   #listener: Listener | undefined;
 
-  /** Creates one without a limit. */
+  /** Starts without a limit. */
   constructor(clock: Clock, waiting: Waiting) {
     this.#clock = clock;
     this.#waiting = waiting;
@@ -54,7 +57,7 @@ export class HandlerWait {
     return this.#busySince >= 0;
   }
 
-  /** Whether a new one would do the same. */
+  /** Whether this object is in its initial state, so that it can be discarded. */
   get isBlank(): boolean {
     return !this.isBusy && this.#until === Infinity && this.#eachMs === Infinity;
   }
@@ -64,7 +67,7 @@ export class HandlerWait {
     return this.#until < Infinity && this.#clock.now() >= this.#until;
   }
 
-  /** Ms until the limit of all waits. */
+  /** Milliseconds until the limit of all waits. */
   get leftMs(): number {
     return this.#until - this.#clock.now();
   }
@@ -78,14 +81,14 @@ export class HandlerWait {
     else if (this.#until < Infinity) this.#armTimer();
   }
 
-  /** Lets the current wait and all that follow end `ms` from now; an earlier limit stays. */
+  /** Sets a deadline `ms` from now for the current wait and all later ones, unless there is an earlier deadline. */
   limit(ms: number): void {
     if (ms === Infinity) return;
     this.#until = Math.min(this.#until, this.#clock.now() + ms);
     if (this.isBusy) this.#armTimer();
   }
 
-  /** Lets the current wait, if there is one, end `ms` from now; an earlier limit stays. */
+  /** Sets a deadline `ms` from now for the current wait, if any, unless there is an earlier deadline. */
   limitCurrent(ms: number): void {
     if (ms === Infinity || !this.isBusy) return;
     this.#currentUntil = Math.min(this.#currentUntil, this.#clock.now() + ms);
@@ -98,12 +101,12 @@ export class HandlerWait {
     this.limitCurrent(ms);
   }
 
-  /** Takes the limits away. */
+  /** Removes the limits. */
   renew(): void {
     this.#until = this.#eachMs = Infinity;
   }
 
-  /** Takes the limits away, also that of the current wait. */
+  /** Removes the limits, including that of the current wait. */
   lift(): void {
     this.renew();
     this.#cancelTimer();
@@ -146,7 +149,7 @@ function follow(promise: PromiseLike<unknown>, fulfilled: Listener["fulfilled"],
     const isNative = (promise as object).constructor === Promise && promise.then === then;
     if (isNative) return void promise.then(fulfilled, rejected);
   } catch {
-    // It only looks like a promise, as a proxy of one does.
+    // The value only looks like a promise. It may be a proxy of one.
   }
   then.call(Promise.resolve(promise), fulfilled, rejected);
 }

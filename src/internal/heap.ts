@@ -7,7 +7,7 @@
 export interface Due {
   /** When, in ms. */
   readonly dueAt: number;
-  /** Counts up with each that is added. */
+  /** The insertion order, which breaks ties. */
   readonly order: number;
 }
 

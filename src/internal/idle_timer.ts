@@ -1,5 +1,5 @@
 /**
- * Ends an actor that nobody needs any more: `idleTimeout`.
+ * Implements `idleTimeout`, which ends an actor that gets no messages.
  * @module
  */
 
@@ -22,7 +22,7 @@ export class IdleTimer {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The actor has done something. */
+  /** Records activity of the actor. */
   touch(): void {
     this.#idleSince = this.#cell.runtime.clock.now();
     if (this.#timer === undefined && this.#timeoutMs !== Infinity) this.#arm(this.#timeoutMs);

@@ -1,5 +1,5 @@
 /**
- * One life of an actor, from its factory to its `stopped`: a restart begins a new one.
+ * One instance of an actor, from its factory to its `stopped`: a restart begins a new one.
  * @module
  */
 
@@ -47,9 +47,9 @@ export class Incarnation implements TimerHome, StreamHome {
   readonly actor: AnyActor;
   /** Whether `started` was called. */
   hasBegun = false;
-  /** Whether anything of its own has failed, or its `started` gave up. */
+  /** Whether one of its own handlers or hooks has failed, or its `started` gave up. */
   hasFailed = false;
-  /** Whether `started` has returned: only then messages are handled. */
+  /** Whether `started` has returned: messages are handled only after that. */
   hasStarted = false;
   /** How many promises of `pipeToSelf` have not settled. */
   pipes = 0;
@@ -67,7 +67,7 @@ export class Incarnation implements TimerHome, StreamHome {
     this.actor = actor;
   }
 
-  /** What the handlers get; made when it is first needed. */
+  /** The context that handlers get; created on first use. */
   get context(): ActorContext {
     return this.#context ??= new ActorContext(this.#cell, this);
   }
@@ -193,7 +193,7 @@ export class Incarnation implements TimerHome, StreamHome {
     this.#cell.dropTell(message, "abandoned");
   }
 
-  /** A timer or a stream is over. */
+  /** Forgets a timer or a stream that has finished. */
   forget(resource: Disposable): void {
     this.#held?.delete(resource);
   }
@@ -224,7 +224,7 @@ export class Incarnation implements TimerHome, StreamHome {
     });
   }
 
-  /** A stop or a restart was requested: lets handlers cancel their io. */
+  /** A stop or a restart was requested: lets handlers cancel their I/O. */
   abort(): void {
     if (this.#end !== OPEN) return;
     this.#end = ABORTED;

@@ -23,7 +23,7 @@ import type { Runtime } from "./runtime.ts";
  */
 export type ActorStatus = "starting" | "idle" | "busy" | "restarting" | "stopping";
 
-/** What can be seen of one actor at one moment. */
+/** A snapshot of one actor. */
 export interface ActorView {
   /** Its address; the same object in every snapshot. */
   readonly addr: AnyAddr;
@@ -35,7 +35,7 @@ export interface ActorView {
   readonly status: ActorStatus;
   /** Messages and turns of the runtime in its mailbox. */
   readonly queued: number;
-  /** The room in its mailbox that is taken, in the unit of its strategy. */
+  /** The mailbox capacity in use, in the unit of its strategy. */
   readonly used: number;
   /** The high-water mark of its mailbox, in the unit of its strategy; it may be `Infinity`. */
   readonly capacity: number;
@@ -45,7 +45,7 @@ export interface ActorView {
   readonly taken: number;
   /** How often it has restarted. */
   readonly restarts: number;
-  /** Ms for which the promise of a handler or hook has been pending; undefined if there is none. */
+  /** Milliseconds for which the promise of a handler or hook has been pending; undefined if there is none. */
   readonly busyMs: number | undefined;
   /** How many children it has. */
   readonly childCount: number;
@@ -55,7 +55,7 @@ export interface ActorView {
 export interface MailboxTotals {
   /** Messages and turns of the runtime in them. */
   readonly queued: number;
-  /** How many of them have reached their mark, or make senders wait. */
+  /** How many of them have reached their high-water mark, or have waiting senders. */
   readonly full: number;
   /** Senders that wait for room. */
   readonly waiting: number;
@@ -66,12 +66,12 @@ export class Inspection {
   readonly #runtime: Runtime;
   readonly #cells: WeakMap<ActorView, Cell> = new WeakMap();
 
-  /** Looks into `system`. */
+  /** Creates a view of `system`. */
   constructor(system: ActorSystem) {
     this.#runtime = runtimeOf(system);
   }
 
-  /** How many actors live. */
+  /** How many actors are alive. */
   get living(): number {
     return this.#runtime.living;
   }
@@ -81,7 +81,7 @@ export class Inspection {
     return this.#runtime.scheduler.turns;
   }
 
-  /** How many top-level actors live. */
+  /** How many top-level actors are alive. */
   get topLevelCount(): number {
     return this.#runtime.topLevel.size;
   }

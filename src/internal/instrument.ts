@@ -28,9 +28,9 @@ export interface Answer {
 /** The ticket of an ask: its answer ends it. */
 export interface AskTicket extends Ticket, Answer {}
 
-/** One handler at work. */
+/** Observes one call of a handler. */
 export interface Handling {
-  /** Calls the handler as a part of the trace; gives back what it returns, and throws what it throws. */
+  /** Calls the handler within the trace, and passes on its result or error. */
   run(call: () => unknown): unknown;
   /** It has returned or settled. */
   succeeded(): void;
@@ -50,7 +50,7 @@ export interface ActorProbe {
   failed(): void;
   /** It has started again. */
   restarted(): void;
-  /** A message to it was not handled, or not to the end. */
+  /** A message to it was not fully handled. */
   deadLetter(reason: DeadLetterReason): void;
   /** The actor has ended; called once. */
   ended(): void;
@@ -75,7 +75,7 @@ export interface RemoteMessage {
   /** The id of its actor. */
   readonly target: string;
   readonly messageType: string;
-  /** What the client connects to. */
+  /** The server's address. */
   readonly server: { readonly hostname: string; readonly port: number };
 }
 
@@ -93,7 +93,7 @@ export interface ConnectionProbe {
 export interface MemberView {
   /** Its membership status. */
   readonly status: string;
-  /** Ms of the last probe round trip to it, where one is known. */
+  /** The round-trip time of the last probe in ms, if known. */
   readonly roundTripMs?: number | undefined;
 }
 
@@ -111,7 +111,7 @@ export interface DurableCounts {
   schedules(): Promise<readonly ScheduleTimes[]>;
 }
 
-/** The instants of the last and the next run of a schedule, in ms since 1970. */
+/** The scheduled times of the last and the next run of a schedule, in ms since 1970. */
 export interface ScheduleTimes {
   /** The kind of its workflows. */
   readonly kind: string;
@@ -141,7 +141,7 @@ export interface DurableProbe {
   recovered(kind: string, ms: number, error?: unknown): void;
   /** A turn in the active trace begins to wait for its commit. */
   storing(id: string): Answer;
-  /** A message between actors, or a timer, is tried again. */
+  /** A message between actors, or a timer, is retried. */
   deliveredAgain(): void;
   /** Something has failed that has no caller. `event` is the kind of its event, and `kind` that of its actor. */
   failed(event: string, kind: string): void;
@@ -150,7 +150,7 @@ export interface DurableProbe {
    * with the workflow, for its steps. `parent` is that of the workflow whose child it is.
    */
   began(workflow: string, key: string, starter: string | undefined, parent: string | undefined): string | undefined;
-  /** A step of a workflow is tried. */
+  /** An attempt of a workflow step begins. */
   step(about: StepTry): Handling;
   /** The entities are closed. */
   closed(): void;
@@ -164,7 +164,7 @@ export interface Instrument {
   detached(run: () => void): void;
   /** An actor of another process is asked. */
   call(message: RemoteMessage): RemoteCall;
-  /** An actor of another process is told something; undefined where there are no spans. */
+  /** A tell is sent to an actor of another process; undefined if there are no spans. */
   tell(message: RemoteMessage): RemoteTell | undefined;
   /** The trace that is active, for a message that is stored and delivered later; empty for none. */
   traceparent(): string;
@@ -174,7 +174,7 @@ export interface Instrument {
   lost(outcome: string): void;
   /** A connection has completed its handshake. */
   connection(role: "client" | "server"): ConnectionProbe;
-  /** A node of a cluster listens; to be disposed of when it has left. */
+  /** A cluster node has started to listen. Dispose of the result when the node has left. */
   node(id: string, members: () => readonly MemberView[]): Disposable;
   /** A store of durable actors was opened. */
   durable(counts: DurableCounts): DurableProbe;

@@ -41,7 +41,7 @@ function runRequest(cell: Cell, request: ControlRequest): Progress | undefined {
   return request.kind === "rest" ? runSuspension(cell, request.suspension) : end(cell, request.stop);
 }
 
-/** Calls the factory. What it throws is a failure of the actor. */
+/** Calls the factory. If it throws, the actor fails. */
 export function incarnate(cell: Cell): void {
   const { loop } = cell;
   if (loop.control !== undefined) loop.control.isAbandoned = false;
@@ -103,14 +103,14 @@ function recover(cell: Cell, failure: Failure): Promise<void> | undefined {
 function endWith(cell: Cell, reason: StopReason, failure: Failure): undefined {
   const { loop } = cell;
   if (loop.stop !== undefined && isFailure(loop.stop.reason)) return void cell.reportIfUnobserved(failure);
-  // The reason is set first, so that the errors of the asks that are turned away can name it.
+  // The reason is set first, so that the errors of the refused asks can name it.
   Object.assign(loop.lane.requestStop(reason, false), { reason, error: failure.error, isKnown: failure.isKnown });
   cell.requestStop(reason);
 }
 
 async function restart(cell: Cell, backoffMs: number): Promise<void> {
   const { loop, parent, runtime: { clock, scheduler } } = cell;
-  // From now on pools pass over the actor, even if the restart has to wait for its turn.
+  // From now on pools skip the actor, even if the restart has to wait for its turn.
   loop.incarnation?.abort();
   // Endless restarts must not starve timers either.
   if (!scheduler.spend()) await scheduler.pause();
@@ -213,7 +213,7 @@ function reportSkippedHooks(cell: Cell): void {
     `A drain ended the actor before it had started, so ${hooks.join(" and ")} did not run. ` +
       "A drain starts an actor only if a message is queued for it, so send it one if the hooks must run",
   );
-  // Its own stack would only show the way to this line.
+  // The stack would only show library code.
   error.stack = `${error}`;
   cell.reportIfUnobserved({ error, isKnown: false });
 }

@@ -9,7 +9,7 @@ import { isMethodName, methodOf, type Sender } from "./method_stub.ts";
 /** How many names get a getter: more than any program has, unless it takes them from its input. */
 const GETTERS_MAX = 10_000;
 
-/** Has a method for every name, which sends the message of that type. */
+/** An object on which calling any method sends the message of that name. */
 export class MethodCaller {
   static {
     let getters = 0;

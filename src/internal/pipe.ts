@@ -33,7 +33,7 @@ export function pipe<T>(cell: Cell, incarnation: Incarnation, promise: PromiseLi
   incarnation.pipes++;
   Promise.resolve(promise).then(
     (value) => settled(() => onValue(value)),
-    // Work that the actor's own stop has cancelled has no result to lose.
+    // If the actor's own stop has cancelled the work, no result is lost, so nothing is reported.
     (error) => incarnation.isAborted && incarnation.isAbortReason(error) ? undefined : settled(() => onError(error)),
   );
 }

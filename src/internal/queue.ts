@@ -14,24 +14,24 @@ export class Queue<T> {
   #ring: (T | undefined)[] = newRing(2);
   #head = 0;
 
-  /** What {@linkcode shift} would give. */
+  /** The first item. */
   get first(): T | undefined {
     return this.#ring[this.#head];
   }
 
-  /** What {@linkcode pop} would take out. */
+  /** The last item. */
   get last(): T | undefined {
     return this.#ring[(this.#head + this.length - 1) & (this.#ring.length - 1)];
   }
 
-  /** Adds one at the end. */
+  /** Appends an item. */
   push(item: T): void {
     if (this.length === this.#ring.length) this.#grow();
     const ring = this.#ring;
     ring[(this.#head + this.length++) & (ring.length - 1)] = item;
   }
 
-  /** Takes the first one out; undefined where there is none. */
+  /** Removes and returns the first item; undefined if there is none. */
   shift(): T | undefined {
     if (this.length === 0) return undefined;
     const ring = this.#ring;
@@ -43,7 +43,7 @@ export class Queue<T> {
     return item;
   }
 
-  /** Takes the last one out again, if there is any. */
+  /** Removes the last item, if any. */
   pop(): void {
     if (this.length > 0) this.#ring[(this.#head + --this.length) & (this.#ring.length - 1)] = undefined;
   }
@@ -76,7 +76,8 @@ export class Queue<T> {
 
 function newRing(length: number): undefined[] {
   const ring = new Array<undefined>(length);
-  // To V8 a new array is one of small integers until it holds something else, and code for both kinds is slower.
+  // V8 treats a new array as an array of small integers until it holds something else, and code that sees both kinds is
+  // slower.
   ring[0] = undefined;
   return ring;
 }

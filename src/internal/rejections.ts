@@ -13,10 +13,10 @@ import { isFromCallback, type Reports } from "./reports.ts";
 /** Returns true to suppress an unhandled rejection. May be called more than once for the same rejection. */
 type Claim = (promise: Promise<unknown>, reason: unknown) => boolean;
 
-/** Learns that a rejected promise has got a handler after all. */
+/** Called when a rejected promise gets a handler later. */
 type Handled = (reason: unknown, promise: Promise<unknown>) => void;
 
-/** As much of `process` as is used here. */
+/** The part of `process` that is used here. */
 interface Process {
   readonly versions?: { readonly node?: string; readonly bun?: string };
   emit(name: string, ...args: unknown[]): boolean;
@@ -28,7 +28,7 @@ const platform = globalThis as unknown as { process?: Process };
 
 const interceptors: { readonly claim: Claim; readonly handled: Handled }[] = [];
 
-/** The reports of the open systems that take the rejections of no known actor. The oldest gets them. */
+/** The reports of the running systems with `surviveUnhandledRejections`. The oldest gets the untraced rejections. */
 const survivors: Set<Reports> = new Set();
 
 /** The promises that were reported as failures. */
@@ -40,14 +40,14 @@ const claimedReasons: WeakMap<Promise<unknown>, unknown> = new WeakMap();
 /** Offers each unhandled rejection to `claim`. `handled` is called when a promise gets a handler later. */
 export function interceptRejections(claim: Claim, handled: Handled): void {
   if (interceptors.push({ claim, handled }) > 1) return;
-  // Deno has a `process` too, and so have some bundles for browsers.
+  // Deno has a `process` too, and so do some bundles for browsers.
   const process = "Deno" in globalThis ? undefined : platform.process;
   if (process?.versions?.node === undefined) onWeb();
   else if (process.versions.bun === undefined) onNode(process);
   else onBun(process);
 }
 
-/** Lets `reports` take the rejections of no known actor, until the returned function is called. */
+/** Passes untraced rejections to `reports`, until the returned function is called. */
 export function surviveRejections(reports: Reports): () => void {
   survivors.add(reports);
   return () => void survivors.delete(reports);

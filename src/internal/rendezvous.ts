@@ -4,8 +4,8 @@
  */
 
 /**
- * Every candidate gets a score for the key, and the highest has it. When one comes or goes, only the keys that it gains
- * or had move; nodes agree without asking each other.
+ * Every candidate gets a score for the key, and the highest score wins. When a candidate is added or removed, only its
+ * own keys move. Nodes agree on the result without communicating.
  */
 export function rendezvous<T>(key: string, candidates: readonly T[], nameOf: (candidate: T) => string): T | undefined {
   let best: T | undefined;

@@ -27,7 +27,7 @@ export interface Drop {
 /** The tells to one actor that were dropped for one reason since the last report. */
 interface Tally {
   readonly addr: ActorRef<never>;
-  /** The first of them, which stands for the others. */
+  /** The first dropped tell, which the report uses as an example. */
   first: Drop | undefined;
   count: number;
   reportedAt: number;
@@ -35,12 +35,14 @@ interface Tally {
 
 const callbackResults: WeakSet<Promise<unknown>> = new WeakSet();
 
-/** Whether `onUnobservedFailure` has returned this promise. To report its rejection there could go on without end. */
+/**
+ * Whether `onUnobservedFailure` has returned this promise. Reporting its rejection to that callback could loop forever.
+ */
 export function isFromCallback(promise: Promise<unknown>): boolean {
   return callbackResults.has(promise);
 }
 
-/** Passes failures to a callback or to the console, and sums up dropped tells. */
+/** Passes failures to a callback or to the console, and counts dropped tells. */
 export class Reports {
   readonly #clock: Clock;
   readonly #onFailure: ((failure: UnobservedFailure) => void) | undefined;
@@ -72,8 +74,8 @@ export class Reports {
   }
 
   /**
-   * Reports an unhandled rejection of no known actor. The callback itself may have left it behind, and may do so again,
-   * so the event loop gets a turn first.
+   * Reports an unhandled rejection that was not traced to an actor. The callback itself may have caused it, and may do
+   * so again, so the event loop gets a turn first.
    */
   failedUntraced(error: unknown): void {
     this.#clock.yield().then(() => this.failed({ addr: UNKNOWN_ACTOR, reason: "failed", error, isFatal: false }));
@@ -110,7 +112,7 @@ export class Reports {
     queueRealMicrotask(() => this.#finishLog && callNow(this.#finishLog));
   }
 
-  /** Returns the log, and makes sure that it gets its final sums: at the next `close`, or when the process exits. */
+  /** Returns the log, and makes sure that it prints its final counts at the next `close`, or when the process exits. */
   #openLog(): FailureLog {
     const log = this.#log ??= new FailureLog(this.#clock);
     this.#finishLog ??= () => {
@@ -163,7 +165,7 @@ export class Reports {
 function droppedError({ messageType, because, cause }: Drop, count: number): CinemaError {
   const tells = count === 1 ? `1 tell ("${messageType}") was` : `${count} tells (the first is "${messageType}") were`;
   const error = new CinemaError(`${tells} dropped, because ${because}`, cause === undefined ? undefined : { cause });
-  // Its own stack would only show the way to this line.
+  // The stack would only show library code.
   error.stack = `${error}`;
   return error;
 }

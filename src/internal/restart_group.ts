@@ -16,9 +16,8 @@ interface Request {
 }
 
 /**
- * Restarts the siblings of one parent together, one failure after the other: the failed one ends, then all others of
- * the group in reverse order of spawning; when the back-off is over, all start again in order of spawning, each after
- * the one before it started.
+ * Restarts the siblings of one parent together, one failure at a time. The failed actor ends first, and then the others
+ * in reverse order of spawning. After the back-off, they start again one at a time, in order of spawning.
  */
 export class RestartGroup {
   readonly #policy: ChildrenPolicy;

@@ -81,7 +81,7 @@ export class RunLoop implements Resumable, Waiting {
     this.#cell = cell;
   }
 
-  /** Makes the first incarnation, which starts in a microtask. */
+  /** Creates the first incarnation, which starts in a microtask. */
   begin(): void {
     incarnate(this.#cell);
     observe(this.#cell, classNameOf(this.actorClass, this.#cell.options));
@@ -89,7 +89,7 @@ export class RunLoop implements Resumable, Waiting {
     if (this.#state === PARKED) this.#launch();
   }
 
-  /** How far its incarnation has come, as one part of the `ActorStatus`; only one in `"running"` takes messages. */
+  /** The stage of the incarnation, which is a part of the `ActorStatus`. Messages are handled only in `"running"`. */
   get stage(): "starting" | "running" | "restarting" {
     const { incarnation } = this;
     if (incarnation === undefined || incarnation.isClosed) return "restarting";
@@ -417,7 +417,7 @@ export class RunLoop implements Resumable, Waiting {
 
   /**
    * Enforces `handlerTimeout`. The ask fails at once, but the strategy waits for the handler, which may still use
-   * resources that `stopped` closes. The handler's signal aborts, and it then has the stop time-out to finish.
+   * resources that `stopped` closes. The handler's signal aborts, and it then has the stop timeout to finish.
    */
   #startHandlerTimeout(turn: OpenTurn, timeoutMs: number): void {
     const cell = this.#cell;

@@ -13,13 +13,13 @@ import type { Instrument } from "./instrument.ts";
 import type { Reports } from "./reports.ts";
 import type { Scheduler } from "./scheduler.ts";
 
-/** The inside of a system. */
+/** The internal state of a system. */
 export interface Runtime {
-  /** The public face. */
+  /** The public object. */
   readonly system: ActorSystem;
-  /** The time. */
+  /** The system's clock. */
   readonly clock: Clock;
-  /** The time, for timers of actors, of which there may be very many. */
+  /** The clock for actors' timers, which scales to very many of them. */
   readonly timers: Clock;
   /** The deadlines of asks and waits. */
   readonly deadlines: Deadlines;
@@ -27,15 +27,15 @@ export interface Runtime {
   readonly scheduler: Scheduler;
   /** The event stream. */
   readonly events: Events;
-  /** The way to `onUnobservedFailure`. */
+  /** Passes failures to `onUnobservedFailure`. */
   readonly reports: Reports;
   /** The telemetry hooks that were set when the system was created. */
   readonly instrument: Instrument | undefined;
-  /** The names. */
+  /** The registered names. */
   readonly registry: Registry;
   /** The top-level actors. */
   readonly topLevel: Children;
-  /** Ms that an ask may take. */
+  /** Milliseconds that an ask may take. */
   readonly askTimeoutMs: number;
   /** Whether a shutdown has timed out, so that handlers are abandoned at once. */
   isForced: boolean;

@@ -118,7 +118,7 @@ export class Scheduler {
     queueInRootContext(this.#run);
   }
 
-  // Made once, because it is needed whenever an actor wakes.
+  // Created once, because it is needed whenever an actor wakes.
   readonly #run = async (): Promise<void> => {
     const launched = this.#launched;
     for (let polls = 0; polls < IDLE_POLLS || launched.length > 0; polls++) {
@@ -156,7 +156,7 @@ export class Scheduler {
     this.#since = this.#time = this.#clock.now();
   }
 
-  /** Resumes the urgent actors. Each also has a place among those that wait, and must not gain a second one. */
+  /** Resumes the urgent actors. Each is also in the waiting queue, and must not be added to it twice. */
   #wakeUrgent(): void {
     const waiting = this.#waiting;
     for (const next of this.#urgent) {

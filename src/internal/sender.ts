@@ -17,7 +17,7 @@ export function runningCell(): Cell | undefined {
   return running.cell;
 }
 
-/** Says whose handler is on the stack. */
+/** Records whose handler is on the stack. */
 export function setRunning(cell: Cell | undefined): void {
   running.cell = cell;
 }
@@ -40,7 +40,10 @@ export function currentSender(signal?: AbortSignal): Cell | undefined {
   return running.cell ?? contextOwner() ?? ownerOf(signal);
 }
 
-/** Aborts a signal of an actor. Its listeners are that actor's code, so they run as it, whoever causes the abort. */
+/**
+ * Aborts a signal of an actor. Its listeners are that actor's code, so they run in its context, whoever causes the
+ * abort.
+ */
 export function abortAs(cell: Cell, controller: AbortController, reason?: unknown): void {
   const outer = running.cell;
   if (outer !== cell) running.cell = undefined;

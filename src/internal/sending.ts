@@ -1,5 +1,5 @@
 /**
- * The address of a local actor, and the ways into its mailbox: try, tell and ask.
+ * The address of a local actor, and the implementations of `trySend`, `doSend` and `send`.
  * @module
  */
 
@@ -28,7 +28,7 @@ export class LocalAddr {
     this.#cell = cell;
   }
 
-  /** The address of a cell; which messages it takes is the compiler's concern. */
+  /** The address of a cell; only the compiler checks which messages it takes. */
   static of(cell: Cell): Addr<AnyMessage> {
     return new LocalAddr(cell) as unknown as Addr<AnyMessage>;
   }
@@ -279,7 +279,7 @@ function unsent(cell: Cell, message: AnyMessage, result: UnsentResult, error?: u
   return Promise.resolve(result);
 }
 
-/** Throws if the time-out is invalid. */
+/** Throws if the timeout is invalid. */
 export function checkTimeout(timeout: number | undefined): void {
   if (timeout === undefined || (typeof timeout === "number" && timeout >= 0)) return;
   checkNumber("timeout", timeout, { orInfinity: true });
@@ -297,7 +297,7 @@ function sizeOf(cell: Cell, mailbox: Mailbox, message: AnyMessage): number | Mes
   }
 }
 
-/** The error of a message that cannot be taken as it is. */
+/** The error for an invalid message. */
 export function refusedError({ id }: Pick<Cell, "id">, message: unknown, cause?: unknown): MessageRefusedError {
   const messageType = typeOf(message);
   return new MessageRefusedError(`Cannot deliver "${messageType}": ${id} refused it`, {
@@ -307,7 +307,7 @@ export function refusedError({ id }: Pick<Cell, "id">, message: unknown, cause?:
   });
 }
 
-/** The error of a message that cannot even wait for room. */
+/** The error for a message that cannot wait for room, because too many senders are waiting. */
 export function fullError({ id }: Pick<Cell, "id">, message: AnyMessage): MailboxFullError {
   const messageType = typeOf(message);
   return new MailboxFullError(

@@ -10,7 +10,7 @@ import { type Due, Heap, isDueBefore } from "./heap.ts";
 /** Cancelled timers are pruned when they are more than half of the heap, and at least this many. */
 const PRUNE_MIN = 64;
 
-/** One timer in the line of its clock. */
+/** One timer in the heap of a shared clock. */
 class SharedTimer implements ClockTimer, Due {
   readonly dueAt: number;
   readonly order: number;
@@ -48,7 +48,7 @@ export class SharedClock implements Clock {
   /** The timers of the platform at the time when the alarm was set. */
   #setWith: unknown;
 
-  /** Creates a clock that tells the time of `clock`. */
+  /** Creates a clock on top of `clock`. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
@@ -58,7 +58,7 @@ export class SharedClock implements Clock {
     return this.#clock.tickMs;
   }
 
-  /** The time of the other clock. */
+  /** The time of the underlying clock. */
   now(): number {
     return this.#clock.now();
   }

@@ -1,5 +1,5 @@
 /**
- * Lets several abort signals stand for one, as far as their listeners go.
+ * Makes several abort signals share their listeners, as if they were one signal.
  * @module
  */
 

@@ -1,5 +1,5 @@
 /**
- * Long texts cut short, so that they can be kept or sent.
+ * Truncates long strings, so that they can be stored or sent.
  * @module
  */
 
@@ -39,8 +39,8 @@ export function copyOf(text: string): string {
 }
 
 /**
- * What must not reach a terminal as it is: control characters, which move the cursor or begin an escape code, line
- * ends, and marks that turn the direction of the text after them.
+ * Characters that must be escaped for a terminal: control characters, which move the cursor or begin an escape code,
+ * line ends, and marks that reverse the direction of the text after them.
  */
 // deno-lint-ignore no-control-regex
 const UNPRINTABLE = /[\x00-\x1f\x7f-\x9f\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/g;

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** Strings after which a chunk is split, so that an insertion moves few of them. */
+/** The length at which a chunk is split, so that an insertion moves few of them. */
 const CHUNK_LENGTH_MAX = 512;
 
 /** A sorted set of strings, kept as a list of short sorted arrays. */
@@ -28,7 +28,10 @@ export class SortedSet {
     if (chunk.length === 0) this.#chunks.splice(at, 1);
   }
 
-  /** The first `limit` strings from `low` up to but excluding `high`; with `isReverse`, the last ones, last first. */
+  /**
+   * The first `limit` strings from `low` up to but excluding `high`; with `isReverse`, the last ones in descending
+   * order.
+   */
   range(low: string, high: string, isReverse: boolean, limit: number): string[] {
     const keys: string[] = [];
     const step = isReverse ? -1 : 1;

@@ -3,7 +3,7 @@
  * @module
  */
 
-/** As much of the reader of a stream as an actor uses. */
+/** The part of a stream reader that an actor uses. */
 export interface Source<T> {
   read(): Promise<IteratorResult<T, unknown> | ReadableStreamReadResult<T>>;
   cancel(): Promise<void>;

@@ -77,10 +77,10 @@ class Unheard extends Deadline {
   }
 }
 
-/** By the error, because many asks may fail with the same one. */
+/** Keyed by the error, because many asks may fail with the same one. */
 const unheard = new Map<unknown, Unheard>();
 
-/** Takes an unhandled rejection if it is that of an ask. */
+/** Takes an unhandled rejection if it belongs to an ask. */
 function claim(promise: Promise<unknown>, reason: unknown): boolean {
   const ofError = isObject(reason) ? homes.get(reason) : undefined;
   const home = ofError === undefined ? homes.get(promise) : ofError;

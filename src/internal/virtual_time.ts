@@ -1,5 +1,5 @@
 /**
- * What the runtime tells a test's clock, so that the clock moves only when the work of an instant is done.
+ * What the runtime tells a test's clock, so that the clock moves only when all current work is done.
  * @module
  */
 

@@ -16,21 +16,21 @@ export type WaitResult = Extract<SendResult, "sent" | "closed" | "timeout" | "ab
 
 /** A sender that waits for room, with its message. A long wait emits a `blocked` event. */
 export class Waiter implements Abortable, Deadline, Wait {
-  /** What it wants to send. */
+  /** The entry to send. */
   readonly queued: Queued;
-  /** How much of the mailbox that takes. */
+  /** The size of that entry. */
   readonly size: number;
   /** Whether this is a runtime turn, which needs no room and only queues here to keep the order. */
   readonly isTurn: boolean;
   /** Whether it is no longer waiting. */
   isDone = false;
-  /** The line it stands in. */
+  /** The queue that it waits in. */
   line: WaitingLine | undefined;
-  /** The one behind it. */
+  /** The next waiter. */
   next: Waiter | undefined;
-  /** The one before it. */
+  /** The previous waiter. */
   previous: Waiter | undefined;
-  /** The actor that sends, where one does and is known. */
+  /** The sending actor, if known. */
   from: Cell | undefined;
   /** Called with the result of the wait. */
   onLeave: ((result: WaitResult) => void) | undefined;
@@ -47,7 +47,9 @@ export class Waiter implements Abortable, Deadline, Wait {
   /** See {@linkcode Deadline}. */
   freshAt = 0;
   readonly #to: Cell | undefined;
-  /** Ms of the time-out left after the `blocked` event: `Infinity` without a time-out, 0 if it expires first. */
+  /**
+   * Milliseconds of the timeout left after the `blocked` event: `Infinity` without a timeout, 0 if it expires first.
+   */
   readonly #restMs: number;
 
   /** Creates a waiter for room in the mailbox of `to` that gives up after `timeoutMs`. A turn has no `to`. */
@@ -66,7 +68,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     return this.from !== undefined && !isWaiting(this.from);
   }
 
-  /** The actor in whose mailbox there is no room. */
+  /** The actor whose mailbox is full. */
   get to(): Cell {
     return this.#to!;
   }
@@ -76,7 +78,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     return !isWrapped(this.queued) || this.queued.ask === undefined;
   }
 
-  /** Leaves the line with `result`; does nothing when it has left. */
+  /** Leaves the line with `result`; does nothing if it has already left. */
   leave(result: WaitResult, reason?: unknown): void {
     if (this.isDone) return;
     this.isDone = true;
@@ -92,7 +94,7 @@ export class Waiter implements Abortable, Deadline, Wait {
     this.leave("aborted", reason);
   }
 
-  /** Times out, or emits the `blocked` event and waits for the rest of the time-out. */
+  /** Times out, or emits the `blocked` event and waits for the rest of the timeout. */
   expire(): void {
     if (this.#restMs === 0) return this.leave("timeout");
     const { runtime: { deadlines, events }, addr } = this.to;
@@ -106,7 +108,7 @@ export class Waiter implements Abortable, Deadline, Wait {
   closed(): void {}
 }
 
-/** The remainder of a waiter's time-out after its `blocked` event. */
+/** The remainder of a waiter's timeout after its `blocked` event. */
 class Rest extends Deadline {
   readonly #waiter: Waiter;
 
@@ -129,7 +131,7 @@ class Rest extends Deadline {
  * leaving from the middle costs nothing.
  */
 export class WaitingLine {
-  /** How many senders stand in it. Turns are not counted: an actor with many timers must not turn senders away. */
+  /** How many senders are waiting. Turns are not counted: an actor with many timers must not refuse senders. */
   senders = 0;
   /** The sum of their sizes. */
   size = 0;
@@ -148,7 +150,7 @@ export class WaitingLine {
     this.size += waiter.size;
   }
 
-  /** Takes one out, wherever it stands. */
+  /** Removes a waiter from any position. */
   remove(waiter: Waiter): void {
     const { previous, next } = waiter;
     if (previous === undefined) this.first = next;

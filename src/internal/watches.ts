@@ -1,5 +1,5 @@
 /**
- * Who watches whom: both ends of a cell's watches.
+ * The actors that a cell watches, and those that watch it.
  * @module
  */
 
@@ -41,7 +41,7 @@ export class Watches {
   readonly #cell: Cell;
   readonly #targets: Set<Cell> = new Set();
   readonly #watchers: Set<Cell> = new Set();
-  // Actors of other processes; made with the first of them.
+  // Actors of other processes; created on first use.
   #remote: Map<Watchable, RemoteWatch> | undefined;
 
   constructor(cell: Cell) {
@@ -126,7 +126,7 @@ function tellParent(child: Cell, notice: Terminated, hearing?: Hearing): void {
   queue(parent, notice, isWanted, hearing);
 }
 
-/** Tells everybody who watches a cell that it has ended. Calls `unheard` where no watcher hears of it. */
+/** Notifies all watchers that a cell has ended. Calls `unheard` if none of them receives the notice. */
 export function tellEnd(cell: Cell, notice: Terminated, unheard?: () => void): void {
   const { parent, watchesIfAny: watches } = cell;
   // A parent without a `terminated` hook needs no turn.

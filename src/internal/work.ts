@@ -1,5 +1,5 @@
 /**
- * The work of one turn, and who is told of its result or its error.
+ * The work of one turn, and the delivery of its result or error.
  * @module
  */
 
@@ -65,7 +65,7 @@ export function succeed(cell: Cell, incarnation: Incarnation, work: Work, value:
   work.ask?.succeed(value);
 }
 
-/** The handler is done, and its answer comes later. */
+/** Handles a `LateReply` that the handler has returned. */
 export function answerLater(cell: Cell, incarnation: Incarnation, work: Work, reply: LateReply<unknown>): void {
   try {
     promiseReply(reply, cell, work.ask);

@@ -1,5 +1,5 @@
 /**
- * Tells before a deployment what its code would hold.
+ * Checks before a deployment whether the new code fits the stored workflows and actors.
  * @module
  */
 
@@ -30,7 +30,9 @@ import { type AnyCode, Versions } from "../durable/workflow/history/versions.ts"
 import { refuseUnknown } from "../internal/check_options.ts";
 import type { AnyMessage } from "../message.ts";
 
-/** How many keys are checked at once: enough to hide the round trips, and few enough to spare a database in use. */
+/**
+ * How many keys are checked at once: enough to hide the round trips, and few enough not to overload a live database.
+ */
 const AT_A_TIME = 32;
 
 /** A workflow or an actor that does not fit the code. */
@@ -44,7 +46,7 @@ export interface Misfit {
 /** Options of {@linkcode checkHistories}, besides those of `host`. */
 export interface CheckOptions extends ProgressOptions {
   /**
-   * Whether the store may have nothing of the kind, as before its first deployment.
+   * Whether the store may have no data of this kind, as before its first deployment.
    *
    * @default {false}
    */
@@ -52,11 +54,11 @@ export interface CheckOptions extends ProgressOptions {
 }
 
 /**
- * The unfinished workflows of a kind that this code would hold, in the order of their keys. Pass the code and the
- * options as you would to `host`. It replays each history, runs no step, and neither claims nor changes the store.
- * `onProgress` gets the number of those that were checked.
+ * Returns the unfinished workflows of a kind that would be held because their history does not fit this code, sorted by
+ * key. Pass the code and the options as you would to `host`. It replays each history, runs no step, and neither claims
+ * nor changes the store. `onProgress` gets the number of workflows checked so far.
  *
- * @throws {TypeError} If the store has nothing of the kind, as with a mistyped path or a renamed kind.
+ * @throws {TypeError} If the store has no data of this kind, as with a mistyped path or a renamed kind.
  *
  * @example
  * ```ts
@@ -91,8 +93,9 @@ export function checkHistories<I, R, M extends AnyMessage>(
   options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & CheckOptions,
 ): Promise<Misfit[]>;
 /**
- * The stored actors of a kind that this code could not read: their states, events, timers and rows of collections. It
- * runs the migrations, the methods of events, the constructor and `started()`, in memory, and no handler.
+ * Returns the stored actors of a kind that this code could not read. It checks their states, events, timers and rows of
+ * collections. It runs the migrations, the methods of events, the constructor and `started()` in memory, but no
+ * handler.
  */
 export function checkHistories<M extends AnyMessage>(
   store: Store,
@@ -158,7 +161,7 @@ async function sourceOf(store: Store, kind: string): Promise<Source> {
   const { exclusive, shared } = backendOf(store);
   const hasKind = async (part: ExclusiveStore) =>
     (await part.keys(kind, { prefix: "", after: undefined, limit: 1 })).length > 0;
-  // A memory store has both parts: it keeps the data of a cluster apart from that of a single process.
+  // A memory store needs both reads, because it keeps the data of a cluster apart from that of a single process.
   const isShared = exclusive === undefined || (shared !== undefined && !await hasKind(exclusive));
   const nodes = isShared ? shared!(systemClock) : undefined;
   const all = nodes ?? exclusive!;

@@ -37,7 +37,7 @@ import type { AnyMessage, MessageOfType, Reply } from "../message.ts";
 
 /** A message in its stored form. */
 export interface SentMessage {
-  /** Which message it is. */
+  /** The type of the message. */
   readonly type: string;
   /** Its other fields. */
   readonly [field: string]: unknown;
@@ -92,7 +92,7 @@ export interface GivenActor<in out M extends AnyMessage, S extends object, W = n
    * Handles a message. The next call continues from the resulting state. If the handler throws, the state is rolled
    * back and the error is rethrown. For an async handler it returns a promise, to be awaited before the next call.
    */
-  // The types are those of `Send`, which says why.
+  // The type parameters are explained at `Send`.
   when<K extends M["type"], T extends ([K] extends [string] ? MessageOfType<M, K> : unknown) = MessageOfType<M, K>>(
     message: NoInfer<T> & { readonly type: K },
     options?: WhenOptions,
@@ -107,7 +107,7 @@ export interface GivenActor<in out M extends AnyMessage, S extends object, W = n
  * @typeParam A The class of the actor.
  */
 export type AsyncMethodOf<A> = {
-  // A method that returns `never` or `any` would pass for one that returns a promise.
+  // A method that returns `never` or `any` would be mistaken for one that returns a promise.
   [K in keyof A]-?: A[K] extends (...args: never) => infer R
     ? [R] extends [never] ? never : unknown extends R ? never : [R] extends [Promise<unknown>] ? K : never
     : never;
@@ -177,7 +177,7 @@ export function given<M extends AnyMessage, S extends object>(
   const initialRows = initialRowsOf(declared.initialRows);
   const codec: RowCodec = { version: 0, migrateRow: (_, { text }) => text, initialRows };
   const newRun = (): RowRun => declared.run = new RowRun(cache, codec);
-  // What the test does to the collections between two messages counts as a turn of its own.
+  // The test's changes to the collections between two messages count as a turn of its own.
   let between: RowRun | undefined;
   const endTurn = (): void => {
     between = newRun();
@@ -294,7 +294,7 @@ class GivenTurn {
   }
 }
 
-/** The message of a stored tell. One for a workflow is stored inside a message to its journal. */
+/** The message of a stored tell. A tell to a workflow is wrapped in a message to its journal. */
 function toldIn(text: string): SentMessage {
   const told = decode<SentMessage & { readonly message: SentMessage }>(text);
   return told.type === "deliverByTell" ? told.message : told;

@@ -26,7 +26,7 @@ export function interceptedStore(store: Store, interceptor: Interceptor): Store 
 }
 
 /**
- * Carries a call to a store and its answer back, and rejects on a time-out. Only with `mayBeLate` can the call still
+ * Carries a call to a store and its answer back, and rejects on a timeout. Only with `mayBeLate` can the call still
  * reach the store afterwards, like a statement whose connection has died.
  */
 export type StoreLink = <T>(call: () => Promise<T>, mayBeLate?: boolean) => Promise<T>;

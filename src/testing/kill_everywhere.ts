@@ -15,14 +15,14 @@ export interface KillOptions {
    */
   readonly kills?: 1 | 2;
   /**
-   * The maximum number of kill points to try, spread evenly over the story. Each costs a run, and a story of 1,000
-   * steps has 2,000 of them.
+   * The maximum number of kill points to test, spread evenly over the scenario. Each costs one run, and a scenario of
+   * 1,000 steps has 2,000 kill points.
    *
    * @default {Infinity}
    */
   readonly maxPoints?: number;
   /**
-   * Ms of virtual time between a kill and the next process. Deadlines and the instants of schedules pass meanwhile.
+   * Milliseconds of virtual time between a kill and the next process. Deadlines and scheduled times pass meanwhile.
    *
    * @default {0}
    */
@@ -30,17 +30,17 @@ export interface KillOptions {
 }
 
 /**
- * In a story with at most this many kill points, every run replays the code after each step. Those replays take most of
- * the time, so a longer story has them only in the run without a kill.
+ * In a scenario with at most this many kill points, every run replays the code after each step. Those replays take most
+ * of the time, so a longer scenario has them only in the run without a kill.
  */
 const FORGETTING_POINTS_MAX = 100;
 
 /**
- * Runs a story in virtual time, then reruns it twice for each commit with a simulated kill: once before the commit, and
- * once after it is stored but before the process learns that. Returns the number of kills.
+ * Runs a scenario in virtual time, then reruns it twice for each commit with a simulated kill: once before the commit,
+ * and once after it is stored but before the process learns that. Returns the number of kills.
  *
- * @throws {Error} When `run` or `after` throws (see `cause`), or the story does not end. The message names the kill
- * points.
+ * @throws {Error} When `run` or `after` throws (see `cause`), or the scenario never finishes. The message names the
+ * kill points.
  *
  * @example
  * ```ts

@@ -39,12 +39,12 @@ interface ManualTimer extends ClockTimer, Due {
 /** The minimum number of cancelled timers that is worth pruning. */
 const PRUNE_MIN = 64;
 
-/** Macrotasks in which actors may keep each other busy at one instant before it counts as endless. */
+/** Macrotasks in which actors may keep each other busy without the time moving, before the work counts as endless. */
 const BUSY_ROUNDS_MAX = 1_000;
 
 /**
- * Macrotasks of any kind at one instant before the work counts as endless. With a `MemoryStore`, which replays their
- * code, workflows take about a hundred for each step.
+ * Macrotasks of any kind, without the time moving, before the work counts as endless. With a `MemoryStore`, which
+ * replays their code, workflows take about a hundred for each step.
  */
 const ROUNDS_MAX = 1_000_000;
 
@@ -52,12 +52,12 @@ const ROUNDS_MAX = 1_000_000;
 const ROUNDS_PER_IO = 20;
 
 /**
- * A clock that moves only when told. A system that has it runs in virtual time: five minutes of back-off take a
- * millisecond of a test, and nothing depends on how fast the machine is.
+ * A clock that moves only when the test advances it. A system that uses it runs in virtual time: five minutes of
+ * back-off take a millisecond of a test, and nothing depends on how fast the machine is.
  *
- * Between any two timers, actors run until they are idle. The clock waits for a `SqliteStore` and for the database of
- * a `transaction` step, but for no other real I/O. If a shutdown has to abandon a handler, the test must advance the
- * clock past the stop time-out.
+ * Between any two timers, actors run until they are idle. The clock waits for a `SqliteStore` and for the database of a
+ * `transaction` step, but for no other real I/O. If a shutdown has to abandon a handler, the test must advance the
+ * clock past the stop timeout.
  *
  * @example
  * ```ts
@@ -86,7 +86,7 @@ const ROUNDS_PER_IO = 20;
  * ```
  */
 export class ManualClock implements Clock {
-  /** Time stands still between ticks, so deadlines are exact. */
+  /** Time stands still between timers, so deadlines are exact. */
   readonly tickMs = 0;
   #now: number;
   #order = 0;
@@ -122,7 +122,10 @@ export class ManualClock implements Clock {
     return this.#now;
   }
 
-  /** Calls back when the virtual time has moved by `delayMs` ms; timers of the same moment fire in the order set. */
+  /**
+   * Calls back when the virtual time has moved by `delayMs` ms; timers that are due together fire in the order in which
+   * they were set.
+   */
   schedule(delayMs: number, callback: () => void): ClockTimer {
     const timer: ManualTimer = {
       // As with a real timer, a negative or NaN delay counts as 0, and text is converted.
@@ -150,7 +153,7 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Lets actors run until none has anything left to do at this instant. No virtual time passes.
+   * Lets actors run until they are all idle. No virtual time passes.
    *
    * @throws {Error} When the work seems endless: after two million messages, or about 10,000 steps of a workflow on a
    * `MemoryStore`.
@@ -176,7 +179,7 @@ export class ManualClock implements Clock {
    * next call that moves the time.
    *
    * @throws {RangeError} When `ms` is not a finite number >= 0; the time has not moved.
-   * @throws {Error} When actors keep each other busy endlessly; the time stays at the moment where they do.
+   * @throws {Error} When actors keep each other busy endlessly; the clock stays at that time.
    *
    * @example
    * ```ts
@@ -202,12 +205,12 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Moves the time from timer to timer until there is none left and nobody has anything to do. The time stays at the
-   * last timer. It does not wait for the removal of the histories of ended workflows, as `advance` does.
+   * Moves the time from timer to timer until no timer is left and all actors are idle. The time stays at the last
+   * timer. Unlike `advance`, it does not run the timers that only remove the histories of ended workflows.
    *
    * @throws {RangeError} When `maxMs` is not a number >= 0; the time has not moved.
-   * @throws {Error} When that has not happened within `maxMs`, or actors keep each other busy endlessly; the time stays
-   * where it was given up.
+   * @throws {Error} When that has not happened within `maxMs`, or actors keep each other busy endlessly; the clock
+   * stays at the time that it had reached.
    */
   async runUntilIdle(options?: RunOptions): Promise<void> {
     const { maxMs = 86_400_000 } = options ?? {};

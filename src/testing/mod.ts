@@ -1,6 +1,7 @@
 /**
- * Tools for testing actors: time that moves when told ({@linkcode ManualClock}), and an actor that records what it gets
- * ({@linkcode TestProbe}). With both, a test of hours of back-off takes milliseconds and never depends on the machine.
+ * Tools for tests: virtual time ({@linkcode ManualClock}), an actor that records its messages ({@linkcode TestProbe}),
+ * a durable actor without a store ({@linkcode given}), and simulated crashes ({@linkcode killEverywhere}). In virtual
+ * time, a test of hours of back-off takes milliseconds and does not depend on the speed of the machine.
  *
  * ```ts
  * import { Actor, type ActorRef, ActorSystem, type Context, type Message } from "@cinema/cinema";

@@ -1,5 +1,5 @@
 /**
- * A probe: an actor that records what it gets.
+ * A probe: an actor that records its messages.
  * @module
  */
 
@@ -49,8 +49,8 @@ export interface TestProbeOptions<in M extends AnyMessage> {
    */
   readonly capacity?: number;
   /**
-   * Gives the reply to each message, as a handler does; it may be async. A {@linkcode Rejection} that it throws goes to
-   * the asker; anything else is a failure, which ends the probe. Without it the reply is `undefined`.
+   * Returns the reply to each message, as a handler does; it may be async. A {@linkcode Rejection} that it throws goes
+   * to the asker; anything else is a failure, which ends the probe. Without it the reply is `undefined`.
    */
   readonly reply?: (message: M) => Reply<M> | PromiseLike<Reply<M>>;
 }
@@ -201,7 +201,7 @@ export class TestProbe<M extends AnyMessage> {
     const hooks: ProbeHooks = {
       started: (ctx) => {
         this.#context.resolve(ctx);
-        // A probe that holds messages must not hold up the end of its system.
+        // A paused probe must not delay the shutdown of its system.
         ctx.signal.addEventListener("abort", () => this.release(), { once: true });
       },
       terminated: (notice) => this.#notices.push(notice),
@@ -216,7 +216,7 @@ export class TestProbe<M extends AnyMessage> {
     endOf(this.addr)?.then(() => this.#context.resolve(undefined));
   }
 
-  /** The messages that have come and were not received yet, the oldest first: the live list, not a copy. */
+  /** The recorded messages that `receive()` has not returned yet, oldest first. This is the live list, not a copy. */
   get pending(): readonly M[] {
     return this.#messages.items;
   }
@@ -224,15 +224,15 @@ export class TestProbe<M extends AnyMessage> {
   /**
    * The next message, waiting for one if necessary. Held messages arrive only after `release()`.
    *
-   * @throws {Error} When none comes in time.
+   * @throws {Error} When none arrives in time.
    */
   receive(options?: ReceiveOptions): Promise<M> {
     return this.#messages.next(options);
   }
 
   /**
-   * Watches an actor: {@linkcode TestProbe.receiveTerminated} tells when it has ended. Resolves when it is being
-   * watched.
+   * Watches an actor: {@linkcode TestProbe.receiveTerminated} resolves when it has ended. This method resolves once the
+   * watch is in place.
    *
    * @throws {TypeError} When `ref` is not an address of this process or of a cluster.
    * @throws {ContextClosedError} When the probe has ended.
@@ -244,9 +244,9 @@ export class TestProbe<M extends AnyMessage> {
   }
 
   /**
-   * The next termination notice; waits for it when none has come.
+   * The next termination notice, waiting for one if necessary.
    *
-   * @throws {Error} When none comes in time.
+   * @throws {Error} When none arrives in time.
    */
   receiveTerminated(options?: ReceiveOptions): Promise<Terminated> {
     return this.#notices.next(options);

@@ -1,5 +1,5 @@
 /**
- * Runs a story once, in virtual time, with kills at given points.
+ * Runs a test scenario once, in virtual time, with kills at given points.
  * @module
  */
 
@@ -34,13 +34,13 @@ export interface Story {
   readonly after?: (() => void | Promise<void>) | undefined;
 }
 
-/** How many open workflows the error lists when a story does not end. */
+/** How many open workflows the error lists when a scenario never finishes. */
 const OPEN_SHOWN_MAX = 3;
 
 /** The virtual time for which all timers fire: 255 days, because workflows may wait for people. */
 const STORY_MS = 255 * 86_400_000;
 
-/** How many timers may fire after `STORY_MS`, while `run` is running and once it is done. Some repeat for ever. */
+/** How many timers may fire after `STORY_MS`, while `run` is running and once it is done. Some repeat forever. */
 const LATE_TIMERS_MAX = { running: 100_000, done: 100 } as const;
 
 /** After `run` is done, schedules count as endless beyond this many commits, which is about a hundred runs. */
@@ -116,7 +116,7 @@ export async function play(
   }
 }
 
-/** Finds a schedule that goes on after `run`. Each of its runs would add kill points, for all of `STORY_MS`. */
+/** Finds a schedule that keeps running after `run`. Each of its runs would add kill points, for all of `STORY_MS`. */
 function findingEndlessSchedules(store: Store, outcome: () => Outcome): Store {
   let turns = 0;
   return interceptedStore(store, {
@@ -142,8 +142,8 @@ function keepingAnswers(store: Store): Store {
 }
 
 /**
- * After a kill the story sends its messages again. A workflow that has ended thanks to such a message refuses the
- * repetition, which is not a fault of the story. `sent` has the messages of earlier processes.
+ * After a kill the story sends its messages again. A workflow that has ended because of such a message refuses the
+ * repetition, which is not an error in the scenario. `sent` has the messages of earlier processes.
  */
 function acceptRepeatedSends(entities: Entities, sent: Set<string>): void {
   const earlier = new Set(sent);
