@@ -81,7 +81,7 @@ export function checkMailboxOptions(options: MailboxOptions<never>): void {
     throw new TypeError("Cannot use both capacity and mailbox: set the highWaterMark of mailbox instead of capacity");
   }
   if (mailbox?.size !== undefined && typeof mailbox.size !== "function") {
-    throw new TypeError("Cannot create a mailbox: mailbox.size must be a function");
+    throw new TypeError("Cannot create a mailbox: mailbox.size must be a function that returns the size of a message");
   }
   const mark = capacity ?? mailbox?.highWaterMark;
   if (mark !== undefined) {

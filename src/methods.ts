@@ -81,7 +81,7 @@ export function ask<M extends AnyMessage>(addr: { doSend(msg: M): Promise<SendRe
   if (typeof (addr as { start?: unknown } | undefined)?.start === "function") {
     throw new TypeError(
       "id" in addr
-        ? "Cannot ask a workflow by methods: call ask(message) or send(message) of its address"
+        ? "Cannot call methods on a workflow: use address.ask(message) or address.send(message)"
         : 'Cannot ask through a gateway with this function: import ask from "@cinema/cinema/client"',
     );
   }

@@ -68,7 +68,7 @@ export class ConnectionPool implements AsyncDisposable {
     const { signal } = this.#closed;
     if (signal.aborted) return Promise.reject(new ConnectError(`Cannot connect to ${address}: the pool is closed`));
     if (this.#clients.size >= maxConnections) {
-      const text = `the pool is full (maxConnections is ${maxConnections})`;
+      const text = `the pool is full (maxConnections is ${maxConnections}). Close a client, or raise the limit`;
       return Promise.reject(new ConnectError(`Cannot connect to ${address}: ${text}`));
     }
     const connecting = RemoteClient.connect({ ...this.#options, hostname, port, signal });

@@ -55,13 +55,15 @@ export interface TlsOptions {
 export function checkOptions(options: TlsOptions): TlsOptions {
   const { cert, key, ca, requestCert = false, serverName } = options;
   if ((cert === undefined) !== (key === undefined)) {
-    throw new TypeError(`Cannot use TLS: ${cert === undefined ? "cert" : "key"} is missing`);
+    throw new TypeError(`Cannot use TLS: ${cert === undefined ? "cert" : "key"} is missing. Set both cert and key`);
   }
   if (requestCert && ca === undefined) {
     throw new TypeError("Cannot use TLS: requestCert needs ca, the authority that signs the clients' certificates");
   }
   const authorities = ca === undefined ? [] : [ca].flat();
-  if (ca !== undefined && authorities.length === 0) throw new TypeError("Cannot use TLS: ca is an empty array");
+  if (ca !== undefined && authorities.length === 0) {
+    throw new TypeError("Cannot use TLS: ca is an empty array. Add a certificate, or omit ca");
+  }
   const clean = {
     ...options,
     ...(ca !== undefined && { ca: authorities.map((text) => pemOf("ca", text)) }),

@@ -49,7 +49,9 @@ export function incarnate(cell: Cell): void {
   if (loop.restarts > 0) cell.handlerWait.renew();
   try {
     const actor: unknown = cell.factory();
-    if (!(actor instanceof Actor)) throw new TypeError("Cannot spawn: the factory did not return an actor");
+    if (!(actor instanceof Actor)) {
+      throw new TypeError("Cannot spawn: the factory did not return an actor. Extend MethodActor or Actor");
+    }
     loop.actorClass = actor.constructor as typeof Actor;
     loop.incarnation = new Incarnation(cell, actor);
   } catch (error) {

@@ -40,7 +40,7 @@ export function spawnCell(
 function checkLifeOptions(options: SpawnOptions<never>): void {
   const { strategy, children, stopOrder, stopTimeout, handlerTimeout, idleTimeout } = options;
   if (strategy !== undefined && !(strategy instanceof SupervisorStrategy)) {
-    throw new TypeError("Cannot spawn: strategy must be a SupervisorStrategy");
+    throw new TypeError("Cannot spawn: strategy must be a SupervisorStrategy, such as SupervisorStrategy.resume");
   }
   if (children !== undefined && !["one-for-one", "one-for-all", "rest-for-one"].includes(children)) {
     throw new TypeError(

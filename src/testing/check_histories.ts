@@ -127,7 +127,7 @@ export async function checkHistories(
     const page = await source.keys(name, { prefix: "", after, limit: PAGE_ROWS });
     if (page.length === 0 && after === undefined && !allowEmpty) {
       throw new TypeError(
-        `Cannot check "${name}": the store has nothing of that kind. Is it the right store, and the stored name? ` +
+        `Cannot check "${name}": the store has nothing of that kind. Check the store and the kind's name. ` +
           "For a new kind, pass allowEmpty: true",
       );
     }

@@ -187,7 +187,7 @@ export function given<M extends AnyMessage, S extends object>(
   return {
     when(message, options) {
       if (between === undefined) {
-        throw new TypeError(`Cannot handle "${message.type}" yet: await the result of the message before it`);
+        throw new TypeError(`Cannot handle "${message.type}" yet: await the result of the previous when() first`);
       }
       const mode = handlerModeOf(durable, message);
       if (mode === undefined) {

@@ -74,7 +74,7 @@ const FORGETTING_POINTS_MAX = 100;
  */
 export async function killEverywhere(story: Story, options?: KillOptions): Promise<number> {
   const { kills = 1, maxPoints = Infinity, downtime = 0 } = options ?? {};
-  if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill a story ${kills} times: kills must be 1 or 2`);
+  if (kills !== 1 && kills !== 2) throw new RangeError(`Cannot kill ${kills} times in a run: kills must be 1 or 2`);
   if (maxPoints !== Infinity) checkNumber("maxPoints", maxPoints, { isWhole: true, min: 0 });
   checkNumber("downtime", downtime, { min: 0 });
   const points = await play(story, [], true, downtime);

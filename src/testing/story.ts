@@ -88,7 +88,7 @@ export async function play(
     const own: Outcome = outcome = {};
     story.run(entities).then(() => own.isDone = true, (cause) => own.failure = { cause });
     await runToTheEnd({ clock, process, system }, outcome).catch((cause) => {
-      throw new Error(`The story does not end ${where()}${describeOpen(system)}`, { cause });
+      throw new Error(`The scenario never finished ${where()}${describeOpen(system)}`, { cause });
     });
     if (process.isDead) {
       if (downtime > 0) await clock.advance(downtime);
@@ -96,21 +96,22 @@ export async function play(
     }
     if (outcome.endlessSchedule !== undefined) {
       throw new Error(
-        `The story does not end: the schedule ${outcome.endlessSchedule} goes on. Delete or pause it in run()`,
+        `The scenario never finished: the schedule ${outcome.endlessSchedule} is still active. ` +
+          "Delete or pause it in run()",
       );
     }
-    if (outcome.failure !== undefined) throw new Error(`The story's run() failed ${where()}`, outcome.failure);
+    if (outcome.failure !== undefined) throw new Error(`run() failed ${where()}`, outcome.failure);
     if (!outcome.isDone) {
       // The first call starts to read the waiting workflows from the store, so that the second can list them.
       openWorkflows(system);
       await clock.settle();
-      throw new Error(`The story does not end ${where()}${describeOpen(system)}`);
+      throw new Error(`run() never finished ${where()}${describeOpen(system)}`);
     }
     await Promise.all([entities.close().then(() => system.shutdown()), clock.runUntilIdle()]);
     try {
       await story.after?.();
     } catch (cause) {
-      throw new Error(`The story's after() failed ${where()}`, { cause });
+      throw new Error(`after() failed ${where()}`, { cause });
     }
     return points;
   }

@@ -281,7 +281,10 @@ Deno.test("a factory that does not return an actor is a failure", async () => {
     const addr = stage.system.spawn((() => made) as unknown as Factory<Do>);
     const { reason, error } = await addr.closed;
     assertEquals([reason, (error as Error).name], ["failed", "TypeError"]);
-    assertEquals((error as Error).message, "Cannot spawn: the factory did not return an actor");
+    assertEquals(
+      (error as Error).message,
+      "Cannot spawn: the factory did not return an actor. Extend MethodActor or Actor",
+    );
   }
 });
 

@@ -33,7 +33,7 @@ test("killEverywhere finds an effect that happens twice, and says where", async 
   const { cause } = await assertRejects(
     () => killEverywhere(story),
     Error,
-    "The story's after() failed after a kill just before commit 2",
+    "after() failed after a kill just before commit 2",
   );
   assertEquals((cause as Error).name, "AssertionError");
 });
@@ -64,7 +64,7 @@ test("killEverywhere says what a story waits for that does not end", async () =>
   await assertRejects(
     () => killEverywhere(story(down)),
     Error,
-    'The story does not end without a kill; payment "a" is running at "pay": 503',
+    'run() never finished without a kill; payment "a" is running at "pay": 503',
   );
   await assertRejects(
     () => killEverywhere(story(() => new WeakMap())),
@@ -74,7 +74,7 @@ test("killEverywhere says what a story waits for that does not end", async () =>
   await assertRejects(
     () => killEverywhere({ run: () => Promise.reject(new Error("A mistake")), after: () => {} }),
     Error,
-    "The story's run() failed without a kill",
+    "run() failed without a kill",
   );
 });
 
@@ -158,7 +158,7 @@ test("killEverywhere takes a story that sends and awaits the result, and reports
     after: () => {},
   });
   await killEverywhere(story(false), { kills: 2 });
-  await assertRejects(() => killEverywhere(story(true)), Error, "The story's run() failed without a kill");
+  await assertRejects(() => killEverywhere(story(true)), Error, "run() failed without a kill");
 });
 
 test("killEverywhere refuses options that it cannot follow", async () => {

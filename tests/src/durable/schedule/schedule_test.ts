@@ -324,7 +324,7 @@ test("a story that leaves a schedule running is told to end it", async () => {
     entities.host(Jobs, () => Promise.resolve());
     await scheduleOf(entities).set({ cron: "* * * * *" });
   };
-  await assertRejects(() => killEverywhere({ run, after: () => {} }), Error, "the schedule job/s goes on");
+  await assertRejects(() => killEverywhere({ run, after: () => {} }), Error, "the schedule job/s is still active");
 });
 
 test("wrong options are refused, and change nothing", async () => {
