@@ -10,14 +10,14 @@ import type { AnyMessage } from "./message.ts";
 import type { StopReason } from "./watch.ts";
 
 /**
- * Why a message became a dead letter. A dead letter is a message that was not handled, or whose handler did not finish:
+ * Why a message became a dead letter, which is a message that was not handled, or whose handler did not finish:
  *
  * - `"closed"`, `"full"`, `"timeout"`, `"aborted"`, `"refused"`: the mailbox never accepted it, and this is what
  *   `doSend` resolved with (see {@linkcode SendResult});
  * - `"unhandled"`: the actor has no handler for its type;
  * - `"failed"`: the handler threw `error`;
  * - `"rejected"`: the handler threw the {@linkcode Rejection} in `error`, and the message was a tell;
- * - `"stopped"`: the actor ended while it was queued, and the message was a tell;
+ * - `"stopped"`: the message was a tell, and was still queued when the actor ended;
  * - `"abandoned"`: the actor was stopping, and the handler gave up because `ctx.signal` had aborted, or it did not
  *   settle within the stop timeout; `error` says which.
  *

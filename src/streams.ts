@@ -8,12 +8,12 @@ import { runThen } from "./internal/thenable.ts";
 import { LocalEnvelope, type Turn } from "./internal/envelope.ts";
 
 /**
- * The callbacks for a stream that an actor has attached with `ctx.addStream`. The callbacks run as turns of the actor,
- * one at a time; the next item is read only when the last one was handled. If a callback returns a promise, it is
- * awaited, so `item: (line) => room.doSend({ type: "line", line })` slows the stream to the pace of `room`. If a
- * callback throws, the actor fails. When the stream is cancelled, for example because the incarnation ends, no callback
- * runs any more. If a failure, a restart or a drain cancels it, an item that was read but not handled becomes a dead
- * letter with the message `{ type: "(stream item)", item }`.
+ * The callbacks for a stream that an actor has attached with `ctx.addStream`. They run as turns of the actor, one at a
+ * time; the next item is read only when the last one was handled. If a callback returns a promise, it is awaited, so
+ * `item: (line) => room.doSend({ type: "line", line })` slows the stream to the pace of `room`. If a callback throws,
+ * the actor fails. When the stream is cancelled, for example because the incarnation ends, no callback runs any more.
+ * If a failure, a restart or a drain cancels it, an item that was read but not handled becomes a dead letter with the
+ * message `{ type: "(stream item)", item }`.
  *
  * @typeParam T The type of the items.
  *

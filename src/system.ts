@@ -33,7 +33,7 @@ checkRuntime();
 export let runtimeOf: (system: ActorSystem) => Runtime;
 
 /**
- * The actors of one program: it spawns them, and keeps their names and events. `await using` shuts it down at the end
+ * Spawns and runs the actors of one program, and keeps their names and events. `await using` shuts it down at the end
  * of the block, so that no actor, timer or stream is left behind. A program may have several systems, which share
  * nothing.
  *

@@ -73,7 +73,7 @@ Deno.test("a call refuses an argument that a message cannot carry, and names the
   ) {
     await assertRejects(() => pet.update(wrong as never), TypeError, "Cannot call update()");
   }
-  assertThrows(() => ask({ id: "/order/1", start() {} } as never), TypeError, "call ask(message)");
+  assertThrows(() => ask({ id: "/order/1", start() {} } as never), TypeError, "use address.ask(message)");
   assertThrows(() => ask({ start() {} } as never), TypeError, "@cinema/cinema/client");
   assertThrows(() => ask(undefined as never), TypeError, "Cannot ask undefined");
 });
