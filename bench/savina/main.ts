@@ -2,11 +2,12 @@
  * Twenty programs in which actors wake each other, after the Savina suite (Imam and Sarkar, AGERE 2014), as one table.
  * Each folder here has them for one contender. In each round every contender runs a program in a new process, and its
  * result is checked. `cinema/` awaits every send. `tuned/` has those programs that can be made faster by returning a
- * send from a handler that is not `async`.
+ * send from a handler that is not `async`. There are two floors: `floor/` has unbounded arrays and awaits no send, and
+ * `queue.ts` runs the programs of `cinema/` on a bare bounded queue.
  *
  *     deno task bench savina                      # everything; Erlang takes part where it is installed
- *     deno task bench savina --quick              # only Cinema beside the floor, in three rounds instead of five
- *     deno task bench savina sieve big cinema     # two programs, and only Cinema beside the floor
+ *     deno task bench savina --quick              # only Cinema beside the floors, in three rounds instead of five
+ *     deno task bench savina sieve big cinema     # two programs, and only Cinema beside the floors
  *     deno task bench savina --smoke              # only shows that all of them work
  *
  * @module
@@ -18,6 +19,7 @@ import { EXPECTED, type Name, SIZES, SMOKE_SIZES } from "./suite.ts";
 
 const HERE = import.meta.dirname!;
 const NAMES = Object.keys(SIZES) as Name[];
+const FLOORS = ["floor", "queue"];
 const OWN = ["cinema", "tuned"];
 const PEERS = ["nact", "effect", "erlang"];
 const TITLES: Record<string, string> = { cinema: "Cinema", effect: "Effect", erlang: "Erlang" };
@@ -36,7 +38,7 @@ for (const arg of Deno.args) {
 
 const beams = await Deno.makeTempDir();
 try {
-  const contenders = ["floor", ...chosen(isQuick ? OWN : [...OWN, ...PEERS])];
+  const contenders = [...FLOORS, ...chosen(isQuick ? OWN : [...OWN, ...PEERS])];
   if (contenders.includes("erlang") && !await compileErlang()) {
     console.error("Erlang is left out: erlc is not installed");
     contenders.pop();
@@ -58,30 +60,40 @@ function has(contender: string, name: Name): boolean {
   return contender !== "tuned" || TUNED.includes(name);
 }
 
-/** Prints the time of the first contender, and how many times as long the others take in the same round. */
+/**
+ * Prints the time of the first floor, and how many times as long the others take in the same round. One more column
+ * compares Cinema with the second floor.
+ */
 async function compare(contenders: readonly string[], names: readonly Name[]): Promise<void> {
-  const others = contenders.slice(1);
+  const columns = contenders.slice(1).flatMap((contender) => {
+    const column = { title: TITLES[contender] ?? contender, contender, base: "floor" };
+    return contender === "cinema" ? [column, { title: "Cinema ÷ queue", contender, base: "queue" }] : [column];
+  });
   const rows: { name: Name; floorMs: number; ratios: number[] }[] = [];
   for (const name of names) {
     console.error(`${rows.length + 1} of ${names.length}: ${name}`);
     // Where there is nothing to tune, the plain program counts for both.
-    const folders = contenders.map((contender) => has(contender, name) ? contender : "cinema");
-    const times = new Map(folders.map((folder): [string, number[]] => [folder, []]));
+    const folderOf = (contender: string) => has(contender, name) ? contender : "cinema";
+    const times = new Map(contenders.map((contender): [string, number[]] => [folderOf(contender), []]));
     for (let round = 0; round < ROUNDS; round++) {
       for (const [folder, own] of times) {
         if (!PEERS.includes(folder) || sum(own) < PEER_MS_MAX) own.push(...await measure(folder, [name]));
       }
     }
-    const floor = times.get("floor")!;
-    const ratios = folders.slice(1).map((folder) => median(times.get(folder)!.map((ms, round) => ms / floor[round]!)));
-    rows.push({ name, floorMs: median(floor), ratios });
+    const ratios = columns.map(({ contender, base }) =>
+      median(times.get(folderOf(contender))!.map((ms, round) => ms / times.get(base)![round]!))
+    );
+    rows.push({ name, floorMs: median(times.get("floor")!), ratios });
   }
-  const means = others.map((_, n) => Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length));
+  const means = columns.map((_, n) => Math.exp(sum(rows.map(({ ratios }) => Math.log(ratios[n]!))) / rows.length));
   const show = (ratio: number) => ratio.toFixed(ratio < 10 ? 2 : 0);
-  console.log(table(contenders.map((each) => TITLES[each] ?? each), [
+  console.log(table(["floor", ...columns.map(({ title }) => title)], [
     ...rows.map(({ name, floorMs, ratios }) => ({
       name: name.replaceAll("_", " "),
-      cells: [`${floorMs.toFixed(0)} ms`, ...ratios.map((ratio, n) => has(others[n]!, name) ? show(ratio) : "")],
+      cells: [
+        `${floorMs.toFixed(0)} ms`,
+        ...ratios.map((ratio, n) => has(columns[n]!.contender, name) ? show(ratio) : ""),
+      ],
     })),
     { name: "geometric mean", cells: ["", ...means.map(show)] },
   ]));
@@ -90,17 +102,21 @@ async function compare(contenders: readonly string[], names: readonly Name[]): P
 /** Runs programs in one process and gives their times in ms. Throws where a result is wrong. */
 async function measure(contender: string, names: readonly Name[]): Promise<number[]> {
   const sizesOf = (name: Name) => ({ ...SIZES[name], ...(isSmoke ? SMOKE_SIZES[name] : {}) });
-  const command = contender === "erlang"
-    ? ["erl", "+S", "1:1", "-noshell", "-pa", beams, "-run", "contender", "main"]
-    : [Deno.execPath(), "run", "--quiet", "--allow-read", "--allow-env", `${HERE}/contender.ts`, contender];
   const jobs = names.map((name) => [name, ...Object.values(sizesOf(name))].join());
-  const lines = (await outputOf([...command, `${WARMUPS}`, ...jobs])).split("\n");
+  const lines = (await outputOf([...commandOf(contender), `${WARMUPS}`, ...jobs])).split("\n");
   return names.map((name, n) => {
     const { ms, result }: { ms: number; result: number } = JSON.parse(lines[n]!);
     const expected = EXPECTED[name](sizesOf(name) as never);
     if (Math.abs(result - expected) <= 1e-9 * Math.abs(expected)) return ms;
     throw new Error(`Cannot trust ${name} of ${contender}: it gave ${result} instead of ${expected}`);
   });
+}
+
+function commandOf(contender: string): string[] {
+  if (contender === "erlang") return ["erl", "+S", "1:1", "-noshell", "-pa", beams, "-run", "contender", "main"];
+  const deno = [Deno.execPath(), "run", "--quiet", "--allow-read", "--allow-env"];
+  if (contender === "queue") return [...deno, "--no-config", "--import-map=queue.json", "contender.ts", "cinema"];
+  return [...deno, "contender.ts", contender];
 }
 
 /** False where Erlang is not installed. */
