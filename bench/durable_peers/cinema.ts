@@ -1,19 +1,12 @@
 /**
- * Cinema with its defaults. The argument is the URL of a PostgreSQL, or a folder for SQLite.
+ * Cinema with its defaults. The argument is the URL of a PostgreSQL, or a folder for SQLite. A URL makes the process a
+ * replica, unless `--no-node` follows it. With `--async` the handler of a change is `async`.
  *
  * @module
  */
 
 import { ActorSystem, type Message } from "@cinema/cinema";
-import {
-  Collection,
-  DurableActor,
-  Entities,
-  entity,
-  PostgresStore,
-  SqliteStore,
-  workflow,
-} from "@cinema/cinema/durable";
+import { Collection, DurableActor, Entities, entity, PostgresStore, workflow } from "@cinema/cinema/durable";
 import { serve } from "./serve.ts";
 import type { Line } from "./workloads.ts";
 
@@ -36,6 +29,13 @@ class Counter extends DurableActor<Add, { total: number }> {
   }
 }
 
+class AsyncCounter extends DurableActor<Add, { total: number }> {
+  async add({ n }: Add): Promise<number> {
+    const amount = await Promise.resolve(n);
+    return this.state.total += amount;
+  }
+}
+
 class Room extends DurableActor<Append | Last, { count: number }> {
   readonly lines = new Collection<number, Line>(this, "lines");
 
@@ -53,12 +53,15 @@ const Rooms = entity<Append | Last>("room");
 const Three = workflow<number, number>("three");
 
 const place = Deno.args[0]!;
-const sql = place.startsWith("postgres:") ? (await import("postgres")).default(place) : undefined;
+const sql = Deno.args.includes("--no-node") ? (await import("postgres")).default(place) : undefined;
 {
-  await using system = new ActorSystem();
-  await using store = sql ? await PostgresStore.open(sql) : await SqliteStore.open(`${place}/cinema.db`);
-  await using entities = await Entities.open(system, { store });
-  entities.host(Counters, () => new Counter({ total: 0 }));
+  await using system = sql && new ActorSystem();
+  await using store = sql && await PostgresStore.open(sql);
+  await using entities = system && store
+    ? await Entities.open(system, { store })
+    : await Entities.open(place.startsWith("postgres:") ? place : `${place}/cinema.db`);
+  if (Deno.args.includes("--async")) entities.host(Counters, () => new AsyncCounter({ total: 0 }));
+  else entities.host(Counters, () => new Counter({ total: 0 }));
   entities.host(Rooms, () => new Room({ count: 0 }));
   entities.host(Three, async (n, { step }) => {
     const a = await step("a", () => n + 1);

@@ -4,6 +4,7 @@
  *     deno task bench durable-peers                                # everything
  *     deno task bench durable-peers rooms cinema workerd           # one part, on some systems
  *     deno task bench durable-peers workflows postgres --rounds=5
+ *     deno task bench durable-peers --smoke                        # only shows that all of them work
  *
  * This file finds out which systems can run, installs the peers into `npm/`, and starts `rounds.ts` without a network.
  *
@@ -12,9 +13,11 @@
 
 import { succeed, whyNoServer } from "../../.tools/postgres/binaries.ts";
 import { optionsOf } from "./options.ts";
-import { NODE, NPM, type System } from "./systems.ts";
+import { CONDA, NODE, NPM, type System } from "./systems.ts";
 
 const HERE = import.meta.dirname!;
+/** Temporal's command line, which contains its development server. */
+const TEMPORAL = "temporalio-cli=1.7.0";
 
 /**
  * Runs a command in a network namespace that has only loopback. Restate checks for updates and has no switch for that,
@@ -31,6 +34,7 @@ const ISOLATED = [
 if (Deno.build.os !== "linux") throw new Error(`Cannot compare on ${Deno.build.os}: it needs Linux`);
 const options = optionsOf(Deno.args);
 const noNamespace = await failureOf([...ISOLATED, "true"]);
+const hasMicromamba = await failureOf(["micromamba", "--version"]) === undefined;
 
 const systems: System[] = [];
 for (const system of options.systems) {
@@ -44,6 +48,10 @@ if (systems.some(({ isPeer }) => isPeer)) {
   console.error("Installing the peers");
   await succeed("npm", ["install", "--no-save", "--no-audit", "--ignore-scripts"], { cwd: NPM });
 }
+if (hasMicromamba && systems.some(({ id }) => id === "temporal")) {
+  const channel = ["--override-channels", "--channel", "conda-forge"];
+  await succeed("micromamba", ["create", "--yes", "--prefix", CONDA, ...channel, TEMPORAL]);
+}
 await succeed(Deno.execPath(), ["cache", ...["rounds", "cinema", "floor"].map((name) => `${HERE}/${name}.ts`)]);
 
 const [command, ...args] = [
@@ -53,7 +61,8 @@ const [command, ...args] = [
   ...[Deno.execPath(), "run", "--quiet", "--allow-all", `${HERE}/rounds.ts`],
   ...[...systems.map(({ id }) => id), ...options.parts, ...Deno.args.filter((arg) => arg.startsWith("--"))],
 ];
-const rounds = new Deno.Command(command!, { args }).spawn();
+const env = { PATH: `${CONDA}/bin:${Deno.env.get("PATH")}`, DURABLE_PEERS_SMOKE: `${Deno.args.includes("--smoke")}` };
+const rounds = new Deno.Command(command!, { args, env }).spawn();
 for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, () => rounds.kill(signal));
 Deno.exit((await rounds.status).code);
 
@@ -62,8 +71,8 @@ async function whyNot({ id, isPeer, isOnPostgres }: System): Promise<string | un
   if (isPeer && id !== "workerd" && await failureOf([NODE, "-e", "process.exit(+!process.features.typescript)"])) {
     return "it needs Node.js 22.18 or later, on PATH or named in the variable NODE";
   }
-  if (id === "temporal" && await failureOf(["temporal", "--version"])) {
-    return '"temporal" is not on PATH (conda-forge calls it "temporalio-cli")';
+  if (id === "temporal" && !hasMicromamba && await failureOf(["temporal", "--version"])) {
+    return 'it needs "micromamba" on PATH, which installs its server from conda-forge, or "temporal" itself';
   }
   return isOnPostgres && whyNoServer();
 }

@@ -23,8 +23,9 @@ export function optionsOf(args: readonly string[]): Options {
   for (const arg of args) {
     const ids = [...PARTS, ...SYSTEMS.map(({ id }) => id)];
     if (/^--rounds=[1-9]\d*$/.test(arg)) rounds = Number(arg.split("=")[1]);
+    else if (arg === "--smoke") rounds = 1;
     else if (!ids.some((id) => names(id, arg))) {
-      throw new TypeError(`Cannot run "${arg}": it must be --rounds=N or one of ${ids.join(", ")}`);
+      throw new TypeError(`Cannot run "${arg}": it must be --rounds=N, --smoke or one of ${ids.join(", ")}`);
     }
   }
   const systems = SYSTEMS.filter(({ id }) => args.some((arg) => names(id, arg)));

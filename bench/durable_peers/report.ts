@@ -1,5 +1,5 @@
 /**
- * The figures as tables in Markdown, one for each kind of storage.
+ * The figures as tables in Markdown, one for each kind of storage, and a summary with a row for each system.
  *
  * @module
  */
@@ -27,16 +27,25 @@ const ROWS = {
 /** What is measured. */
 export type Figure = keyof typeof ROWS;
 
+/** The columns of the summary, which the manual shows. */
+const SUMMARY: readonly (readonly [Figure, string])[] = [
+  ["change", "a change, ms"],
+  ["changes", "changes a second"],
+  ["workflow", "a workflow, ms"],
+  ["workflows", "workflows a second"],
+  ["restart", "restart, ms"],
+];
+
 /** The samples of one system. A system that has given a wrong answer, or none, keeps no figure. */
 export type Samples = Map<Figure, number[]> | "failed";
 
-/** Each cell has the median, and in brackets Cinema's median divided by it. */
+/** Each cell has the median. In brackets is the median of the first column of Cinema, divided by it. */
 export function report(samples: ReadonlyMap<System, Samples>): string {
   const figureOf = (system: System | undefined, figure: Figure): number | "failed" | undefined => {
     const own = system && samples.get(system);
     return own === "failed" ? own : own?.has(figure) ? median(own.get(figure)!) : undefined;
   };
-  return [...Map.groupBy(samples.keys(), ({ isOnPostgres }) => isOnPostgres).values()].map((systems) => {
+  const tables = [...Map.groupBy(samples.keys(), ({ isOnPostgres }) => isOnPostgres).values()].map((systems) => {
     const cinema = systems.find(({ id }) => id.startsWith("cinema"));
     const rows = (Object.keys(ROWS) as Figure[]).map((figure) => ({
       name: ROWS[figure],
@@ -48,7 +57,16 @@ export function report(samples: ReadonlyMap<System, Samples>): string {
       }),
     }));
     return table(systems.map(({ title }) => title), rows.filter(({ cells }) => cells.some((cell) => cell !== "")));
-  }).join("\n\n");
+  });
+  const summary = [...samples.keys()].map((system) => ({
+    name: system.title,
+    cells: SUMMARY.map(([figure]) => {
+      const value = figureOf(system, figure);
+      return typeof value === "number" ? digits(value, 2) : value ?? "";
+    }),
+  }));
+  const legend = "In brackets: the first figure of Cinema in the row, divided by this one.";
+  return [...tables, legend, table(SUMMARY.map(([, title]) => title), summary)].join("\n\n");
 }
 
 function digits(value: number, count: number): string {

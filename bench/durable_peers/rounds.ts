@@ -13,14 +13,15 @@ import { optionsOf } from "./options.ts";
 import { type Figure, report, type Samples } from "./report.ts";
 import { Running } from "./running.ts";
 import type { System } from "./systems.ts";
-import { Rooms, WORKLOADS } from "./workloads.ts";
+import { IS_SMOKE, Rooms, WORKLOADS } from "./workloads.ts";
 
 const ROUNDS = 3;
 /** Unless `--rounds` is given, no further round begins that would end later. */
 const BUDGET_MS = 290_000;
 /** A system that takes longer for one round is taken to hang. */
 const ROUND_MS_MAX = 300_000;
-const STARTS_PER_ROUND = 3;
+const STARTS_PER_ROUND = IS_SMOKE ? 1 : 3;
+const LARGE_ROOM = IS_SMOKE ? 100 : 100_000;
 /** PostgreSQL's own defaults, which the tests change for speed. */
 const DURABLE = ["fsync=on", "full_page_writes=on", "max_wal_size=1GB"];
 
@@ -58,18 +59,19 @@ try {
     const ms = await inTurns(`round ${++done}`, others.reverse(), measure);
     if (rounds === undefined && performance.now() + ms > BUDGET_MS) break;
   }
-  console.log(`${report(samples)}\n\nIn brackets: Cinema's figure divided by this one.`);
+  if (IS_SMOKE) console.log("A smoke run: the figures mean nothing\n");
+  console.log(report(samples));
   console.log(`Rounds: ${done}, in ${seconds()} s. Load average: ${Deno.loadavg()[1]!.toFixed(1)}.`);
 } finally {
   await Deno.remove(root, { recursive: true });
 }
 
 async function contenderOf(system: System, postgres: PostgresServer | undefined): Promise<Contender> {
-  const name = system.id.replace("-", "_");
+  const name = system.id.replaceAll("-", "_");
   const place = system.isOnPostgres ? new URL(name, postgres!.url).href : `${root}/${name}`;
   await (system.isOnPostgres ? postgres!.value(`create database ${name}`) : Deno.mkdir(place));
   const hasRooms = parts.includes("rooms") && !system.lacks?.includes("rooms");
-  const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, 100_000) } : undefined;
+  const rooms = hasRooms ? { small: new Rooms("small", 20, 10), large: new Rooms("large", 5, LARGE_ROOM) } : undefined;
   return { system, place, rooms, starts: 0 };
 }
 

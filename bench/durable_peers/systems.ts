@@ -8,6 +8,8 @@ import { Client } from "./client.ts";
 
 /** Where the peers' programs and packages are. */
 export const NPM: string = import.meta.dirname + "/npm";
+/** Where Temporal's server is installed from conda-forge. npm and git ignore this folder. */
+export const CONDA: string = NPM + "/node_modules/.conda";
 /** The Node.js on which the peers' SDKs run. */
 export const NODE: string = Deno.env.get("NODE") ?? "node";
 
@@ -18,7 +20,7 @@ export interface System {
   readonly title: string;
   /** Whether it keeps its data in PostgreSQL, rather than in a folder. */
   readonly isOnPostgres?: true;
-  /** Whether it is somebody else's program, which is installed from npm and must not reach the network. */
+  /** Whether it is somebody else's program, which is installed first and must not reach the network. */
   readonly isPeer?: true;
   /** Whether it has time for one round only. */
   readonly isSlow?: true;
@@ -30,9 +32,18 @@ export interface System {
   readonly register?: () => Promise<unknown>;
 }
 
+/** An `async` handler differs only in how a change is stored. */
+const ALL_BUT_CHANGES = ["workflows", "rooms", "in process"] as const;
+
 /** On each kind of storage Cinema comes first, and the others are compared with it. */
 export const SYSTEMS: readonly System[] = [
   { id: "cinema-sqlite", title: "Cinema on SQLite", commands: onDeno("cinema.ts") },
+  {
+    id: "cinema-sqlite-async",
+    title: "Cinema on SQLite, async",
+    lacks: ALL_BUT_CHANGES,
+    commands: onDeno("cinema.ts", "--async"),
+  },
   { id: "plain-sqlite", title: "plain SQLite", commands: onDeno("floor.ts") },
   {
     id: "workerd",
@@ -75,11 +86,26 @@ export const SYSTEMS: readonly System[] = [
       ...["--dynamic-config-value", "history.transferProcessorMaxPollRPS=1000"],
     ], [NODE, `${NPM}/temporal.ts`, folder]],
   },
-  { id: "cinema-postgres", title: "Cinema on PostgreSQL", isOnPostgres: true, commands: onDeno("cinema.ts") },
-  { id: "plain-postgres", title: "plain SQL", isOnPostgres: true, commands: onDeno("floor.ts") },
+  { id: "cinema-postgres-replica", title: "Cinema as a replica", isOnPostgres: true, commands: onDeno("cinema.ts") },
+  {
+    id: "cinema-postgres-replica-async",
+    title: "Cinema as a replica, async",
+    isOnPostgres: true,
+    lacks: ALL_BUT_CHANGES,
+    commands: onDeno("cinema.ts", "--async"),
+  },
+  {
+    id: "cinema-postgres",
+    title: "Cinema without a node",
+    isOnPostgres: true,
+    lacks: ["rooms", "in process"],
+    commands: onDeno("cinema.ts", "--no-node"),
+  },
+  { id: "plain-postgres", title: "plain PostgreSQL", isOnPostgres: true, commands: onDeno("floor.ts") },
   { id: "dbos", title: "DBOS", isOnPostgres: true, isPeer: true, commands: (url) => [[NODE, `${NPM}/dbos.ts`, url]] },
 ];
 
-function onDeno(file: string): System["commands"] {
-  return (place) => [[Deno.execPath(), "run", "--quiet", "--allow-all", `${import.meta.dirname}/${file}`, place]];
+function onDeno(file: string, ...flags: string[]): System["commands"] {
+  const path = `${import.meta.dirname}/${file}`;
+  return (place) => [[Deno.execPath(), "run", "--quiet", "--allow-all", path, place, ...flags]];
 }

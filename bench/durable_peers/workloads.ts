@@ -6,6 +6,10 @@
  */
 
 import { deepStrictEqual, strictEqual } from "node:assert";
+import process from "node:process";
+
+/** Whether the run only shows that everything works. `main.ts` sets the variable, and each process inherits it. */
+export const IS_SMOKE: boolean = process.env["DURABLE_PEERS_SMOKE"] === "true";
 
 /** A line of a chat room: about 90 characters of JSON. */
 export interface Line {
@@ -64,6 +68,7 @@ type Workload = (call: Call, id: string) => Promise<number>;
 const KEYS = 1_000;
 const IN_FLIGHT = 64;
 const LINES_PER_CALL = 1_000;
+const SMOKE_COUNT = 20;
 
 /** Chat rooms of one size, and how many lines each must have. */
 export class Rooms {
@@ -120,9 +125,10 @@ async function loop(
 ): Promise<{ times: number[]; medianMs: number; perSecond: number }> {
   const times: number[] = [];
   const start = performance.now();
+  const most = IS_SMOKE ? Math.min(count, SMOKE_COUNT) : count;
   let next = 0;
   await Promise.all(Array.from({ length: inFlight }, async () => {
-    while (next < count && (next < least || performance.now() - start < ms)) {
+    while (next < most && (next < least || performance.now() - start < ms)) {
       const before = performance.now();
       await operation(next++);
       times.push(performance.now() - before);
