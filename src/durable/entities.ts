@@ -84,8 +84,8 @@ export interface EntitiesOptions {
   readonly node?: EntityNode | undefined;
   /**
    * Whether to take the store from entities that use it without a node, which then close. Set it to `false` in a script
-   * that must not stop a running service: `open` then throws a `StoreError` with the reason `"locked"`. It has no
-   * effect with a `node`.
+   * that must not stop a running service: `open` then throws a `StoreError` with the reason `"locked"`. A process that
+   * was killed counts as running for 10 s. The option has no effect with a `node`.
    *
    * @default {true}
    */
@@ -102,8 +102,8 @@ export interface EntitiesOptions {
 /** Options of {@linkcode Entities.close}. */
 export interface CloseOptions {
   /**
-   * Ms to wait for the steps of workflows that are running. No others begin meanwhile. Those that take longer are
-   * aborted, and run again in the next process.
+   * Ms to wait for running steps of workflows. No new steps begin meanwhile. Steps that take longer are aborted, and
+   * run again in the next process.
    *
    * @default {10_000 for entities that were opened without a system, or else 0}
    */
@@ -139,32 +139,25 @@ export interface Hostable<in out M extends AnyMessage> {
 }
 
 /**
- * Loads durable actors when they are sent a message, and unloads them when they are idle. They live in this process or,
- * with a `node`, across all nodes that share the store.
+ * Runs durable actors and workflows. It loads an actor when that is sent a message, and unloads it when it is idle.
+ * Actors live in this process or, in a cluster, on any node that shares the store.
  *
  * @example
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
  *
- * interface Add extends Message<number> {
- *   type: "add";
- *   n: number;
- * }
- * const Counters = entity<Add>("counter");
- * class Counter extends DurableActor<Add, { total: number }> {
- *   add({ n }: Add): number {
- *     return this.state.total += n; // stored before anybody hears of it
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add(): number {
+ *     return ++this.state.total;
  *   }
  * }
+ * const Counters = entity<Counter>("counter");
  *
- * await using system = new ActorSystem();
- * await using store = new MemoryStore(); // or: await SqliteStore.open("data/counters.db")
- * await using entities = await Entities.open(system, { store });
+ * await using entities = await Entities.open();
  * entities.host(Counters, () => new Counter({ total: 0 }));
- * await entities.at(Counters, "visits").send({ type: "add", n: 1 });
- * assertEquals(await Array.fromAsync(entities.keys(Counters)), ["visits"]);
+ * assertEquals(await ask(entities.at(Counters, "visits")).add(), 1);
  * ```
  */
 export class Entities implements AsyncDisposable {
@@ -238,28 +231,60 @@ export class Entities implements AsyncDisposable {
 
   /**
    * Opens a store, a system and the entities, and closes them all together. A path names a SQLite file, which is
-   * created if necessary. Processes that are given the same `postgres://` URL form a cluster.
+   * created if necessary. Processes that are given the same `postgres://` or `postgresql://` URL form a cluster. Only a
+   * URL loads the PostgreSQL client and the cluster's code.
    *
-   * Opening the same place again in one process, as hot reload does, replaces the earlier entities. Calls through those
+   * Opening the same store again in one process, as hot reload does, replaces the earlier entities. Calls through those
    * and their addresses then go to the new ones, so host every kind in the module that calls this. In the production
    * server of Next.js, whose code cannot change, the earlier entities keep running and are shared.
    *
    * @throws {TypeError} If `where` is neither a path nor such a URL, for example because a variable is not set.
    * @throws {StoreError} When the store cannot be used.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open("data/app.db"); // or "postgres://user:password@host/database"
+   * ```
    */
   static open(where: string | URL, options?: OpenOptions): Promise<Entities>;
-  /** Opens entities with a system of their own, and a store in memory that is lost when they close. */
+  /**
+   * Opens entities with a system of their own, and a store in memory that is lost when they close.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open();
+   * ```
+   */
   static open(): Promise<Entities>;
   /**
-   * Opens the actors of a store that the program has opened, and will close. Without a store, only in-memory actors can
-   * be hosted.
+   * Opens entities on a system and a store that you have opened, and will close yourself. Without a store, only
+   * in-memory actors can be hosted.
    *
-   * Without a `node`, this process takes the store over: its previous owner can no longer store or answer. With a
-   * `node`, all nodes that use the store run its actors together.
+   * With a `node`, all nodes that use the store run its actors together. Two running nodes with the same id take each
+   * other's shards, and report `"strangers"` with `hasSameId`. No change is lost then, but running steps start again. A
+   * step that was interrupted three times waits until about 10 s after one of the two has stopped.
+   *
+   * Without a `node`, this process takes over the kinds that it hosts: their previous owner can no longer store or
+   * answer. A `send` to a kind of another process times out, and a `tell` stays in the store until one process hosts
+   * both kinds. A process without a node is refused while a cluster uses the store.
    *
    * @throws {StoreError} When the store cannot be used.
    * @throws {TypeError} When a store for one process is given with a node.
    * @throws {RangeError} When `cacheSize` is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem } from "@cinema/cinema";
+   * import { Entities, MemoryStore } from "@cinema/cinema/durable";
+   * import { ManualClock } from "@cinema/cinema/testing";
+   *
+   * await using system = new ActorSystem({ clock: new ManualClock() });
+   * await using entities = await Entities.open(system, { store: new MemoryStore() });
+   * ```
    */
   static open(system: ActorSystem, options?: EntitiesOptions): Promise<Entities>;
   static async open(...given: [unknown?, (EntitiesOptions & OpenOptions)?]): Promise<Entities> {
@@ -313,27 +338,58 @@ export class Entities implements AsyncDisposable {
     return entities;
   }
 
-  /** The system in which the actors run. Ordinary actors can be spawned in it too. */
+  /**
+   * The system in which the actors run. Ordinary actors can be spawned in it too.
+   *
+   * @example
+   * ```ts
+   * import { ask, MethodActor } from "@cinema/cinema";
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Greeter extends MethodActor {
+   *   greet(): string {
+   *     return "Hello";
+   *   }
+   * }
+   *
+   * await using entities = await Entities.open();
+   * assertEquals(await ask(entities.system.spawn(() => new Greeter())).greet(), "Hello");
+   * ```
+   */
   get system(): ActorSystem {
     return this.#system;
   }
 
   /**
-   * The store, if the entities have one: for a backup, an export or a compaction. Do not close one that they opened.
+   * The store, if the entities have one: for a backup, an export or a compaction. If the entities have opened it, they
+   * also close it.
    *
    * @example
    * ```ts
    * import { Entities, SqliteStore } from "@cinema/cinema/durable";
    *
    * await using entities = await Entities.open("data/app.db");
-   * if (entities.store instanceof SqliteStore) await entities.store.backup(`data/${crypto.randomUUID()}.db`);
+   * if (entities.store instanceof SqliteStore) await entities.store.compact({ onlyDeleted: true });
    * ```
    */
   get store(): Store | undefined {
     return this.#store;
   }
 
-  /** This process's node of the cluster, if the entities have one. */
+  /**
+   * This process's node of the cluster, if the entities have one.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * await using entities = await Entities.open();
+   * const replicas = entities.node?.members.length ?? 1; // only a postgres:// URL makes a node
+   * assertEquals(replicas, 1);
+   * ```
+   */
   get node(): ReplicaNode | undefined {
     return this.#node as ReplicaNode | undefined;
   }
@@ -341,34 +397,90 @@ export class Entities implements AsyncDisposable {
   /**
    * A stream of operational events from now on. It ends when the entities are closed. Until it is cancelled, failures
    * go to it instead of the system's `onUnobservedFailure`.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open();
+   * const logged = entities.events.pipeTo(new WritableStream({ write: (event) => console.log(event) }));
+   * await entities.close();
+   * await logged;
+   * ```
    */
   get events(): ReadableStream<DurableEvent | { readonly kind: "missed"; readonly count: number }> {
     return this.#reporter.events.subscribe();
   }
 
   /**
-   * Runs actors of a kind in this process. `make` returns an actor with the initial state, which a stored state then
-   * replaces; it is called a few times at once, and must have no side effects. Pending messages and overdue timers of
-   * the kind are delivered now.
+   * Runs the actors of a kind in this process. `make` returns an actor with the initial state, which a stored state
+   * then replaces. It is called several times right away, and must have no side effects. Pending messages and overdue
+   * timers of the kind are delivered now.
    *
    * @throws {TypeError} When the kind is hosted already, or its initial state cannot be stored.
    * @throws {RangeError} When an option is wrong.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * assertEquals(await ask(entities.at(Counters, "visits")).add(), 1);
+   * ```
    */
   host<M extends AnyMessage>(
     kind: Entity<M>,
     make: () => Hostable<M> & DurableHandlers<M>,
     options?: HostOptions,
   ): void;
-  /** Runs the workflows of a kind that was declared with its code, and resumes unfinished ones. */
+  /**
+   * Runs the workflows of a kind that was declared with its code, and resumes unfinished ones.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.at(Orders, "17").start(450);
+   * assertEquals(await entities.at(Orders, "17").result(), 900);
+   * ```
+   */
   host<I, R, M extends AnyMessage>(
     kind: WorkflowWithCode<I, R, M>,
     options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & { readonly strict?: true },
   ): void;
   /**
-   * Runs workflows of a kind in this process, and resumes unfinished ones.
+   * Runs the workflows of a kind that was declared without its code, and resumes unfinished ones.
    *
    * @throws {TypeError} When the kind is hosted already.
    * @throws {RangeError} When an option is wrong.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow<number, number>("order");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders, async (cents) => cents * 2, { strict: true });
+   * await entities.at(Orders, "17").start(450);
+   * assertEquals(await entities.at(Orders, "17").result(), 900);
+   * ```
    */
   host<I, R, M extends AnyMessage>(
     kind: Workflow<I, R, M>,
@@ -409,32 +521,30 @@ export class Entities implements AsyncDisposable {
    * Runs ordinary actors by key in this process, such as caches, rate limiters or rooms. Nothing is stored: an actor
    * loses its state when it is unloaded or its process ends. `make` receives the key.
    *
+   * A node keeps the shard of an `always` key while that actor finishes its mailbox. A node that was suspended for
+   * longer than its lease gives its actors no further message.
+   *
    * @throws {TypeError} When the kind is hosted already.
    * @throws {RangeError} When an option is wrong.
    *
-   * @example A rate limiter for each address
+   * @example
    * ```ts
-   * import { Actor, ActorSystem, type Context, type Message } from "@cinema/cinema";
+   * import { ask, MethodActor } from "@cinema/cinema";
    * import { Entities, entity } from "@cinema/cinema/durable";
    * import { assertEquals } from "@std/assert";
    *
-   * interface Take extends Message<boolean> {
-   *   type: "take";
-   * }
-   * const Limiters = entity<Take>("limiter");
-   * class Limiter extends Actor<Take> {
-   *   #left = 2;
+   * class Limiter extends MethodActor {
+   *   #left = 1;
    *   take(): boolean {
    *     return this.#left-- > 0;
    *   }
    * }
+   * const Limiters = entity<Limiter>("limiter");
    *
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system); // with a node: one limiter for the whole cluster
+   * await using entities = await Entities.open();
    * entities.hostInMemory(Limiters, () => new Limiter());
-   * const limiter = entities.at(Limiters, "192.0.2.7");
-   * const answers = [await limiter.send({ type: "take" }), await limiter.send({ type: "take" })];
-   * assertEquals([...answers, await limiter.send({ type: "take" })], [true, true, false]);
+   * const limiter = ask(entities.at(Limiters, "192.0.2.7"));
+   * assertEquals([await limiter.take(), await limiter.take()], [true, false]);
    * ```
    */
   hostInMemory<M extends AnyMessage>(
@@ -453,12 +563,44 @@ export class Entities implements AsyncDisposable {
    * The address of the actor with this key. The actor exists from its first message for as long as it has a state.
    *
    * @throws {TypeError | RangeError} Unless the key is a well-formed string of at most 1,000 characters without `\0`.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * const visits = entities.at(Counters, "visits");
+   * assertEquals(await ask(visits).add(), 1);
+   * ```
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string, options?: AtOptions): EntityRef<M>;
   /**
    * The workflow with this key. An `idempotencyKey` applies to `start`, `send` and `ask`.
    *
    * @throws {TypeError | RangeError} If the key is invalid, or there is no `node` and the kind is not hosted here.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.at(Orders, "17").start(450);
+   * assertEquals(await entities.at(Orders, "17").result(), 900);
+   * ```
    */
   at<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, key: string, options?: AtOptions): WorkflowRef<I, R, M>;
   at(kind: Kind, key: string, options?: AtOptions): unknown {
@@ -474,15 +616,45 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * A stream of the stored events of one actor, each once and in order, on whichever node the actor is. It goes on with
-   * new events until it is cancelled or the entities close. A slow reader falls behind, and delays nobody.
+   * A stream of the stored events of one actor, each once and in order, on whichever node the actor is. Migrations
+   * apply to them. It waits for an actor that does not exist yet, and continues with new events until it is cancelled
+   * or the entities close. Until then it keeps the process alive. A slow reader falls behind, and delays nobody.
    *
    * It misses nothing that these entities send to the actor after this call. For messages from other nodes, await the
-   * stream's `ready` first. That promise never rejects; it also resolves when the stream ends or fails.
+   * stream's `ready` first. That promise never rejects; it also resolves when the stream ends or fails. If the actor's
+   * node is lost before that, a reader with `last` begins with a reset that has `isTruncated`.
+   *
+   * The stream fails if another process takes over the store, and with an `ActorHeldError` at an event that the code
+   * cannot read. An ordinary actor can read it with `ctx.addStream`.
    *
    * @param state The class of the state, whose methods are the events.
    * @throws {TypeError} If the kind has no events, or the key or the cursor is invalid.
    * @throws {RangeError} If the key is too long, or `last` is not a whole number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Log {
+   *   said(_: { text: string }): void {}
+   * }
+   * class Room extends DurableMethodActor<Log> {
+   *   say({ text }: { text: string }): void {
+   *     this.persist({ type: "said", text });
+   *   }
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rooms, () => new Room(new Log()));
+   * await ask(entities.at(Rooms, "lobby")).say({ text: "Hi" });
+   * for await (const item of entities.follow(Rooms, "lobby", Log, { last: 50 })) {
+   *   if (item.kind === "event") assertEquals(item.event, { type: "said", text: "Hi" });
+   *   break; // cancels the stream
+   * }
+   * ```
    */
   follow<S extends object>(
     kind: Kind,
@@ -496,10 +668,29 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Lists the keys of a kind's actors that have a state, in code point order. Keys are read in pages, so an actor that
-   * is created or deleted meanwhile may or may not appear.
+   * Lists the keys of a kind's actors that have a state, in code point order, without loading the actors. Keys are read
+   * in pages, so an actor that is created or deleted meanwhile may or may not appear.
    *
    * @throws {RangeError} If the limit is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * await ask(entities.at(Counters, "visits")).add();
+   * assertEquals(await Array.fromAsync(entities.keys(Counters, { prefix: "v" })), ["visits"]);
+   * ```
    */
   async *keys(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
     const { prefix = "", limit = Infinity } = options;
@@ -516,10 +707,21 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * The schedule of this name, which starts workflows of a kind. It exists from `set` until `delete`, and goes on in
-   * every process that hosts the kind.
+   * The schedule of this name, which starts workflows of a kind. It exists from `set` until `delete`, and can run in
+   * any process that hosts the kind.
    *
    * @throws {TypeError | RangeError} If the name is invalid, or there is no `node` and the kind is not hosted here.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.schedule(Orders, "daily").set({ cron: "0 9 * * *", input: 450 });
+   * ```
    */
   schedule<I, R, M extends AnyMessage>(kind: Workflow<I, R, M>, name: string): Schedule<I> {
     this.#check("reach a schedule");
@@ -534,7 +736,22 @@ export class Entities implements AsyncDisposable {
     return schedule as Schedule<I>;
   }
 
-  /** Lists the names of the schedules of a kind of workflow, as {@linkcode Entities.keys} lists keys. */
+  /**
+   * Lists the names of the schedules of a kind of workflow, as {@linkcode Entities.keys} lists keys.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.schedule(Orders, "daily").set({ cron: "0 9 * * *", input: 450 });
+   * assertEquals(await Array.fromAsync(entities.schedules(Orders)), ["daily"]);
+   * ```
+   */
   async *schedules(kind: Kind, options: KeysOptions = {}): AsyncIterableIterator<string> {
     refuseUnknown(OPTIONS.schedules, options);
     const { prefix = "", after } = options;
@@ -549,6 +766,18 @@ export class Entities implements AsyncDisposable {
    * The state of the queue of a kind of workflow, in the whole cluster.
    *
    * @throws {TypeError} If the kind has no queue.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders, { queue: { limit: 5 } });
+   * assertEquals((await entities.queue(Orders)).waiting, 0);
+   * ```
    */
   async queue(kind: Kind, options?: SendOptions): Promise<QueueStatus> {
     refuseUnknown(OPTIONS.queue, options);
@@ -568,17 +797,15 @@ export class Entities implements AsyncDisposable {
    *
    * @example
    * ```ts
-   * import { ActorSystem } from "@cinema/cinema";
-   * import { Entities, MemoryStore, workflow } from "@cinema/cinema/durable";
+   * import { Entities, workflow } from "@cinema/cinema/durable";
    * import { assertEquals } from "@std/assert";
    *
-   * const Orders = workflow<string, void>("order");
-   * await using system = new ActorSystem();
-   * await using entities = await Entities.open(system, { store: new MemoryStore() });
-   * entities.host(Orders, async (customer, { tag }) => tag({ customer }), { strict: true });
+   * const Orders = workflow("order", async (customer: string, { tag }) => tag({ customer }));
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
    * await entities.at(Orders, "17").start("ada");
    * await entities.at(Orders, "17").result();
-   *
    * const page = await Array.fromAsync(entities.list(Orders, { tags: { customer: "ada" }, limit: 50 }));
    * assertEquals(page.map(({ key, status }) => [key, status]), [["17", "done"]]);
    * ```
@@ -588,18 +815,42 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * Counts the workflows that {@linkcode Entities.list} has for a filter. The time it takes grows with the result.
+   * Counts the workflows that {@linkcode Entities.list} would return for a filter. It takes longer the more there are.
    *
    * @throws {TypeError | RangeError} If an option is wrong.
    * @throws {StoreError} With the reason `"unindexed"`, if the `timeout` is over.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * await entities.at(Orders, "17").start(450);
+   * assertEquals(await entities.count(Orders), 1);
+   * ```
    */
   async count(kind: Kind, options: CountOptions = {}): Promise<number> {
     return await this.#listOf(kind).count(options);
   }
 
   /**
-   * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. After
-   * `host`, it takes one read of the store until those that an earlier process has held are listed.
+   * The held workflows of a kind, with the reasons. In a cluster, each node lists those of its own shards. Workflows
+   * that an earlier process has held appear shortly after `host`, once the store has been read.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Orders);
+   * for (const { key, error } of entities.held(Orders)) console.log(`Order ${key} is held: ${error}`);
+   * ```
    */
   *held(kind: Kind): IterableIterator<{ readonly key: string; readonly error: string }> {
     for (const shard of this.#home.shards) yield* workflowsIn(shard).get(kind.name)?.overview.heldOnes() ?? [];
@@ -609,6 +860,25 @@ export class Entities implements AsyncDisposable {
    * Reads what is stored of an actor, and retries or drops its failing timers and tells.
    *
    * @throws {TypeError | RangeError} If the key is invalid, or the kind has nothing stored.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * await ask(entities.at(Counters, "visits")).add();
+   * assertEquals((await entities.inspect(Counters, "visits").state()).value, { total: 1 });
+   * ```
    */
   inspect<M extends AnyMessage>(kind: Entity<M>, key: string): Inspector {
     this.#check("inspect an actor");
@@ -619,9 +889,17 @@ export class Entities implements AsyncDisposable {
   }
 
   /**
-   * What keeps failing now: held actors, stuck projections, timers and tells, and the oldest row of each kind that
-   * nobody takes from the inbox. In a cluster, each node lists those of its own shards; a tell counts for the shard of
-   * its sender. For workflows, see {@linkcode Entities.list}.
+   * What is failing right now: held actors, stuck projections, timers and tells, and each kind's oldest inbox row that
+   * no node takes. In a cluster, each node lists those of its own shards; a tell belongs to the shard of its sender.
+   * For workflows, see {@linkcode Entities.list}.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open();
+   * for (const trouble of entities.troubles()) console.log(trouble.entity, trouble.key, trouble.error);
+   * ```
    */
   *troubles(): IterableIterator<Trouble> {
     for (const shard of this.#home.shards) yield* troublesOf(shard);
@@ -639,6 +917,33 @@ export class Entities implements AsyncDisposable {
    * If earlier ones were compacted, `"projection-incomplete"` is reported.
    * @param state The class of the state, whose methods are the events.
    * @throws {TypeError} When the kind is not hosted, or there is a projection of this name.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Log {
+   *   said(_: { text: string }): void {}
+   * }
+   * class Room extends DurableMethodActor<Log> {
+   *   say({ text }: { text: string }): void {
+   *     this.persist({ type: "said", text });
+   *   }
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rooms, () => new Room(new Log()));
+   * const heard = new Map<string, string>();
+   * await using search = entities.project("search", Rooms, Log, (events) => {
+   *   for (const { uid, event } of events) if (event.type === "said") heard.set(uid, event.text);
+   * });
+   * await ask(entities.at(Rooms, "lobby")).say({ text: "Hi" });
+   * await search.caughtUp();
+   * assertEquals([...heard.values()], ["Hi"]);
+   * ```
    */
   project<S extends object>(
     name: string,
@@ -665,17 +970,36 @@ export class Entities implements AsyncDisposable {
     return projection;
   }
 
-  /** Lists the projections whose progress is stored, by name, whether they are running or not. */
+  /**
+   * Lists the projections whose progress is stored, by name, whether they are running or not.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * await using entities = await Entities.open();
+   * for (const { name, isHoldingBack } of await entities.projections()) console.log(name, isHoldingBack);
+   * ```
+   */
   async projections(): Promise<readonly StoredProjection[]> {
     this.#check("list the projections");
     return await this.#home.store?.projections() ?? [];
   }
 
   /**
-   * Stops a projection in this process and deletes its progress, so that the store no longer keeps events for it.
-   * Started again, it is a new projection. In a cluster, stop it on the other nodes first.
+   * Stops a projection in this process and deletes its progress, so that the store no longer keeps events for it. Its
+   * name can then be used for a new projection, also of another kind. In a cluster, stop it on the other nodes first.
    *
    * @returns Whether there was such a projection.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * await using entities = await Entities.open();
+   * assertEquals(await entities.retireProjection("search"), false); // there was none
+   * ```
    */
   async retireProjection(name: string): Promise<boolean> {
     this.#check("retire a projection");
@@ -691,7 +1015,18 @@ export class Entities implements AsyncDisposable {
    * Drains all mailboxes, stores the changes, and stops the actors. Later messages are refused. What `open` has opened
    * is closed too; a system, a store or a node that it was given stays open. Calling it again returns the same promise.
    *
+   * In a cluster it waits for running async handlers, for up to three times their `handlerTimeout`, and for the replies
+   * to asks that it has passed on. It waits up to 1 s for messages of `trySend` that are still queued.
+   *
    * @throws {RangeError} If the timeout is not a number >= 0.
+   *
+   * @example
+   * ```ts
+   * import { Entities } from "@cinema/cinema/durable";
+   *
+   * const entities = await Entities.open();
+   * await entities.close({ timeout: 30_000 }); // running steps get 30 s to finish
+   * ```
    */
   close(options: CloseOptions = {}): Promise<void> {
     const { timeout = 0 } = options;
@@ -699,7 +1034,7 @@ export class Entities implements AsyncDisposable {
     return this.#closing ??= this.#close(timeout);
   }
 
-  /** Closes. */
+  /** Calls {@linkcode Entities.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

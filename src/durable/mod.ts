@@ -1,27 +1,21 @@
 /**
- * Durable actors: state that survives, in an SQLite file without a server, or in PostgreSQL for all nodes of a cluster.
+ * Durable actors and workflows. Their state survives crashes, in a SQLite file or in PostgreSQL.
  *
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
  *
- * interface Add extends Message<number> {
- *   type: "add";
- *   n: number;
- * }
- * const Counters = entity<Add>("counter"); // a kind: its name, and what can be sent to it
- * class Counter extends DurableActor<Add, { total: number }> {
- *   add({ n }: Add): number {
- *     return this.state.total += n; // stored before anybody hears of it
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add(): number {
+ *     return ++this.state.total;
  *   }
  * }
+ * const Counters = entity<Counter>("counter");
  *
- * await using system = new ActorSystem();
- * await using store = new MemoryStore(); // SqliteStore.open("data/counters.db") keeps it in a file
- * await using entities = await Entities.open(system, { store });
+ * await using entities = await Entities.open(); // or a path, or a postgres:// URL
  * entities.host(Counters, () => new Counter({ total: 0 }));
- * assertEquals(await entities.at(Counters, "visits").send({ type: "add", n: 1 }), 1);
+ * assertEquals(await ask(entities.at(Counters, "visits")).add(), 1); // stored before the reply is sent
  * ```
  *
  * @module

@@ -64,6 +64,10 @@ export interface RegisteredClasses {}
  * Lets the errors of a class keep that class when they are stored or sent to another process. They are restored from
  * their fields, without a call of the constructor; a class with `#private` fields needs `encode` and `decode`.
  *
+ * An error of an unregistered class keeps the strings, numbers and booleans of its getters as fields. A process in
+ * which an unregistered subclass of `Rejection` was never thrown recognizes it by name in `instanceof`, and only then
+ * gives it its getters and methods. That name needs at least three characters, and must survive minification.
+ *
  * @param name Is stored with each error, so it must stay the same when the class is renamed.
  * @throws {TypeError} If the name is invalid or taken, or the class is built in.
  *
@@ -80,6 +84,9 @@ export function registerClass(name: string, type: abstract new (...args: never) 
  * Lets the objects of a class be stored and sent to other processes. `encode` returns any value that can be stored, and
  * `decode` makes an object from that. Call this in every process, before it opens a store or a connection. A subclass
  * needs a registration of its own.
+ *
+ * `decode` must accept everything that `encode` has ever returned, because migrations get the decoded objects. Of the
+ * clones of one class, as `Decimal.clone()` makes them, only the registered one is accepted.
  *
  * @typeParam T The type of the objects.
  * @typeParam D The type of the data that stands for one.

@@ -28,8 +28,8 @@ export type EventOf<S> = {
 /** Options of {@linkcode DurableContext.tell}. */
 export interface TellOptions {
   /**
-   * How often the handler may fail before the message is reported and dropped. Failures of the store do not count, and
-   * the count starts again when the process does or the shard moves.
+   * How many times the handler may fail before the message is reported and dropped. Failures of the store do not count,
+   * and the count starts again when the process restarts or the shard moves.
    *
    * @default {Infinity}
    */
@@ -38,7 +38,7 @@ export interface TellOptions {
 
 /** Options of {@linkcode DurableContext.runLater}. */
 export interface TimerOptions extends TellOptions {
-  /** Tells this timer from others with the same message type, such as one for each reservation. */
+  /** Distinguishes timers with the same message type, for example one for each reservation. */
   readonly name?: string | undefined;
 }
 
@@ -48,41 +48,194 @@ export interface TimerOptions extends TellOptions {
  * @typeParam M The messages of the actor.
  */
 export interface DurableContext<in M extends AnyMessage> {
-  /** The key by which the actor is reached. */
+  /**
+   * The key by which the actor is reached.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { type DurableContextOf, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class User extends DurableMethodActor<object> {
+   *   greet(_: object, ctx: DurableContextOf<User>): string {
+   *     return `Hello, ${ctx.key}`;
+   *   }
+   * }
+   * const Users = entity<User>("user");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Users, () => new User({}));
+   * assertEquals(await ask(entities.at(Users, "ada")).greet(), "Hello, ada");
+   * ```
+   */
   readonly key: string;
-  /** The time at which the turn began, in ms since 1970. It is virtual if the system's clock is. */
+  /**
+   * The time at which the turn began, in fractional ms since 1970. It comes from the store's clock: that of the
+   * PostgreSQL server, or else of this machine. It is virtual if the system's clock is.
+   *
+   * It never goes back while a process runs. If the clock jumps forward, as after a suspend, timers that became due
+   * fire within 5 s, or before their actor's next message.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   *
+   * class User extends DurableMethodActor<{ seenAt: number }> {
+   *   visit(_: object, ctx: DurableContextOf<User>): void {
+   *     this.state.seenAt = ctx.now;
+   *   }
+   * }
+   * given(new User({ seenAt: 0 })).when({ type: "visit" });
+   * ```
+   */
   readonly now: number;
   /**
    * Aborts when the turn ends: the handler has returned or thrown, has exceeded its `handlerTimeout`, or its actor was
    * stopped or has lost its shard. Pass it to `fetch` and to asks.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Page extends DurableMethodActor<object> {
+   *   async load(_: object, ctx: DurableContextOf<Page>): Promise<string> {
+   *     return await (await fetch("data:,Hello", { signal: ctx.signal })).text();
+   *   }
+   * }
+   * assertEquals((await given(new Page({})).when({ type: "load" })).reply, "Hello");
+   * ```
    */
   readonly signal: AbortSignal;
   /**
-   * Sends `msg` to this actor after `ms` ms; at once if `ms` is negative. The timer survives restarts. There is one
-   * timer per message `type` and `name`, so a later call replaces an earlier one.
+   * Sends `msg` to this actor `ms` ms after this call, or at once if `ms` is negative. The timer survives restarts.
+   * There is one timer per message `type` and `name`, so a later call replaces an earlier one. An actor can have 10,000
+   * timers, and loads all of them when it starts.
    *
    * @throws {RangeError} If `ms` is not a finite number.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Cart extends DurableMethodActor<object> {
+   *   add(_: object, ctx: DurableContextOf<Cart>): void {
+   *     ctx.runLater(86_400_000, { type: "expire" });
+   *   }
+   *   expire(): void {}
+   * }
+   * assertEquals(given(new Cart({})).when({ type: "add" }).timers.length, 1);
+   * ```
    */
   runLater(ms: number, msg: M, options?: TimerOptions): void;
-  /** Cancels the {@linkcode DurableContext.runLater} timer with this message type and name, if there is one. */
+  /**
+   * Cancels the {@linkcode DurableContext.runLater} timer with this message type and name, if there is one.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   *
+   * class Cart extends DurableMethodActor<object> {
+   *   pay(_: object, ctx: DurableContextOf<Cart>): void {
+   *     ctx.cancelLater("expire");
+   *   }
+   *   expire(): void {}
+   * }
+   * given(new Cart({})).when({ type: "pay" });
+   * ```
+   */
   cancelLater(type: M["type"], name?: string): void;
   /**
    * Sends a message to a durable actor, possibly this one, once the turn is stored. It is handled exactly once, even
    * across restarts, and after this actor's earlier tells to the same receiver. If its handler fails, it is reported
    * and retried with backoff, while later ones go ahead. A `Rejection` is reported, and counts as handled.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor, entity } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * class Page extends DurableMethodActor<object> {
+   *   view(_: object, ctx: DurableContextOf<Page>): void {
+   *     ctx.tell(Counters, "visits", { type: "add" });
+   *   }
+   * }
+   * assertEquals(given(new Page({})).when({ type: "view" }).tells.length, 1);
+   * ```
    */
   tell<T extends AnyMessage>(kind: Entity<T>, key: string, msg: NoInfer<T>, options?: TellOptions): void;
   /**
    * Sends a message to a workflow, which its code takes with `receive`. If the workflow has not begun, the message is
    * kept for a day. If it has ended, that is reported.
+   *
+   * @example
+   * ```ts
+   * import { type Message } from "@cinema/cinema";
+   * import { type DurableContextOf, DurableMethodActor, workflow } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   *
+   * const Orders = workflow<number, void, Message & { type: "approved" }>("order");
+   *
+   * class Manager extends DurableMethodActor<object> {
+   *   approve(_: object, ctx: DurableContextOf<Manager>): void {
+   *     ctx.tell(Orders, "17", { type: "approved" });
+   *   }
+   * }
+   * given(new Manager({})).when({ type: "approve" });
+   * ```
    */
   tell<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, msg: NoInfer<T>, options?: TellOptions): void;
   /**
    * Starts a workflow once the turn is stored. Only the first start of a key has an effect. Derive the key from the
    * message or the state, so that it stays the same if the turn runs again.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor, workflow } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   *
+   * const Orders = workflow("order", async (cents: number) => cents * 2);
+   *
+   * class Cart extends DurableMethodActor<{ orders: number }> {
+   *   checkOut(_: object, ctx: DurableContextOf<Cart>): void {
+   *     ctx.start(Orders, `${ctx.key}-${++this.state.orders}`, 450);
+   *   }
+   * }
+   * given(new Cart({ orders: 0 })).when({ type: "checkOut" });
+   * ```
    */
   start<I, R, T extends AnyMessage>(kind: Workflow<I, R, T>, key: string, input: NoInfer<I>): void;
-  /** Deletes the actor's state, collections and timers at the end of the turn. The next message starts anew. */
+  /**
+   * Deletes the actor's state, collections and timers at the end of the turn, including timers that this turn has set.
+   * The next message finds a new actor with the initial state.
+   *
+   * @example
+   * ```ts
+   * import { type DurableContextOf, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   *
+   * class User extends DurableMethodActor<object> {
+   *   close(_: object, ctx: DurableContextOf<User>): void {
+   *     ctx.delete();
+   *   }
+   * }
+   * given(new User({})).when({ type: "close" });
+   * ```
+   */
   delete(): void;
 }
 
@@ -95,7 +248,27 @@ export interface DurableContext<in M extends AnyMessage> {
  * - **A synchronous handler** shares its commits with the turns around it, which is faster for one busy actor. It may
  *   run again at any time, so it must have no effects outside its actor and its context.
  *
- * A handler that returns a promise must be declared `async`, because that has to be known before it is called.
+ * A handler that returns a promise must be declared `async`, because Cinema has to know that before the call. So
+ * compile for ES2017 or later.
+ *
+ * **Work that outlives an async handler**, such as the other branches of a failed `Promise.all`, is not part of the
+ * turn. Its calls of `ctx` throw, and its use of `this.state` is reported as `"unawaited"`.
+ *
+ * - After a failed turn, such work sees a discarded copy of the state, and `persist` and collections throw.
+ * - After a reply, it sees the real state, so its changes are stored with a later turn. `persist` and collections then
+ *   count for the running turn, and throw if there is none.
+ * - A row that it changes is not stored. That is reported if it happens before the actor's next turn or unloading, for
+ *   up to about 25 rows or 4,000 characters that the turn has read and not set.
+ * - A client that was first used in a turn may call later callbacks in that turn's async context, so they count as such
+ *   work. Create it in `started()`, or wrap the callbacks in `AsyncResource.bind` of `node:async_hooks`.
+ *
+ * **A `Rejection` leaves the actor's other fields alone**, unless the handler has changed the state, left a read
+ * pending, or left work running that uses the state. Then the actor gets a new instance.
+ *
+ * **Build an index of the state's objects in the constructor or `started()`.** If a handler builds it, a `Rejection`
+ * replaces the state by a copy: a field that still refers to the old objects is reported, and a change through it fails
+ * the turn. An actor that builds it early keeps its objects. Changes by work of a rejected turn are then refused or
+ * discarded, except for a key that such work adds or deletes while a later async handler waits.
  *
  * @typeParam M The messages.
  */
@@ -147,17 +320,22 @@ export let persistImmutable: (actor: AnyDurable, type: string, fields: object) =
 export type AnyDurable = DurableActor<never, object>;
 
 /**
- * An actor whose `state` survives restarts. Each turn is a transaction: a handler's changes are stored atomically
- * before its reply or messages go out, and are discarded if it throws.
+ * An actor whose `state` survives restarts, with messages that you declare as types. {@linkcode DurableMethodActor}
+ * derives them from its methods instead. Each turn is a transaction: a handler's changes are stored atomically before
+ * its reply or messages go out, and are discarded if it throws.
  *
- * - **A state of plain data** is changed in place, and stored as a whole after each turn that has changed it.
+ * - **A plain state** is changed in place, and stored as a whole after each turn that has changed it. An object that
+ *   appears twice stays one object, except in the initial state, and an object without a prototype keeps none.
  * - **A state with methods** keeps its history: each method that returns nothing is an event. `this.persist` stores one
- *   and calls its method, now and whenever the actor is started again. Nothing else may change such a state. Methods
- *   that return something only read it.
+ *   and calls its method, now and whenever the actor is loaded. Nothing else may change such a state. Methods that
+ *   return something only read it. A load reads the latest snapshot and at most 10,000 events.
  *
- * Data that keeps growing belongs in a {@linkcode Collection}. All other fields are lost when the actor is unloaded. An
- * optional `started()` method can derive them from the state after each load. Handlers may be `async`, see {@linkcode
- * DurableHandlers}. Make methods that are not handlers `#private`.
+ * Data that keeps growing belongs in a {@linkcode Collection}. Other fields are lost when the actor is unloaded or a
+ * turn is rolled back. Their initializers and an optional `started()` method see the stored state, and run after every
+ * load. `stopped()` is the counterpart, but a crash skips it. These hooks are synchronous, and their changes to the
+ * state are discarded and reported.
+ *
+ * Handlers may be `async`; see {@linkcode DurableHandlers}. Make methods that are not handlers `#private`.
  *
  * @typeParam M The messages, one method each.
  * @typeParam S The state: fields that can be stored.
@@ -229,7 +407,23 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
     loadedState = undefined;
   }
 
-  /** The stored state. If it has events, it is read-only and changes through `persist`. */
+  /**
+   * The stored state. If it has events, it is read-only and changes through `persist`.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * assertEquals(given(new Counter({ total: 0 })).when({ type: "add" }).state, { total: 1 });
+   * ```
+   */
   protected get state(): [EventOf<S>] extends [never] ? S : Frozen<S> {
     this.#hasReadState = true;
     const state = this.#checksScopes ? this.#stateOfScope() : this.#state;
@@ -246,9 +440,35 @@ export abstract class DurableActor<in out M extends AnyMessage, S extends object
    * Records an event, and applies it by calling the state's method of that name. `state` changes at once; the change is
    * visible outside the actor once the turn is stored.
    *
+   * A turn fails if the state is found to differ from a replay of its events. `MemoryStore` checks every turn. Other
+   * stores check each snapshot, the first message of each type, and the first message after a small state was loaded.
+   * While an event's method has put something into the state that cannot be stored, such as `NaN`, no snapshots are
+   * taken.
+   *
    * @throws {TypeError} When the state has no method of this name, the event has something that cannot be stored, or
    * no message is being handled.
    * @throws {RangeError} When there are too many events in one turn, or this one is too large.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Balance {
+   *   cents = 0;
+   *   deposited({ cents }: { cents: number }): void {
+   *     this.cents += cents;
+   *   }
+   * }
+   * class Account extends DurableMethodActor<Balance> {
+   *   deposit({ cents }: { cents: number }): number {
+   *     this.persist({ type: "deposited", cents });
+   *     return this.state.cents;
+   *   }
+   * }
+   * assertEquals(given(new Account(new Balance())).when({ type: "deposit", cents: 5 }).reply, 5);
+   * ```
    */
   protected persist(event: EventOf<S>): void {
     const { type, ...fields } = event as { readonly type: string };

@@ -19,8 +19,8 @@ import { DurableActor, type DurableContext } from "./durable_actor.ts";
  *
  * @example
  * ```ts
- * import { ActorSystem, ask } from "@cinema/cinema";
- * import { DurableMethodActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
  *
  * class Counter extends DurableMethodActor<{ total: number }> {
@@ -30,8 +30,7 @@ import { DurableActor, type DurableContext } from "./durable_actor.ts";
  * }
  * const Counters = entity<Counter>("counter");
  *
- * await using system = new ActorSystem();
- * await using entities = await Entities.open(system, { store: new MemoryStore() });
+ * await using entities = await Entities.open();
  * entities.host(Counters, () => new Counter({ total: 0 }));
  * assertEquals(await ask(entities.at(Counters, "visits")).add({ n: 2 }), 2);
  * ```
@@ -47,6 +46,8 @@ export abstract class DurableMethodActor<S extends object> extends DurableActor<
 
 /**
  * The context of a {@linkcode DurableMethodActor}, as in `remind(_: object, ctx: DurableContextOf<Cart>)`.
+ *
+ * A method that names its own kind, as in `ctx.tell(Carts, …)`, needs a return type.
  *
  * @typeParam A The class of the actor.
  */

@@ -19,6 +19,21 @@ export type StoredFields = Record<string, any>;
  * Converts stored states, events, rows and pending messages to a new shape. A migration applies once to data stored
  * before it was added, and never to later data.
  *
+ * Its functions must be synchronous and have no side effects, because they may be called more than once. The result is
+ * stored with the actor's next message, even one that only reads.
+ *
+ * New fields need no migration, and neither does giving events to a plain state. A field gets the initial value of the
+ * release that added it, so later migrations find it. A generated value, such as `crypto.randomUUID()`, is generated
+ * for each actor when that is loaded. A field that the actor has deleted stays deleted.
+ *
+ * A field is reported as `"unreadable"` if it still has the type of an earlier initial value, on each load until the
+ * new code has stored the state. The types are string, number, boolean, `bigint`, array, object and each class; `null`
+ * fits all. A field is also reported if a migration loses its class, as when a spread turns a `Map` into a plain
+ * object.
+ *
+ * Returning `undefined` for an existing field resets it. Returning it for a new field is reported, because the initial
+ * value would hide a mistake: leave the field out instead.
+ *
  * @example A renamed field and a renamed event
  * ```ts
  * import type { Migration } from "@cinema/cinema/durable";
@@ -32,7 +47,14 @@ export type StoredFields = Record<string, any>;
  * ```
  */
 export interface Migration {
-  /** Converts an old state to the new shape. */
+  /**
+   * Converts an old state to the new shape. Pass the other fields on with `...rest`.
+   *
+   * For a state with events, a converter that only adds fields sees the state after all earlier events, unless a field
+   * was also dropped or renamed since the actor was stored. If the current methods give an array's items another value
+   * for the new field, the actor is held until you convert the old events too. Any other converter gets the snapshot,
+   * and must agree with `events`. For a one-time change of a value, such as a bonus, send a message instead.
+   */
   readonly state?: (state: StoredFields) => StoredFields;
   /** Converters by old event `type`. Each returns one new event, several, or none. */
   readonly events?: {
@@ -41,18 +63,31 @@ export interface Migration {
   /**
    * Converters for the messages of pending timers and tells, by old `type`. Each returns the new message, or nothing to
    * drop it. A tell from a process that does not host this kind is delivered as it was sent.
+   *
+   * A message passes through the migrations that its sender's process did not have. One that cannot be converted, or
+   * that newer code has stored, is kept and reported until the code can read it.
    */
   readonly messages?: { readonly [type: string]: (fields: StoredFields) => MigratedEvent | undefined };
   /**
-   * Converters for the values of collections, by the name under which the collection is stored. A row is converted, and
-   * stored again, when a handler first reads it. Keys never change.
+   * Converters for the values of collections, by the name under which the collection is stored. A row is converted when
+   * a handler first reads it, and the result replaces the stored value. Keys never change. A converter finds every
+   * field of the initial row that was deployed before it.
+   *
+   * A message that reads a row which cannot be converted fails with an `ActorHeldError`. Other messages are handled,
+   * and can set or delete that row.
    */
   // deno-lint-ignore no-explicit-any -- What older code has stored has no type any more.
   readonly collections?: { readonly [name: string]: (value: any, key: any) => unknown };
   /**
-   * Whether each actor computes its state anew from all of its events, once. Use it when a new field should count the
-   * past, or when the method of an event was wrong. An actor whose first events were removed by a compaction keeps its
-   * state, which is reported as the event `"unreadable"`.
+   * Whether each actor computes its state again from all of its events, once. Use it when a new field should count past
+   * events, or when the method of an event was wrong. Earlier migrations run again too, which repairs a rename whose
+   * migration came too late. An actor whose first events were removed by a compaction keeps its state, which is
+   * reported as the event `"unreadable"`.
+   *
+   * Without it, a new field starts from its initial value. But events after the latest snapshot do count in three
+   * cases: for an actor that has stored no event since format 1, for a new key of an object that began empty, and for a
+   * field that a later migration computes again. A field that returns after a rollback counts up to 10,000 events that
+   * were stored in between.
    *
    * @default {false}
    */

@@ -70,47 +70,50 @@ export function declaredBy(actor: object): Declared | undefined {
 }
 
 /**
- * An ordered map that belongs to a durable actor, and is stored row by row. Neither a change nor a load costs more
- * because it is large. Its changes are stored atomically with the rest of the turn, or discarded with it.
+ * An ordered map that belongs to a durable actor, and is stored row by row. Its size does not slow down a change or a
+ * load. Its changes are stored atomically with the rest of the turn, or discarded with it. A row comes back as a tree
+ * of ordinary objects: one object in two places becomes two, and `Object.create(null)` gets a prototype.
  *
- * An `async` handler awaits {@linkcode Collection.read} and {@linkcode Collection.count}, and runs once. A synchronous
- * handler uses `get`, `getMany`, `range` and `size` instead, which is faster for one busy actor. But if it reads a row
- * that is not in memory, it is stopped, and runs again from its start once the row is loaded. So it must have no
- * effects outside its actor and its context, and must not read keys that it draws at random.
+ * An `async` handler awaits {@linkcode Collection.read} and {@linkcode Collection.count}, and runs once. Its turn fails
+ * if it returns while a read is pending.
+ *
+ * A synchronous handler uses `get`, `getMany`, `range` and `size` instead, which is faster for one busy actor. But if
+ * it reads a row that is not in memory, the read throws, and the handler runs again on a new instance of the actor,
+ * with the same `ctx.now`. Catching that error changes nothing. So a synchronous handler:
+ *
+ * - must have no effects outside its actor and its context;
+ * - must read the same keys in each run. With random keys it only finds cached rows, or fails after 20 runs;
+ * - should read rows together, and before `persist`, because a later load also reloads the state.
+ *
+ * One that sends a message, does not repeat a read, or loads ten times for one message is reported once, as `"slow"`.
+ * `MemoryStore` caches no rows between messages, so tests show what would repeat.
  *
  * Its members throw a `TypeError` outside a handler and for an invalid key, and a `RangeError` for a key of more than
- * about 500 characters and when a turn reads or writes more than its limits allow.
+ * about 500 characters and when a turn reads or writes more than its limits allow. After `given(actor)`, a test can use
+ * them directly.
  *
  * @typeParam K The keys: strings, finite numbers, or arrays of those.
  * @typeParam V The values: anything that can be stored.
  *
  * @example
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { Collection, DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { ask } from "@cinema/cinema";
+ * import { Collection, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
  *
- * interface Post extends Message<string[]> {
- *   type: "post";
- *   text: string;
- * }
- * const Rooms = entity<Post>("room");
- * class Room extends DurableActor<Post, { last: number }> {
+ * class Room extends DurableMethodActor<{ last: number }> {
  *   readonly lines = new Collection<number, string>(this, "lines");
  *
- *   async post({ text }: Post): Promise<string[]> {
+ *   async post({ text }: { text: string }): Promise<[number, string][]> {
  *     this.lines.set(++this.state.last, text);
- *     const latest = await this.lines.read({ reverse: true, limit: 50 });
- *     return latest.map(([, line]) => line);
+ *     return await this.lines.read({ reverse: true, limit: 50 });
  *   }
  * }
+ * const Rooms = entity<Room>("room");
  *
- * await using system = new ActorSystem();
- * await using entities = await Entities.open(system, { store: new MemoryStore() });
+ * await using entities = await Entities.open();
  * entities.host(Rooms, () => new Room({ last: 0 }));
- * const lobby = entities.at(Rooms, "lobby");
- * await lobby.send({ type: "post", text: "Hello" });
- * assertEquals(await lobby.send({ type: "post", text: "Hi" }), ["Hi", "Hello"]);
+ * assertEquals(await ask(entities.at(Rooms, "lobby")).post({ text: "Hi" }), [[1, "Hi"]]);
  * ```
  */
 export class Collection<K extends CollectionKey, V> {
@@ -118,13 +121,27 @@ export class Collection<K extends CollectionKey, V> {
   readonly #name: string;
 
   /**
-   * Declares a collection, in a field or the constructor of its actor. Its rows are stored under `name`, so keep that.
+   * Declares a collection, in a field or the constructor of its actor. Its rows are stored under `name`, so never
+   * change that name.
    *
-   * With an `initial` row, every row has its fields and their types, where `null` fits any type. A stored row gets the
-   * fields that it lacks, a message that reads a row with another type fails with an `ActorHeldError`, and a turn that
-   * writes a row which does not fit fails. A key without a row still reads as `undefined`.
+   * With an `initial` row, every row has its fields and their types. Leave optional fields out, and use `null` for a
+   * field that may have several types. A key without a row still reads as `undefined`.
+   *
+   * - A stored row gets the fields that it lacks, with the values that they had when they were added. If it also has a
+   *   field that the initial row lacks, that looks like a rename, and is reported once as `"unreadable"`.
+   * - A message that reads a row with another type fails with an `ActorHeldError`, until a migration converts the row.
+   * - A turn that writes a row with a missing field or another type fails.
    *
    * @throws {TypeError} If the name is invalid, or the actor has another collection with it.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly players = new Collection<string, { score: number }>(this, "players", { score: 0 });
+   * }
+   * ```
    */
   constructor(actor: { readonly "~durable": unknown }, name: string & JsonSafe<V>, initial?: V) {
     if (typeof actor !== "object" || actor === null) {
@@ -147,12 +164,50 @@ export class Collection<K extends CollectionKey, V> {
   /**
    * The value of a key, for an async handler. Changes to the value are stored, until the handler returns. Reads that
    * begin together, as in `Promise.all`, are loaded together.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   async score(): Promise<number> {
+   *     return await this.scores.read("ada") ?? 0;
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals((await test.when({ type: "score" })).reply, 7);
+   * ```
    */
   read(key: K): Promise<V | undefined>;
   /**
    * Keys with their values, in the order of the keys, for an async handler. Changes to the values are stored.
    *
    * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   async page(): Promise<[string, number][]> {
+   *     return await this.scores.read({ prefix: "a", limit: 10 });
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals((await test.when({ type: "page" })).reply, [["ada", 7]]);
+   * ```
    */
   read(options: RangeOptions<K>): Promise<[key: K, value: V][]>;
   read(keyOrOptions: K | RangeOptions<K>): Promise<unknown> {
@@ -163,17 +218,80 @@ export class Collection<K extends CollectionKey, V> {
     return this.#readAsync(() => [encodeKey(keyOrOptions as K)], (run, keys) => run.getMany(this.#name, keys)[0]);
   }
 
-  /** The exact number of rows, for an async handler. To count them, it reads the keys that the turn has written. */
+  /**
+   * The exact number of rows, for an async handler. To count them, it reads the keys that the turn has written.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   async players(): Promise<number> {
+   *     return await this.scores.count();
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals((await test.when({ type: "players" })).reply, 1);
+   * ```
+   */
   count(): Promise<number> {
     return this.#readAsync(() => this.#name, (run, name) => run.size(name));
   }
 
-  /** Like `count`, for a synchronous handler. */
+  /**
+   * Like `count`, for a synchronous handler.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   players(): number {
+   *     return this.scores.size;
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals(test.when({ type: "players" }).reply, 1);
+   * ```
+   */
   get size(): number {
     return this.#run.size(this.#name);
   }
 
-  /** Like `read` with a key, for a synchronous handler. */
+  /**
+   * Like `read` with a key, for a synchronous handler.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   score(): number {
+   *     return this.scores.get("ada") ?? 0;
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals(test.when({ type: "score" }).reply, 7);
+   * ```
+   */
   get(key: K): V | undefined {
     return this.#run.getMany(this.#name, [encodeKey(key)])[0] as V | undefined;
   }
@@ -182,6 +300,25 @@ export class Collection<K extends CollectionKey, V> {
    * Like `get` for each key, but loads the rows together.
    *
    * @throws {RangeError} If there are more than 10,000 keys.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   both(): number[] {
+   *     return this.scores.getMany(["ada", "bob"]).map((score) => score ?? 0);
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals(test.when({ type: "both" }).reply, [7, 0]);
+   * ```
    */
   getMany(keys: readonly K[]): (V | undefined)[] {
     if (!Array.isArray(keys)) throw new TypeError(`Cannot read "${this.#name}": getMany() takes an array of keys`);
@@ -190,22 +327,85 @@ export class Collection<K extends CollectionKey, V> {
   }
 
   /**
-   * Adds or replaces a row. The value is stored as it is when the handler returns. The turn then fails if it cannot
-   * be stored, or has more than 1,048,576 characters as JSON.
+   * Adds or replaces a row, without reading it or copying the value. The value is stored as it is when the handler
+   * returns. The turn then fails if it cannot be stored, or has more than 1,048,576 characters as JSON.
    *
    * @throws {TypeError} If the value is `undefined`.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   join(): void {
+   *     this.scores.set("ada", 0);
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * test.when({ type: "join" });
+   * assertEquals(game.scores.get("ada"), 0);
+   * ```
    */
   set(key: K, value: V): void {
     if (value === undefined) throw new TypeError(`Cannot store undefined in "${this.#name}": use delete(), or null`);
     this.#run.write(this.#name, encodeKey(key), value);
   }
 
-  /** Removes a row, if there is one. */
+  /**
+   * Removes a row, if there is one.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   leave(): void {
+   *     this.scores.delete("ada");
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * test.when({ type: "leave" });
+   * assertEquals(game.scores.get("ada"), undefined);
+   * ```
+   */
   delete(key: K): void {
     this.#run.write(this.#name, encodeKey(key), undefined);
   }
 
-  /** Removes all rows, in constant time. */
+  /**
+   * Removes all rows, in constant time. Their space is freed later.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   restart(): void {
+   *     this.scores.clear();
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * test.when({ type: "restart" });
+   * assertEquals(game.scores.size, 0);
+   * ```
+   */
   clear(): void {
     this.#run.clear(this.#name);
   }
@@ -214,6 +414,25 @@ export class Collection<K extends CollectionKey, V> {
    * Like `read` with options, for a synchronous handler.
    *
    * @throws {RangeError} Unless the limit is a whole number from 0 to 10,000.
+   *
+   * @example
+   * ```ts
+   * import { Collection, DurableMethodActor } from "@cinema/cinema/durable";
+   * import { given } from "@cinema/cinema/testing";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Game extends DurableMethodActor<object> {
+   *   readonly scores = new Collection<string, number>(this, "scores");
+   *   page(): [string, number][] {
+   *     return this.scores.range({ prefix: "a", limit: 10 });
+   *   }
+   * }
+   *
+   * const game = new Game({});
+   * const test = given(game);
+   * game.scores.set("ada", 7);
+   * assertEquals(test.when({ type: "page" }).reply, [["ada", 7]]);
+   * ```
    */
   range(options: RangeOptions<K>): [key: K, value: V][] {
     const span = this.#spanOf(options, "range");

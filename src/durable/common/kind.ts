@@ -80,6 +80,21 @@ export function entity<M extends AnyMessage = never>(name: string & MessagesChec
 /**
  * Declares a kind whose messages are those of a class, as in `entity<Counter>("counter")`. A caller that must not load
  * the class can use `import type`.
+ *
+ * @example
+ * ```ts
+ * import { DurableMethodActor, entity } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add(): number {
+ *     return ++this.state.total;
+ *   }
+ * }
+ * const Counters = entity<Counter>("counter");
+ *
+ * assertEquals(Counters.name, "counter");
+ * ```
  */
 // It takes messages too, so that `typeof entity<Add>` fits both signatures.
 export function entity<A extends { readonly "~messages": unknown } | AnyMessage>(

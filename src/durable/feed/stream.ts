@@ -14,11 +14,11 @@ import type { EventSubscription, FeedReaders } from "./feeds.ts";
 
 /** Options of {@linkcode Entities.follow}. Without any, the stream begins with the actor's first event. */
 export interface FollowOptions {
-  /** Resumes after the event that had this `cursor`. */
+  /** Resumes after the event that had this `cursor`, also on another node or after a restart. A cursor is opaque. */
   readonly after?: string | undefined;
   /**
-   * Begins with at most this many of the events that were stored before the call. With `after`, it applies only after
-   * a reset.
+   * Begins with at most this many of the events that were stored before the call. The parts of an event that a
+   * migration has split count as one. With `after`, it applies only after a reset.
    */
   readonly last?: number | undefined;
   /** Makes the stream fail with its reason. */
@@ -30,9 +30,9 @@ export interface FollowOptions {
  *
  * - `"event"`: the next event, which happened `at` ms since 1970. Its type is `"~deleted"` if the actor was deleted.
  *   `cursor` resumes after it, on any node;
- * - `"reset"`: the events so far do not lead to the next ones, because the store was restored or compacted. Discard
- *   them and their cursor: the stream begins again with what the store has. With `isTruncated`, that is less than was
- *   asked for, because earlier events are gone. Such a reset can be the first item.
+ * - `"reset"`: the stream cannot continue from the events so far, because the store was restored or compacted. Discard
+ *   them and their cursor: the stream begins again with the oldest event that is kept, or with `last`. With
+ *   `isTruncated`, some events that you asked for are gone. Such a reset can be the first item.
  *
  * @typeParam E The events of the state.
  */

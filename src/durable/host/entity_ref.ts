@@ -28,7 +28,32 @@ import { failCall } from "./try_scope.ts";
  * - `doSend` and `trySend` only confirm that the message is in the mailbox, which a crash loses. For reliable delivery
  *   use `send`, or `tell` from a durable actor.
  *
+ * `trySend` has no timeout: its message waits through a handover or a full connection. It is dropped after 5 s, and
+ * reported as `"delivery-failed"`, if no node hosts the kind or this node cannot take the shard. It returns `"full"`
+ * while 1,000 such messages to one shard on another node have not reached their mailboxes.
+ *
  * @typeParam M The messages of the actor.
+ *
+ * @example
+ * ```ts
+ * import { ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+ * import { assertEquals } from "@std/assert";
+ *
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add(): number {
+ *     return ++this.state.total;
+ *   }
+ * }
+ * const Counters = entity<Counter>("counter");
+ *
+ * await using entities = await Entities.open();
+ * entities.host(Counters, () => new Counter({ total: 0 }));
+ * const visits = entities.at(Counters, "visits");
+ * await visits.doSend({ type: "add" }); // does not wait for the reply
+ * assertEquals(await visits.send({ type: "add" }), 2);
+ * assertEquals(await ask(visits).add(), 3);
+ * ```
  */
 export interface EntityRef<in M extends AnyMessage> extends ActorRef<M> {
   /** The key within its kind. */
@@ -38,9 +63,31 @@ export interface EntityRef<in M extends AnyMessage> extends ActorRef<M> {
 /** Options of {@linkcode Entities.at}. */
 export interface AtOptions {
   /**
-   * Makes retries safe. Of the messages of one `type` sent to the actor with this key within a day, only one is
-   * handled, and all get its answer. Reusing the key with different content is rejected. Actors of
-   * {@linkcode Entities.hostInMemory} ignore the key.
+   * Makes retries safe. Of the messages of one `type` that are sent to the actor with this key within a day, only one
+   * is handled, and all get its reply. Reusing the key with different content gets a `Rejection`; the order of fields
+   * does not matter. Actors of {@linkcode Entities.hostInMemory} ignore the key.
+   *
+   * An async handler never runs for a duplicate. If the actor was reloaded meanwhile, a synchronous handler may run and
+   * be rolled back.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * const once = ask(entities.at(Counters, "visits", { idempotencyKey: "request-17" }));
+   * assertEquals([await once.add(), await once.add()], [1, 1]);
+   * ```
    */
   readonly idempotencyKey?: string | undefined;
 }

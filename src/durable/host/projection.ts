@@ -24,12 +24,13 @@ import type { ProjectionStart } from "./projection_start.ts";
  */
 export interface Told<out E> {
   /**
-   * Its place in the order of delivery. Ids increase within a shard, and so for each actor; a SQLite store is one
-   * shard. The parts of an event that a migration has split differ by fractions. A restore or an import can give an id
-   * to another event, so detect redelivery by `uid`.
+   * Its position in the order of delivery. Ids increase within a shard, and so for each actor; a SQLite store is one
+   * shard. Ids of different shards are distinct but unordered, so the highest id does not tell what you have seen. The
+   * parts of an event that a migration has split differ by fractions. After a restore, an import or a failover, another
+   * event can get the same id, so detect duplicates by `uid`.
    */
   readonly id: number;
-  /** Identifies the event for ever: it is the same in each delivery and each copy of the store, and no other has it. */
+  /** Identifies the event permanently: it is the same in each delivery and each copy of the store, and never reused. */
   readonly uid: string;
   /** The key of the actor. */
   readonly key: string;
@@ -60,11 +61,85 @@ export interface ProjectionStatus {
 export interface Projection extends AsyncDisposable {
   /** The name under which its progress is stored. */
   readonly name: string;
-  /** The current progress. */
+  /**
+   * The current progress.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Log {
+   *   said(_: { text: string }): void {}
+   * }
+   * class Room extends DurableMethodActor<Log> {
+   *   say({ text }: { text: string }): void {
+   *     this.persist({ type: "said", text });
+   *   }
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rooms, () => new Room(new Log()));
+   * await using search = entities.project("search", Rooms, Log, (events) => console.log(events));
+   * assertEquals(search.status.failing, undefined);
+   * ```
+   */
   readonly status: ProjectionStatus;
-  /** Resolves when all events so far have been processed: in a cluster, by the nodes that have their shards. */
+  /**
+   * Resolves when all events so far have been processed, in a cluster by all nodes. If it has waited 5 s for a node
+   * that has not started the projection, `"projection-failed"` names that node, and it keeps waiting.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Log {
+   *   said(_: { text: string }): void {}
+   * }
+   * class Room extends DurableMethodActor<Log> {
+   *   say({ text }: { text: string }): void {
+   *     this.persist({ type: "said", text });
+   *   }
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rooms, () => new Room(new Log()));
+   * let count = 0;
+   * await using lines = entities.project("lines", Rooms, Log, (events) => count += events.length);
+   * await ask(entities.at(Rooms, "lobby")).say({ text: "Hi" });
+   * await lines.caughtUp();
+   * assertEquals(count, 1);
+   * ```
+   */
   caughtUp(): Promise<void>;
-  /** Skips the event on which the projection is stuck. Returns `false` unless `id` is `status.failing.id`. */
+  /**
+   * Skips the event on which the projection is stuck. Returns `false` unless `id` is `status.failing.id`.
+   *
+   * @example
+   * ```ts
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   *
+   * class Log {
+   *   said(_: { text: string }): void {}
+   * }
+   * class Room extends DurableMethodActor<Log> {
+   *   say({ text }: { text: string }): void {
+   *     this.persist({ type: "said", text });
+   *   }
+   * }
+   * const Rooms = entity<Room>("room");
+   *
+   * await using entities = await Entities.open();
+   * entities.host(Rooms, () => new Room(new Log()));
+   * await using search = entities.project("search", Rooms, Log, (events) => console.log(events));
+   * const { failing } = search.status;
+   * if (failing !== undefined && failing.tries > 10) search.skip(failing.id);
+   * ```
+   */
   skip(id: number): boolean;
 }
 

@@ -13,7 +13,8 @@ import type { Where } from "./where.ts";
 /** Options of `Entities.open` with a path or a URL. */
 export interface OpenOptions {
   /**
-   * On PostgreSQL, the `"host"` or `"host:port"` at which the other replicas reach this one. SQLite ignores it.
+   * On PostgreSQL, the `"host"` or `"host:port"` at which the other replicas reach this one. A replica never listens on
+   * a public address unless you name one here. SQLite ignores it.
    *
    * @default {a free port of the private address that leads to the database, or else of 127.0.0.1}
    */

@@ -12,6 +12,9 @@ import { kindOf, OUTPUT_KIND, streamOf } from "./turn.ts";
  * Options of `compact()`. It always removes what was deleted. These options limit which living actors also lose the
  * events that their snapshot covers; an actor must meet all of them. A limit that is `undefined` is a `TypeError`,
  * because leaving it out would remove more.
+ *
+ * An unknown option beside a limit is a `TypeError` too. Without a limit it causes a warning, and if its name resembles
+ * a limit, only deleted data is removed. States, collections and the output of workflows always stay.
  */
 export interface CompactOptions extends ProgressOptions {
   /** Removes only what was deleted: every living actor keeps its events. */
@@ -20,7 +23,10 @@ export interface CompactOptions extends ProgressOptions {
   readonly kind?: Kind;
   /** Compacts only the actor of `kind` that has this key. */
   readonly key?: string;
-  /** Compacts an actor only if all the events that it would lose happened before this time. */
+  /**
+   * Compacts an actor only if all the events that it would lose happened before this time. This is not a retention
+   * period: an actor has only one snapshot, so a busy one keeps its old events too.
+   */
   readonly before?: Date;
 }
 

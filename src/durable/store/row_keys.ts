@@ -13,6 +13,8 @@ import { COLLECTION_NAME_LENGTH_MAX, ROW_KEY_LENGTH_MAX } from "../common/limits
 /**
  * A key of a {@linkcode Collection}. Numbers come first and sort numerically, then strings in the order of `<`, and
  * then arrays, part by part.
+ *
+ * So `1` and `"1"` are different keys, and `"10"` comes before `"9"`. The order is the same in every store.
  */
 export type CollectionKey = string | number | readonly (string | number)[];
 

@@ -31,29 +31,25 @@ export interface MemoryStoreOptions {
  * Keeps durable actors in memory, for tests. The data outlives the `Entities` that use it, so a test can simulate a
  * restart. The nodes of a test can share one store; their data is separate from that of `Entities` without a node.
  *
- * @example What survives
+ * @example
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
+ * import { ActorSystem, ask } from "@cinema/cinema";
+ * import { DurableMethodActor, Entities, entity, MemoryStore } from "@cinema/cinema/durable";
  * import { assertEquals } from "@std/assert";
  *
- * interface Add extends Message<number> {
- *   type: "add";
- *   n: number;
- * }
- * const Counters = entity<Add>("counter");
- * class Counter extends DurableActor<Add, { total: number }> {
- *   add({ n }: Add): number {
- *     return this.state.total += n;
+ * class Counter extends DurableMethodActor<{ total: number }> {
+ *   add(): number {
+ *     return ++this.state.total;
  *   }
  * }
+ * const Counters = entity<Counter>("counter");
  *
  * const store = new MemoryStore();
- * for (const expected of [1, 2]) { // two lives of a process
+ * for (const expected of [1, 2]) { // a process, and its restart
  *   await using system = new ActorSystem();
  *   await using entities = await Entities.open(system, { store });
  *   entities.host(Counters, () => new Counter({ total: 0 }));
- *   assertEquals(await entities.at(Counters, "visits").send({ type: "add", n: 1 }), expected);
+ *   assertEquals(await ask(entities.at(Counters, "visits")).add(), expected);
  * }
  * ```
  */
@@ -80,6 +76,27 @@ export class MemoryStore implements Store {
   /**
    * Makes the next `count` commits fail, as on a full disk. They have no effect, and their senders get a
    * {@linkcode NotStoredError}.
+   *
+   * @example
+   * ```ts
+   * import { ActorSystem, ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity, MemoryStore, NotStoredError } from "@cinema/cinema/durable";
+   * import { assertRejects } from "@std/assert";
+   *
+   * class Counter extends DurableMethodActor<{ total: number }> {
+   *   add(): number {
+   *     return ++this.state.total;
+   *   }
+   * }
+   * const Counters = entity<Counter>("counter");
+   *
+   * const store = new MemoryStore();
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system, { store });
+   * entities.host(Counters, () => new Counter({ total: 0 }));
+   * store.failCommits(1);
+   * await assertRejects(() => ask(entities.at(Counters, "visits")).add(), NotStoredError);
+   * ```
    */
   failCommits(count: number): void {
     this.#commons.failures = count;

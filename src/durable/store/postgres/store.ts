@@ -19,6 +19,11 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
   /**
    * Ms to wait for an answer from the server, or for a restarting server to come back.
    *
+   * A connection that is silent for a quarter of this time is closed; large writes and retried reads get longer. Its
+   * statement is not cancelled, and counts towards the store's half of the pool until it ends. Callers' errors then say
+   * what it waits for, from `pg_stat_activity`. A read that exceeds `statement_timeout` and a refused connection are
+   * retried for this long.
+   *
    * @default {10_000}
    */
   readonly timeout?: number;
@@ -31,7 +36,11 @@ export interface PostgresStoreOptions extends PostgresTablesOptions {
  * store. The tables are created when the store is first opened. If the database user may not create them, run the SQL
  * from {@linkcode PostgresStore.script} instead.
  *
- * {@linkcode PostgresStore.open} shows a complete program.
+ * {@linkcode PostgresStore.open} has an example.
+ *
+ * Commits and loads of all kinds and shards are batched, so distance to the server adds latency but does not limit
+ * throughput. A change takes one to three round trips, and loading its actor one or two more. A key and the name of its
+ * kind may have 2,600 bytes together.
  *
  * @example The SQL that creates the tables
  * ```ts
@@ -51,37 +60,32 @@ export class PostgresStore implements Store {
 
   /**
    * Opens a store, and creates or upgrades its tables if necessary. It also adapts a store whose schema was renamed or
-   * that was copied by logical replication. What is wrong, but leaves it readable, goes to `console.warn`.
+   * that was copied by logical replication.
+   *
+   * - It refuses a store that lacks a table, a primary key or a function, or that a subscription is still copying.
+   * - It warns on the console of a missing index, a disabled trigger, an active subscription, and functions of the
+   *   inbox that every role may call. It also warns of tables that contradict each other; `Entities.open` refuses such
+   *   a store, but you can export it.
+   * - It skips the checks of tables that another transaction has locked.
+   *
+   * You can use the client for your own queries, with any transforms and type parsers. The store never joins a
+   * transaction of yours: it closes a connection of `npm:pg` that you have released with an open transaction. It relies
+   * on a few private fields of the client, and warns if one is missing. Remove Prisma's parameters, such as `pgbouncer`
+   * and `schema`, from the client's URL, and set no `query_timeout` for an import or an upgrade.
    *
    * @throws {StoreError} When it cannot be used; its `reason` says why.
    * @throws {TypeError} For a client that the store would misunderstand.
    *
    * @example
    * ```ts ignore
-   * import postgres from "npm:postgres";
-   * import { ActorSystem, type Message } from "@cinema/cinema";
-   * import { DurableActor, Entities, entity, PostgresStore } from "@cinema/cinema/durable";
+   * import postgres from "npm:postgres@^4.3.0";
+   * import { ActorSystem } from "@cinema/cinema";
+   * import { Entities, PostgresStore } from "@cinema/cinema/durable";
    *
-   * interface Add extends Message<number> {
-   *   type: "add";
-   *   n: number;
-   * }
-   * const Counters = entity<Add>("counter");
-   * class Counter extends DurableActor<Add, { total: number }> {
-   *   add({ n }: Add): number {
-   *     return this.state.total += n;
-   *   }
-   * }
-   *
-   * const sql = postgres("postgres://shop:secret@localhost/shop");
-   * {
-   *   await using system = new ActorSystem();
-   *   await using store = await PostgresStore.open(sql);
-   *   await using entities = await Entities.open(system, { store });
-   *   entities.host(Counters, () => new Counter({ total: 0 }));
-   *   console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
-   * }
-   * await sql.end();
+   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using store = await PostgresStore.open(sql);
+   * await using system = new ActorSystem();
+   * await using entities = await Entities.open(system, { store });
    * ```
    */
   static async open(client: PostgresJsClient | PgPool, options: PostgresStoreOptions = {}): Promise<PostgresStore> {
@@ -92,6 +96,15 @@ export class PostgresStore implements Store {
    * Returns the SQL that creates the tables, or with `from` upgrades them. Run it once, in one transaction, as a user
    * who may create a schema or owns the tables. The user who opens the store needs `usage` on the schema, `select`,
    * `insert`, `update` and `delete` on its tables, and `execute` on its functions. An upgrade keeps those grants.
+   *
+   * @example
+   * ```ts
+   * import { PostgresStore } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const upgrade = PostgresStore.script({ schema: "shop", from: 3 });
+   * assertEquals(upgrade.includes("inbox"), true);
+   * ```
    */
   static script(options: PostgresScriptOptions = {}): string {
     return scriptFor(options);
@@ -128,6 +141,9 @@ export class PostgresStore implements Store {
    * Imports the export of either store, all or nothing. Actors that already have data in the store are never
    * overwritten, and projections start again from the first event. Call it before any `Entities` use the store.
    *
+   * If the server crashes or fails over meanwhile, it fails with the reason `"unreachable"`. Run it again: the reason
+   * `"exists"` then means that the first import was stored.
+   *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line; or `"locked"`.
    *
    * @example
@@ -153,19 +169,41 @@ export class PostgresStore implements Store {
    * are preserved, but their history is lost. Aborting keeps the work done so far. One process can do it for a whole
    * cluster, without `Entities`. The server's vacuum then makes the space available again. The options limit which
    * actors lose their history; with `{ onlyDeleted: true }` no living one does.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres@^4.3.0";
+   * import { PostgresStore } from "@cinema/cinema/durable";
+   *
+   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * await using store = await PostgresStore.open(sql);
+   * await store.compact({ onlyDeleted: true });
+   * ```
    */
   async compact(options: CompactOptions = {}): Promise<Compaction> {
     await compact(this.#engine, options, this.#endedBy(options.signal));
     return await compactionOf(this.#engine);
   }
 
-  /** Closes the store once all pending writes have finished. The client stays open. Calling it again does nothing. */
+  /**
+   * Closes the store once all pending writes have finished. The client stays open. Calling it again does nothing.
+   *
+   * @example
+   * ```ts ignore
+   * import postgres from "npm:postgres@^4.3.0";
+   * import { PostgresStore } from "@cinema/cinema/durable";
+   *
+   * await using sql = postgres("postgres://shop:secret@localhost/shop");
+   * const store = await PostgresStore.open(sql);
+   * await store.close();
+   * ```
+   */
   close(): Promise<void> {
     this.#closed.abort(new StoreError("closed", `Cannot use ${this.#engine.name}: the store is closed`));
     return this.#engine.close();
   }
 
-  /** Closes. */
+  /** Calls {@linkcode PostgresStore.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

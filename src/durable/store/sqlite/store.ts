@@ -39,27 +39,18 @@ export interface SqliteStoreOptions {
  * Copy it with {@linkcode SqliteStore.backup} while it is open: a copy of the file alone lacks the latest changes, and
  * reading it as a plain file in the same process releases SQLite's locks.
  *
+ * After such a read, a second store is still refused on Deno, and on Node.js and Bun in the same Linux network
+ * namespace. Elsewhere it takes over, and the first one stops. If other connections of the process outlast the store,
+ * one handle of the file may stay open, because closing it would release their locks.
+ *
  * @example
  * ```ts
- * import { ActorSystem, type Message } from "@cinema/cinema";
- * import { DurableActor, Entities, entity, SqliteStore } from "@cinema/cinema/durable";
+ * import { ActorSystem } from "@cinema/cinema";
+ * import { Entities, SqliteStore } from "@cinema/cinema/durable";
  *
- * interface Add extends Message<number> {
- *   type: "add";
- *   n: number;
- * }
- * const Counters = entity<Add>("counter");
- * class Counter extends DurableActor<Add, { total: number }> {
- *   add({ n }: Add): number {
- *     return this.state.total += n;
- *   }
- * }
- *
+ * await using store = await SqliteStore.open("data/app.db");
  * await using system = new ActorSystem();
- * await using store = await SqliteStore.open("data/counters.db");
  * await using entities = await Entities.open(system, { store });
- * entities.host(Counters, () => new Counter({ total: 0 }));
- * console.log(await entities.at(Counters, "visits").send({ type: "add", n: 1 })); // one more with each run
  * ```
  */
 export class SqliteStore implements Store {
@@ -85,8 +76,18 @@ export class SqliteStore implements Store {
   /**
    * Opens a store, creating the file and its folder if necessary. A file of an earlier release is migrated.
    *
+   * `path` is a path or an absolute `file:` URL, and symbolic links are followed. A file with hard links opens only
+   * while no other connection has it open, because each name would get its own log.
+   *
    * @throws {StoreError} If the file cannot be used; `reason` says why. The file is left unchanged.
    * @throws {TypeError} If `path` has something that only a shell or another library interprets, such as `~` or quotes.
+   *
+   * @example
+   * ```ts
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using store = await SqliteStore.open("data/app.db", { durability: "crash" });
+   * ```
    */
   static async open(path: string | URL, options?: SqliteStoreOptions): Promise<SqliteStore> {
     const { durability = "power-cut" } = options ?? {};
@@ -118,7 +119,17 @@ export class SqliteStore implements Store {
    * Writes a consistent copy of the store to a new file while the store is in use. Its folder is created if necessary.
    * The file appears only once the copy is complete.
    *
+   * It runs in a thread of its own, which takes Deno about a second to start.
+   *
    * @throws {StoreError} If the target exists or cannot be written.
+   *
+   * @example
+   * ```ts
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using store = await SqliteStore.open("data/app.db");
+   * await store.backup(`data/backups/${crypto.randomUUID()}.db`);
+   * ```
    */
   async backup(path: string | URL, options?: ProgressOptions): Promise<void> {
     const target = pathOf(path);
@@ -133,12 +144,12 @@ export class SqliteStore implements Store {
    * export locally before you send it over a slow network.
    *
    * @example
-   * ```ts ignore
+   * ```ts
    * import { SqliteStore } from "@cinema/cinema/durable";
    *
-   * await using store = await SqliteStore.open("data/counters.db");
-   * const file = await Deno.open("counters.jsonl", { write: true, createNew: true });
-   * await store.export().pipeTo(file.writable);
+   * await using store = await SqliteStore.open("data/app.db");
+   * const gzipped = store.export().pipeThrough(new CompressionStream("gzip"));
+   * await Deno.writeFile("data/app.jsonl.gz", gzipped);
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
@@ -146,19 +157,20 @@ export class SqliteStore implements Store {
   }
 
   /**
-   * Imports the output of {@linkcode SqliteStore.export} while the store is in use. The import is atomic, and never
-   * overwrites an actor that has data in the store. Commits wait during its final transaction. The stream may be
-   * compressed with gzip.
+   * Imports the export of either store while this one is in use. The import is atomic, and never overwrites an actor
+   * that has data in the store. Commits wait during its final transaction. The stream may be compressed with gzip, and
+   * may have UTF-16, CRLF and empty lines. Projections continue where they were, but one that was behind may get some
+   * events again.
    *
    * @throws {StoreError} With the reason `"invalid"` or `"exists"`, and the number of the line.
    *
    * @example
-   * ```ts ignore
+   * ```ts
    * import { SqliteStore } from "@cinema/cinema/durable";
    *
-   * await using store = await SqliteStore.open("data/copy.db");
-   * const file = await Deno.open("counters.jsonl");
-   * await store.import(file.readable);
+   * await using old = await SqliteStore.open("data/old.db");
+   * await using store = await SqliteStore.open(`data/${crypto.randomUUID()}.db`);
+   * await store.import(old.export());
    * ```
    */
   import(lines: ReadableStream<Uint8Array>, options: ProgressOptions = {}): Promise<void> {
@@ -176,6 +188,15 @@ export class SqliteStore implements Store {
    *
    * It also erases from the file what was deleted or replaced before the call. `isErased` is false if a backup, an
    * export or another program, such as Litestream, was still reading that data: compact again when it has ended.
+   *
+   * @example
+   * ```ts
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * await using store = await SqliteStore.open("data/app.db");
+   * const { heldBackBy, isErased } = await store.compact({ onlyDeleted: true });
+   * if (heldBackBy.length > 0 || !isErased) console.log("Compact again later");
+   * ```
    */
   async compact(options?: CompactOptions): Promise<Compaction & { readonly isErased: boolean }> {
     const ended = this.#endedBy(options?.signal);
@@ -195,12 +216,20 @@ export class SqliteStore implements Store {
   /**
    * Finishes pending writes and closes the file. Running exports and backups fail. Calling it again returns the same
    * promise.
+   *
+   * @example
+   * ```ts
+   * import { SqliteStore } from "@cinema/cinema/durable";
+   *
+   * const store = await SqliteStore.open("data/app.db");
+   * await store.close();
+   * ```
    */
   close(): Promise<void> {
     return this.#closing ??= this.#close();
   }
 
-  /** Closes. */
+  /** Calls {@linkcode SqliteStore.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
