@@ -58,6 +58,9 @@ export interface CheckOptions extends ProgressOptions {
  * key. Pass the code and the options as you would to `host`. It replays each history, runs no step, and neither claims
  * nor changes the store. `onProgress` gets the number of workflows checked so far.
  *
+ * It also finds a failing undo that the code no longer has. It cannot know what the code does after the point that a
+ * workflow has reached.
+ *
  * @throws {TypeError} If the store has no data of this kind, as with a mistyped path or a renamed kind.
  *
  * @example
@@ -93,9 +96,13 @@ export function checkHistories<I, R, M extends AnyMessage>(
   options?: WorkflowOptions<NoInfer<I>, NoInfer<R>, NoInfer<M>> & CheckOptions,
 ): Promise<Misfit[]>;
 /**
- * Returns the stored actors of a kind that this code could not read. It checks their states, events, timers and rows of
- * collections. It runs the migrations, the methods of events, the constructor and `started()` in memory, but no
- * handler.
+ * The stored actors of a kind that this code could not read: their states, events, timers and rows of collections. It
+ * runs the migrations, the methods of events, the constructor and `started()`, in memory, and no handler. It stores no
+ * migration, and does not read undelivered tells.
+ *
+ * It also names a field that seems renamed, has changed its type or is left undefined by a migration, a collection that
+ * is no longer declared, a timer without a handler, and a constructor or `started()` that throws. Rows are compared
+ * with the initial row of their collection, if it has one.
  */
 export function checkHistories<M extends AnyMessage>(
   store: Store,

@@ -31,7 +31,10 @@ import { StoredWorkflows } from "./reads.ts";
 
 /** Options of the calls of a {@linkcode Caller} that write. */
 export interface CallerOptions {
-  /** The call commits or rolls back with this transaction. Without one, it commits by itself. */
+  /**
+   * The call commits or rolls back with this transaction. Without one, it commits by itself. A pool, a transaction that
+   * has ended, and a transaction in another database are refused before anything is written.
+   */
   readonly transaction?: Transaction | undefined;
 }
 
@@ -39,26 +42,42 @@ const ONLY_POSTGRES = "it needs PostgreSQL, because only one process can use a S
   "Call entities.at() in the process that has opened the store";
 
 /**
- * Starts, tells and cancels through a PostgreSQL store, optionally within a transaction of the program, and reads what
- * is stored of workflows. It opens no port, takes no shard, and works while no node is running.
+ * Starts, tells and cancels workflows through a PostgreSQL store, optionally inside a transaction of the program, and
+ * reads stored workflows. It opens no port, takes no shard, and works while no node is running. Each call that writes
+ * adds a row to the store's inbox, and takes effect exactly once if it commits.
  *
- * Each call that has committed takes effect exactly once. Calls to one receiver arrive in the order in which they were
- * made, if they share a transaction or the earlier one had committed before.
+ * - **Order.** A receiver gets the calls of one transaction in their order, and after all that had committed before. A
+ *   message whose handler fails is retried later, and delays no other. Nor does an open transaction.
+ * - **Latency.** A node looks for rows once a second, and every 40 ms for 10 s after it has found one. A backlog is
+ *   taken as fast as its receivers handle it, and delays only later rows of its own kind.
+ * - **A lost connection.** Without `transaction`, the call fails with the reason `"unreachable"`, and may have
+ *   committed. It is safe to repeat a start, a cancel, or a tell that has an idempotency key.
+ * - **Invalid calls**, also from SQL, fail their statement: malformed JSON, a message without a `type`, a kind and key
+ *   of more than 2,500 bytes, a value of more than 1,048,576 characters, JSON more than 990 levels deep, or a number
+ *   that JavaScript would round. Cast such a number to `text`, or round it.
+ * - **Undeliverable rows** are dropped and reported as `"delivery-failed"`: a start or a cancel for a kind of actor,
+ *   and any row for a kind of `hostInMemory`.
+ * - **Rows for a kind that nobody hosts** wait. After 5 s they are reported, and listed by `entities.troubles()`. To
+ *   discard them, delete them from `cinema.inbox` by their `kind`.
+ * - **Hosts that take no rows for 40 s** are reported by the other nodes. Either the handlers are slow, or all hosts
+ *   run a version without the inbox. One updated host is enough, though delivery may then take 3 s longer.
+ *
+ * A pooler in transaction mode works. Exports include the rows that wait, and SQLite refuses to import such an export.
  *
  * @example
  * ```ts ignore
+ * import process from "node:process";
  * import postgres from "npm:postgres";
  * import { Caller, workflow } from "@cinema/cinema/durable";
  *
  * const Orders = workflow<{ cents: number }, string>("order");
  *
- * await using sql = postgres("postgres://shop:secret@localhost/shop");
+ * await using sql = postgres(process.env["DATABASE_URL"]!);
  * await using caller = await Caller.open(sql);
  * await sql.begin(async (transaction) => {
  *   await transaction`insert into orders values ('17', 900)`;
  *   await caller.start(Orders, "17", { cents: 900 }, { transaction });
  * });
- * console.log(await caller.result(Orders, "17"));
  * ```
  */
 export class Caller implements AsyncDisposable {
@@ -88,7 +107,10 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
-   * await using caller = await Caller.open("postgres://shop:secret@localhost/shop");
+   * import process from "node:process";
+   * import { Caller } from "@cinema/cinema/durable";
+   *
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * ```
    */
   static async open(
@@ -115,7 +137,12 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
-   * await caller.start(Orders, "17", { cents: 900 }, { transaction });
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
+   * await caller.start(Orders, "17", { cents: 900 });
    * ```
    */
   async start<I, R, M extends AnyMessage>(
@@ -129,12 +156,20 @@ export class Caller implements AsyncDisposable {
   }
 
   /**
-   * Sends a message to a durable actor or a workflow, without a reply. Of the messages of one type that are told to a
-   * receiver with the same `idempotencyKey` within a day, only the first is sent.
+   * Sends a message to a durable actor or a workflow, without a reply. For a `DurableMethodActor`, `type` is the name
+   * of the method.
+   *
+   * A repeated `idempotencyKey` is ignored for a day. It counts for one receiver and one type of message, and only for
+   * calls through the inbox. Reusing it with other content fails the statement.
    *
    * @example
    * ```ts ignore
-   * await caller.tell(Accounts, "ada", { type: "deposit", cents: 900 }, { idempotencyKey: webhook.id });
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string, { type: "paid" }>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
+   * await caller.tell(Orders, "17", { type: "paid" }, { idempotencyKey: "evt_1" });
    * ```
    */
   async tell<M extends AnyMessage, I = never, R = never>(
@@ -156,7 +191,12 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
-   * await caller.cancel(Orders, "17", "The customer has withdrawn it", { transaction });
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
+   * await caller.cancel(Orders, "18", "The customer has withdrawn it");
    * ```
    */
   async cancel<I, R, M extends AnyMessage>(
@@ -173,10 +213,15 @@ export class Caller implements AsyncDisposable {
   }
 
   /**
-   * The stored status of a workflow. While its start is on its way, that is `"none"` with `isPending`.
+   * The stored status of a workflow. Until a node has delivered its start, that is `"none"` with `isPending`.
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * const { kind, isPending } = await caller.status(Orders, "17");
    * ```
    */
@@ -191,6 +236,11 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * const receipt = await caller.result(Orders, "17", { timeout: 30_000 });
    * ```
    */
@@ -208,6 +258,11 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * console.table((await caller.history(Orders, "17"))?.entries);
    * ```
    */
@@ -225,6 +280,11 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * for await (const { key, error } of caller.list(Orders, { status: "held" })) console.log(key, error);
    * ```
    */
@@ -237,6 +297,11 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
+   * import process from "node:process";
+   * import { Caller, workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<{ cents: number }, string>("order");
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
    * console.log(await caller.count(Orders, { status: "running" }));
    * ```
    */
@@ -249,14 +314,30 @@ export class Caller implements AsyncDisposable {
    *
    * @example
    * ```ts ignore
-   * await caller.export().pipeTo((await Deno.create("shop.jsonl")).writable);
+   * import process from "node:process";
+   * import { Caller } from "@cinema/cinema/durable";
+   *
+   * await using caller = await Caller.open(process.env["DATABASE_URL"]!);
+   * const backup = new Response(caller.export()); // or pipe it to a file
+   * console.log((await backup.blob()).size);
    * ```
    */
   export(): ReadableStream<Uint8Array<ArrayBuffer>> {
     return exportStream(() => this.#engine.session("export the store"), this.#closed.signal);
   }
 
-  /** Waits for pending writes, and ends waits for results. A client that the program has passed stays open. */
+  /**
+   * Waits for pending writes, and ends waits for results. A client that the program has passed stays open.
+   *
+   * @example
+   * ```ts ignore
+   * import process from "node:process";
+   * import { Caller } from "@cinema/cinema/durable";
+   *
+   * const caller = await Caller.open(process.env["DATABASE_URL"]!);
+   * await caller.close(); // `await using` does this for you
+   * ```
+   */
   close(): Promise<void> {
     this.#closed.abort(new StoreError("closed", `Cannot use ${this.#engine.name}: the caller is closed`));
     return this.#closing ??= this.#parts.disposeAsync();

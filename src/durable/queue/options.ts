@@ -6,41 +6,89 @@
 import { checkNumber } from "../../internal/check_number.ts";
 
 /**
- * Limits the workflows of a kind in the whole cluster. The others wait in the store until it is their turn.
+ * Limits the workflows of a kind in the whole cluster. The others wait in the store until it is their turn. A waiting
+ * workflow runs no code, keeps its messages for later, and ends at once if it is cancelled.
+ *
+ * `group` and `priority` are called at the start. If one throws or returns an invalid value, the workflow is held
+ * outside the queue until a deployment fixes the function.
+ *
+ * - Changed limits apply once a node hosts the kind, also to waiting workflows. Workflows keep the group and the
+ *   priority that they started with. If nodes have different limits, those of the node apply that last hosted the kind,
+ *   or started or ended one of its workflows.
+ * - A new queue does not count workflows that started before it, or that start on a node without it.
+ * - If you remove a queue, new workflows run at once, and waiting ones follow under its last limits. `queue: {}` admits
+ *   them all.
+ * - If the node that runs the queue dies, another takes over. Meanwhile starts are stored, and running workflows
+ *   continue. After downtime, the queue does not catch up on its rate.
+ *
+ * Each queue is a durable actor of the built-in kind `cinema.queue`, whose key is the name of the workflow's kind. It
+ * appears in exports and events.
  *
  * @typeParam I The input.
  */
 export interface QueueOptions<I> {
   /**
-   * How many workflows run at a time. Each has a slot from its admission to its end, also while it sleeps or is held.
+   * How many workflows run at a time. Each takes a slot from its admission to its end: also while it sleeps, is paused,
+   * held or being undone, and through `again`. A crash neither loses a slot nor frees it early.
+   *
+   * Parents cannot starve the children that they `call` in the same queue, because a workflow lends its slot to one
+   * descendant at a time, even through workflows of other kinds. Further descendants wait for that slot or a free one.
+   *
+   * - A descendant in the same group also borrows the group's slot, and `busy` does not apply to it. One in another
+   *   group waits for room in that group. The rate counts all of them.
+   * - A parent that does other work beside its `call` shares one slot with the borrower.
+   * - A workflow from `start`, or one whose `result()` a step waits for, borrows nothing.
    *
    * @default {Infinity}
    */
   readonly limit?: number | undefined;
   /**
-   * At most `count` workflows are admitted within any `per` ms. With `countRetries`, each retry of a failed step or
-   * undo counts like an admission, and waits for the rate after its back-off.
+   * At most `count` workflows begin within any `per` ms, possibly all at once. A workflow that could not begin at its
+   * admission, because no process hosted its kind, it was paused, or its code failed at once, keeps its slot and waits
+   * for the rate again.
+   *
+   * With `countRetries`, each retry of a step or an undo counts too, and waits for the rate after its back-off. If that
+   * takes more than a minute, `status().retryAt` says until when. Retries and new workflows take turns. The first
+   * attempt of a step is not counted, even if a crash repeats it, so give such a kind one step. Upgrade all nodes
+   * before you use the option: while the queue is on a node that does not know it, retries wait and are reported.
    */
   readonly rate?:
     | { readonly count: number; readonly per: number; readonly countRetries?: boolean | undefined }
     | undefined;
-  /** The group of a workflow, such as its tenant. Groups take turns. By default all workflows are in one group. */
+  /**
+   * The group of a workflow, such as its tenant. Among equal priorities, groups take turns, and within a group the
+   * earliest start goes first. By default all workflows are in one group.
+   */
   readonly group?: ((input: I) => string | number) | undefined;
   /**
    * How many workflows of one group run at a time. `1` is a mutex.
+   *
+   * With a `limit` or `groupLimit` of 1, workflows run in the order of awaited calls of `start`, because `start` then
+   * resolves only when the queue has the workflow. A later start can overtake it only if `start` has failed, or has
+   * resolved after 15 s without reaching the queue. The starts and calls of one workflow or durable actor keep their
+   * order even if they are not awaited, unless a node fails meanwhile. On a shared store they are delivered one at a
+   * time for that.
    *
    * @default {Infinity}
    */
   readonly groupLimit?: number | undefined;
   /**
-   * What happens to a new workflow whose group is at its limit: it waits, is undone at once (`"skip"`), or cancels the
-   * oldest one of its group, and waits until that is undone (`"replace"`). The replaced workflow gives up its failing
-   * steps, except those that have an `undo` and no `abortOnCancel`.
+   * What happens to a new workflow if its group already has as many running or waiting as `groupLimit`, or a lower
+   * `limit`, allows. `start` resolves with `true` in each case; `result()` and `status()` have the reason.
+   *
+   * - `"wait"`: it waits.
+   * - `"skip"`: it ends as `"undone"` without running.
+   * - `"replace"`: it cancels the oldest of its group, and waits until that is undone. The replaced workflow and its
+   *   children finish their running attempts, and give up failing steps. But a step with an `undo` is still retried,
+   *   because the undo needs its result. To prevent that wait, give the step `abortOnCancel` or `tries`.
    *
    * @default {"wait"}
    */
   readonly busy?: "wait" | "skip" | "replace" | undefined;
-  /** Workflows with lower numbers are admitted first. By default each has the priority 0. */
+  /**
+   * Workflows with lower numbers are admitted first, whichever group they are in. The default is 0. A steady stream of
+   * low numbers keeps the higher ones waiting. A running workflow is never interrupted for a more urgent one.
+   */
   readonly priority?: ((input: I) => number) | undefined;
 }
 

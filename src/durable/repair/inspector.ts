@@ -15,22 +15,158 @@ export interface Inspector {
   readonly id: string;
   /** The key within its kind. */
   readonly key: string;
-  /** The state, as the running code reads it. */
+  /**
+   * The state, as the running code reads it. With `maxLength`, a large state is cut short, and `omitted` lists where;
+   * pass the `path` and `from` of such a place to read on. A reply from another node must fit into one frame.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Cart extends DurableMethodActor<{ items: number }> {
+   *   add(): void {
+   *     this.state.items++;
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart({ items: 0 }));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * assertEquals((await cart.state()).value, { items: 1 });
+   * ```
+   */
   state(options?: StateOptions): Promise<InspectedState>;
-  /** The events that the store has, oldest first, as they were stored. `after` is the `seq` of an event. */
+  /**
+   * The stored events, oldest first, without migrations. `after` is the `seq` of an event.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Items {
+   *   count = 0;
+   *   added(): void {
+   *     this.count++;
+   *   }
+   * }
+   * class Cart extends DurableMethodActor<Items> {
+   *   add(): void {
+   *     this.persist({ type: "added" });
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart(new Items()));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * for await (const { event } of cart.events({ limit: 50 })) assertEquals(event.type, "added");
+   * ```
+   */
   events(options?: PageOptions<number>): AsyncIterableIterator<InspectedEvent>;
-  /** The rows of a collection in the order of their keys, as they were stored. `after` is the key of a row. */
+  /**
+   * The rows of a collection in the order of their keys, without migrations. `after` is the key of a row. It throws for
+   * a collection that is neither declared nor stored.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { Collection, DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * class Cart extends DurableMethodActor<{ owner: string }> {
+   *   readonly lines = new Collection<string, number>(this, "lines");
+   *   add(): void {
+   *     this.lines.set("tea", 2);
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart({ owner: "" }));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * assertEquals(await Array.fromAsync(cart.rows("lines")), [{ key: "tea", value: 2 }]);
+   * ```
+   */
   rows(collection: string, options?: PageOptions<CollectionKey>): AsyncIterableIterator<InspectedRow>;
   /**
    * What has yet to be delivered: an event of the actor on which a projection is stuck, then its timers, then the tells
-   * that were sent to it.
+   * that were sent to it. It searches all undelivered tells, and in a cluster some node must host the kinds of their
+   * senders.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   *
+   * class Cart extends DurableMethodActor<{ items: number }> {
+   *   add(): void {
+   *     this.state.items++;
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart({ items: 0 }));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * for await (const { source, message, error } of cart.pending()) console.log(source, message.type, error);
+   * ```
    */
   pending(options?: Pick<PageOptions<never>, "limit">): AsyncIterableIterator<PendingDelivery>;
-  /** Starts the next try of a delivery now. Resolves with `false` if it is gone, or is a timer that is not due. */
+  /**
+   * Retries a delivery now, without waiting for its back-off. Resolves with `false` if it is gone, or is a timer that
+   * is not due.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   *
+   * class Cart extends DurableMethodActor<{ items: number }> {
+   *   add(): void {
+   *     this.state.items++;
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart({ items: 0 }));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * for await (const { id, tries } of cart.pending()) if (tries > 0) await cart.retry(id);
+   * ```
+   */
   retry(id: string): Promise<boolean>;
   /**
-   * Removes a timer or a tell without handling it, or has a projection skip the event. Resolves with `false` if it is
-   * gone, or is a timer that is not due.
+   * Removes a timer or a tell without handling it, even if the actor is held, or makes a projection skip the event.
+   * Resolves with `false` if it is gone, or is a timer that is not due.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, Entities, entity } from "@cinema/cinema/durable";
+   *
+   * class Cart extends DurableMethodActor<{ items: number }> {
+   *   add(): void {
+   *     this.state.items++;
+   *   }
+   * }
+   * const Carts = entity<Cart>("cart");
+   * await using entities = await Entities.open();
+   * entities.host(Carts, () => new Cart({ items: 0 }));
+   * await ask(entities.at(Carts, "ada")).add();
+   *
+   * const cart = entities.inspect(Carts, "ada");
+   * for await (const { id, tries } of cart.pending()) if (tries > 10) await cart.drop(id);
+   * ```
    */
   drop(id: string): Promise<boolean>;
 }
@@ -80,11 +216,11 @@ export interface InspectedState {
   /** What cannot be read. */
   readonly error?: string;
   /**
-   * The state as JSON has it, or its part at `path`. Of a held actor it is the last whole state as it was stored,
+   * The state as JSON has it, or its part at `path`. For a held actor it is the last whole state as it was stored,
    * without migrations and later events.
    */
   readonly value: unknown;
-  /** Where `value` is cut short: the part at `path` has `total` items, fields or characters, and goes on at `from`. */
+  /** Where `value` is cut short: the part at `path` has `total` items, fields or characters, and continues at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
   /**
    * The parts of `value` that stand for something that JSON lacks: the text of a `"Date"`, the pairs of a `"Map"`, the

@@ -9,35 +9,56 @@ import type { AtOptions } from "../host/entity_ref.ts";
 /** When a schedule starts its workflow. */
 export interface ScheduleRules {
   /**
-   * Minute, hour, day of the month, month and day of the week, as in `"30 2 * * MON-FRI"`, or a name such as
-   * `"@daily"`. With six fields, the seconds come first. The forms of Quartz, Spring, Kubernetes and node-cron work
-   * too, and so does `"cron(0 12 * * ? *)"` of AWS.
+   * A cron expression: minute, hour, day of the month, month and weekday, as in `"30 2 * * MON-FRI"`, or a name such as
+   * `"@daily"`. With six fields the seconds come first, and a seventh has the years. Sunday is 0 or 7. The standard
+   * form is that of croner. The forms of Quartz, Spring, Kubernetes, node-cron and AWS work too, if they have only one
+   * meaning: `0/5`, `22-2`, `friday`, and `L-1` to `L-27` for days before the end of the month.
+   *
+   * - Put an expression of AWS into `cron(...)`, as in `"cron(0 9 ? * 2-6 *)"`: it ends with the year, and its 1 is
+   *   Sunday. Without that, one that could also begin with the seconds, such as `0 12 * * ? *`, is refused. Elsewhere a
+   *   `?` as the hour or month stands for `*`, and is reported.
+   * - Write weekdays by name. In `0 0 9 ? * 2` the 2 is Tuesday, as in Spring, but Quartz means Monday. So a number
+   *   beside `?` is reported.
+   * - A day matches if either the day of the month or the weekday does. To require both, as Spring and node-cron do,
+   *   write `+FRI`.
+   * - Intervals such as `rate(5 minutes)` and `"@every 5m"` are refused, because they do not say when they begin.
+   *
+   * A report is the event `"schedule-ambiguous"`. The schedule runs nevertheless.
    */
   readonly cron: string;
   /**
-   * The zone whose clocks `cron` refers to, such as `"Europe/Berlin"`. A time of day that they skip runs at the end of
-   * the gap, and one that they repeat runs the first time. An expression for every hour keeps its pace instead.
+   * The time zone of `cron`, such as `"Europe/Berlin"`, in any letter case. Abbreviations such as `"BST"` are refused.
+   *
+   * When daylight saving time skips a scheduled time, it runs at the end of the gap; several times in one gap run once.
+   * A repeated time runs only the first time. An expression for every hour, such as `30 * * * *`, keeps its pace
+   * instead: it has no run in the gap, and runs both times in a repeated hour.
    *
    * @default {"UTC"}
    */
   readonly timeZone?: string | undefined;
   /**
-   * What happens to an instant while an earlier run has not ended, also if that is held, paused or in a queue:
+   * What happens at a scheduled time while an earlier run has not ended, even if that run is held, paused or in a
+   * queue:
    *
-   * - `"skip"`: it is skipped;
+   * - `"skip"`: the new run is skipped;
    * - `"wait"`: it runs after those before it;
-   * - `"replace"`: the earlier run is cancelled, and it runs once that is undone; see `QueueOptions.busy`;
+   * - `"replace"`: the earlier run is cancelled, and the new one begins once that is undone; see `QueueOptions.busy`;
    * - `"allow"`: it runs at once.
+   *
+   * The runs of a backfill, and those of `missed: "all"`, wait for each other unless this is `"allow"`. With `"skip"`,
+   * new runs are skipped until they have ended; with `"replace"`, a new run replaces all that wait. At most 1,000 runs
+   * wait, and further ones are skipped.
    *
    * @default {"skip"}
    */
   readonly busy?: "skip" | "wait" | "replace" | "allow" | undefined;
   /**
-   * Which of the instants run that have passed while no process ran:
+   * Which of the scheduled times that passed during downtime still run. Hosting the kind is enough for that; the
+   * process need not call `set`.
    *
    * - `"last"`: the latest one;
-   * - `"all"`: the latest 1,000, one after the other unless `busy` is `"allow"`;
-   * - `"none"`: the latest one only if it is less than a minute late.
+   * - `"all"`: the latest 1,000, oldest first;
+   * - `"none"`: only the latest one, and only if it is less than a minute late.
    *
    * @default {"last"}
    */
@@ -52,7 +73,7 @@ export interface ScheduleRules {
 export type ScheduleOptions<I> = ScheduleRules & (undefined extends I ? { readonly input?: I } : { readonly input: I });
 
 /**
- * The address of a schedule on any node. Each of its instants starts a workflow with a key such as
+ * The address of a schedule on any node. Each scheduled time starts a workflow with a key such as
  * `daily@2027-03-28T01:00:00.000Z`, so none runs twice.
  *
  * @typeParam I The input of the workflow.
@@ -61,41 +82,156 @@ export interface Schedule<in out I> {
   /** Its name within the kind of workflow. */
   readonly name: string;
   /**
-   * Creates the schedule, or replaces its options. With the same options it changes nothing, so every process may call
-   * it at its start. A paused schedule stays paused. By default it waits for 30 s, which outlasts the death of a node.
+   * Creates the schedule, or replaces all its options, also for runs that wait. With the same options it changes
+   * nothing, so every process may call it at its start. The last call counts, even from a node with older code. A
+   * paused schedule stays paused. By default the call waits for up to 30 s, which outlasts the death of a node.
+   *
+   * Host the kind first. Missed runs that begin between `host` and `set` have the old input. A new expression applies
+   * from now on: moving 09:00 to 08:00 at 08:30 leaves that day without a run.
    *
    * @throws {TypeError | RangeError} If an option is wrong, or `cron` names no time in the future.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * MON-FRI", timeZone: "Europe/Berlin" });
+   * ```
    */
   set(schedule: ScheduleOptions<I>, options?: SendOptions): Promise<void>;
   /**
-   * Starts no further runs, except by `trigger` and `backfill`. Those that have begun go on. Resolves with `false` if
-   * it was paused already, or does not exist.
+   * Starts no further runs, except by `trigger` and `backfill`. Runs that have begun continue. Resolves with `false` if
+   * the schedule was paused already, or does not exist.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * await daily.pause();
+   * assertEquals((await daily.status())?.next, undefined);
+   * ```
    */
   pause(options?: SendOptions): Promise<boolean>;
-  /** Goes on with the next instant; those of the pause do not run. Resolves with `false` if it was not paused. */
+  /**
+   * Continues with the next scheduled time; those that passed during the pause do not run. Resolves with `false` if the
+   * schedule was not paused.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * await daily.pause();
+   * assertEquals(await daily.resume(), true);
+   * ```
+   */
   resume(options?: SendOptions): Promise<boolean>;
   /**
-   * Adds a run for the present moment, to which `busy` applies. Resolves with its key, or with `undefined` if it was
-   * skipped.
+   * Adds a run now. Resolves with its key, or with `undefined` if `busy` has skipped it. To repeat the call safely,
+   * pass an `idempotencyKey`.
    *
    * @throws {Rejection} If the schedule does not exist.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * const key = await daily.trigger();
+   * assertEquals(await entities.at(Reports, key!).result(), "sent");
+   * ```
    */
   trigger(options?: SendOptions & AtOptions): Promise<string | undefined>;
   /**
-   * Runs the past instants from `from` to `to`, both included, that have not run. They run one after the other, unless
-   * `busy` is `"allow"`. Resolves with the keys of all past instants in the range, once the request is stored.
+   * Runs the past scheduled times from `from` to `to`, both included, that have no workflow; so a run that was deleted
+   * runs again. They run one after the other, unless `busy` is `"allow"`. Resolves with the keys of all past times in
+   * the range, once the request is stored.
    *
    * @throws {Rejection} If the schedule does not exist, or more than 1,000 runs would wait.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * const keys = await daily.backfill(new Date("2025-03-01"), new Date("2025-03-02"));
+   * assertEquals(keys, ["daily@2025-03-01T07:00:00.000Z"]);
+   * ```
    */
   backfill(from: Date | number, to: Date | number, options?: SendOptions): Promise<string[]>;
-  /** Its options, and its last and next run; `undefined` if it does not exist. */
+  /**
+   * Its options, and its last and next run; `undefined` if it does not exist.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * const status = await daily.status();
+   * assertEquals(new Date(status!.next!).getUTCHours(), 7);
+   * ```
+   */
   status(options?: SendOptions): Promise<ScheduleStatus<I> | undefined>;
-  /** Removes it, with the runs that wait. Those that have begun go on. Resolves with `false` if it did not exist. */
+  /**
+   * Removes the schedule, with the runs that wait. Runs that have begun continue. Resolves with `false` if it did not
+   * exist.
+   *
+   * @example
+   * ```ts
+   * import { Entities, workflow } from "@cinema/cinema/durable";
+   * import { assertEquals } from "@std/assert";
+   *
+   * const Reports = workflow("report", (_: void, { step }) => step("send", () => "sent"));
+   * await using entities = await Entities.open();
+   * entities.host(Reports);
+   *
+   * const daily = entities.schedule(Reports, "daily");
+   * await daily.set({ cron: "0 7 * * *" });
+   * await daily.delete();
+   * assertEquals(await daily.status(), undefined);
+   * ```
+   */
   delete(options?: SendOptions): Promise<boolean>;
 }
 
 /**
- * How a schedule stands. Times are in ms since 1970.
+ * The state of a schedule. Times are in ms since 1970.
  *
  * @typeParam I The input of the workflow.
  */
@@ -112,15 +248,18 @@ export interface ScheduleStatus<out I = unknown> {
   readonly input: I;
   /** Whether it is paused. */
   readonly isPaused: boolean;
-  /** Its next instant; absent while it is paused, and after the last one. */
+  /** Its next scheduled time; absent while it is paused, and after the last one. */
   readonly next?: number;
-  /** The run with the latest instant. */
+  /** The run with the latest scheduled time. */
   readonly last?: ScheduledRun;
   /** The keys of the runs that have not ended, oldest first; at most the latest 1,000. */
   readonly running: readonly string[];
   /** How many runs wait for those. */
   readonly waiting: number;
-  /** How many instants it has skipped so far. */
+  /**
+   * How many runs it has skipped so far. Each skip is also the event `"schedule-skipped"`, which may come twice if a
+   * commit fails. A run that its queue skips counts too, but has used its key, so no backfill runs it.
+   */
   readonly skipped: number;
 }
 
@@ -128,7 +267,7 @@ export interface ScheduleStatus<out I = unknown> {
 export interface ScheduledRun {
   /** The key of the workflow. */
   readonly key: string;
-  /** Its instant, or when it was triggered. */
+  /** Its scheduled time, or when it was triggered. */
   readonly scheduledAt: number;
   /** How it has ended; absent until then. */
   readonly outcome?: "done" | "undone";

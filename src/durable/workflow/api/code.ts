@@ -11,16 +11,17 @@ import type { Database } from "./database.ts";
 
 /**
  * The code of a workflow: an async function that works in steps. After a crash it is replayed from the start, with the
- * stored results of the completed steps. Host it with `strict: true`, and follow four rules:
+ * stored results of the completed steps. Follow four rules:
  *
- * 1. Touch the world only in steps. Between steps, `Date`, `Math.random()` and `crypto.randomUUID()` give the same
- *    values in every replay.
- * 2. Await only the context. To give up on something, use `race`; to limit a fan-out, use `map`.
- * 3. Keep the order of the steps, waits and random draws that a running workflow has passed, or name a new `version`.
- * 4. Put clean-up into `shield`. After a cancel, a return or `again()`, every other call throws a `CancelledError`.
+ * - Put effects into steps. Between steps, `Date`, `Math.random()` and `crypto.randomUUID()` give the same values in
+ *   every replay.
+ * - Await only the calls of the context. To give up on something, use `race`; to limit a fan-out, use `map`.
+ * - Keep the order of the steps, waits and random draws that a running workflow has passed, or name a new `version`.
+ * - Put clean-up into `shield`. After a cancel, a return or `again()`, every other call throws a `CancelledError`.
  *
- * An uncaught `Rejection` undoes the completed steps. Code that throws anything else is `"held"`: it starts no further
- * steps, loses nothing, and is reported.
+ * An uncaught `Rejection` undoes the completed steps. Any other error holds the workflow: it starts no further steps,
+ * loses nothing, and is reported. Neither the code nor its steps inherit the `AsyncLocalStorage` of whoever started the
+ * workflow, so pass what they need in the input.
  *
  * @typeParam I The input.
  * @typeParam R The result.
@@ -48,16 +49,35 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
   /** The key by which the workflow is reached. */
   readonly key: string;
   /**
-   * If a schedule has started the workflow: its instant, in ms since 1970, however late it runs. For a run of
-   * `trigger`, the time of that call.
+   * The scheduled time of this run in ms since 1970, however late it runs, if a schedule has started it. After
+   * `trigger`, it is the time of that call. Children do not inherit it, so pass it in their input.
    */
   readonly scheduledAt: number | undefined;
   /**
-   * Calls `run` until it returns a result, and stores the result. A `Rejection` from `run` means that the step was
-   * refused and had no effect: it is stored and rethrown here. Any other error leaves the outcome unknown, so the step
-   * is retried, by default with a back-off from one second to one minute.
+   * Calls `run` until it returns a result, and stores the result.
+   *
+   * - If `run` throws a `Rejection`, the step is taken to have had no effect, and is not undone. The `Rejection` is
+   *   stored and rethrown here, with its name, fields, `detail` and `cause`, and with its class if that is registered.
+   *   A field that cannot be stored, such as a `Response`, throws when it is read.
+   * - Any other error leaves the effect unknown, so the step is retried, by default with a back-off from one second to
+   *   one minute. It is reported as `"step-failed"` from the third failure on.
+   * - A result that cannot be stored holds the workflow. So does a call of the workflow's context inside `run`.
+   *
+   * `run` is called later, once the step is stored, and again at each retry. It sees the workflow's variables as they
+   * are then, so pass whatever may change as `input`. An unknown option is ignored, with a warning on the console.
    *
    * @param name Its name in the store and the status. The second step of a name is `name#2`.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (cents: number, { step }) => {
+   *   return await step("charge", ({ idempotencyKey }) => `${cents} paid as ${idempotencyKey}`, {
+   *     undo: (receipt) => console.log("Refunding", receipt),
+   *   });
+   * });
+   * ```
    */
   readonly step: <R, T extends number = never, A extends boolean = false, S = undefined>(
     name: string,
@@ -71,6 +91,24 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
    *
    * Errors roll the transaction back, and are then treated as in a {@linkcode WorkflowContext.step}. Write only through
    * `tx`, and do not commit or roll it back yourself.
+   *
+   * - If the answer to the commit is lost, the step still gets its result.
+   * - If the process freezes, the server ends the transaction once it has been idle for `timeout` plus 5 s.
+   * - After `skip()` or `terminate()`, no attempt can commit. If one already has, its result counts: `skip()` returns
+   *   `false`, and `history()` shows it. `fork()` and `delete()` are refused until that is known.
+   * - A fork does not write the results that it copies again, but it does run the step from which it starts.
+   * - If the store is in another database or in SQLite, the workflow is held before `run` is called. If `database` is
+   *   on another server, or runs the SQL on a pool instead of in the transaction, the attempt fails before `run` is
+   *   called.
+   * - If `run` commits or rolls back, the workflow is held. Savepoints are allowed.
+   * - Changing a `step` to a `transaction`, or the reverse, needs a new version.
+   *
+   * On a `MemoryStore`, the step runs no SQL of its own, and takes every error of the database for a rollback. A
+   * `ManualClock` stands still while a real database works, for at most 5 s per attempt. It does not wait for a fake.
+   *
+   * The step adds two rows to the store's table `answered`. One has the result, and is deleted once the history has it.
+   * The other marks the step as done. It is deleted too, unless the step was repeated, given up, skipped or terminated,
+   * or is an undo. Then it stays for ten years, because a frozen process may still wake up.
    *
    * @example
    * ```ts
@@ -90,54 +128,111 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
     run: ((tx: NoInfer<Tx>, ctx: TransactionContext<NoInfer<S>>) => R | Promise<R>) & JsonSafe<NoInfer<R>>,
     options?: TransactionOptions<NoInfer<Tx>, NoInfer<R>, S>,
   ) => Promise<R>;
-  /** Waits for `ms` ms; not at all if that is negative. The timer survives restarts, and downtime counts. */
-  readonly sleep: (ms: number) => Promise<void>;
   /**
-   * Waits until a time: a `Date`, or ms since 1970. If that has passed, the code goes on at once. A `strict` kind is
-   * held if it has passed by more than ten years, as a time in seconds has.
-   */
-  readonly sleepUntil: (time: Date | number) => Promise<void>;
-  /**
-   * Waits for the next message of a type, or of one of several types. With a `timeout` in ms, resolves with `undefined`
-   * if none arrives in time.
-   *
-   * To give up on it, use the `timeout` or {@linkcode WorkflowContext.race}. An async function that has lost a
-   * `Promise.race` goes on, so a `receive` within it would still take a message.
-   */
-  readonly receive: Receive<M>;
-  /**
-   * Runs functions side by side, and returns or throws as the first of them does. Before that, the others are
-   * cancelled: their calls throw a {@linkcode CancelledError}, their `receive` takes no message, their children end,
-   * and their completed steps are undone. A running step ends its current try, and is not retried.
-   *
-   * A function that throws anything but a `Rejection` holds the workflow.
+   * Waits for `ms` ms, or not at all if that is negative. The timer survives restarts, and downtime counts. The time
+   * counts from when the wait is stored, so only `sleepUntil` is exact to the ms.
    *
    * @example
    * ```ts
-   * import type { WorkflowCode } from "@cinema/cinema/durable";
+   * import { workflow } from "@cinema/cinema/durable";
    *
-   * const approval: WorkflowCode<void, string, { type: "approve" }> = (_, { race, receive, sleep }) =>
+   * const Trials = workflow("trial", async (email: string, { sleep, step }) => {
+   *   await sleep(14 * 86_400_000);
+   *   await step("remind", () => console.log(`Dear ${email}, your trial has ended`));
+   * });
+   * ```
+   */
+  readonly sleep: (ms: number) => Promise<void>;
+  /**
+   * Waits until a time: a `Date`, or ms since 1970. If that time has passed, the code continues at once. In a strict
+   * kind, a time more than ten years ago holds the workflow, because it was probably given in seconds.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Posts = workflow("post", async (publishAt: Date, { sleepUntil, step }) => {
+   *   await sleepUntil(publishAt);
+   *   await step("publish", () => console.log("Published"));
+   * });
+   * ```
+   */
+  readonly sleepUntil: (time: Date | number) => Promise<void>;
+  /**
+   * Takes the oldest message of a type, or of one of several types, and waits if there is none. With a `timeout` in ms,
+   * it resolves with `undefined` if none arrives in time. With `match`, it takes only a message that has those fields.
+   *
+   * - Messages and deadlines reach the code in the order in which they happened, even if the wait begins late, as after
+   *   a slow step or a pause. So with `timeout: end - Date.now()`, or with `sleepUntil(end)` in a `race`, the code gets
+   *   each message that was stored before `end`, and no later one. Do not round a negative timeout up to 0, because it
+   *   says when the deadline was.
+   * - `timeout: 0` sets no deadline: it takes any message that is there. If the code is about to end after it, it first
+   *   gets a message that has arrived meanwhile. So a loop that empties its inbox and then returns loses nothing.
+   * - To give up on a message, use `timeout` or {@linkcode WorkflowContext.race}. An async function that has lost a
+   *   `Promise.race` continues, so a `receive` inside it would still take a message.
+   *
+   * @example
+   * ```ts
+   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   *
+   * type Paid = { type: "paid"; cents: number };
+   * const Orders = workflow("order", async (_: void, { receive }: StrictContext<void, Paid>) => {
+   *   const paid = await receive("paid", { timeout: 86_400_000 });
+   *   return paid?.cents ?? 0;
+   * });
+   * ```
+   */
+  readonly receive: Receive<M>;
+  /**
+   * Runs functions concurrently, and returns or throws as the first of them does. Before that, the others (the losers)
+   * are cancelled: their calls throw a {@linkcode CancelledError}, their `receive` takes no message, their shields run,
+   * and their completed steps are undone in reverse order. A loser's running step finishes its attempt, and is not
+   * retried. Its children end as at a timeout.
+   *
+   * - A message that a loser has received is not delivered again. If the race interrupts or undoes the work that
+   *   followed it, that is reported, once for each kind and type.
+   * - What a function calls belongs to it, also through a helper that uses the outer `step`. Its steps have names such
+   *   as `race.1/pay`, and a loser's undo is a step of its own, such as `undo race.0/seat`.
+   * - What was called before the race is not cancelled. A `receive` that only losers await takes no message until it is
+   *   awaited again. But an async helper continues, and its `receive` takes the next message, so call the helper inside
+   *   the function. A loser that awaits only such a promise is reported.
+   * - What a loser has called is cancelled even if other code shares its promise, and awaiting that promise holds the
+   *   workflow. Call a shared step before the race.
+   * - An error other than a `Rejection` holds the workflow before anything is cancelled. So does `again()`. A loser
+   *   that keeps a mutex of yours holds it too.
+   *
+   * `race`, `map` and `shield` need `AsyncLocalStorage`, so they throw in a browser.
+   *
+   * @example
+   * ```ts
+   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   *
+   * const Reviews = workflow("review", (_: void, { race, receive, sleep }: StrictContext<void, { type: "approve" }>) =>
    *   race([
    *     () => receive("approve").then(() => "approved"),
    *     () => sleep(86_400_000).then(() => "expired"),
-   *   ]);
+   *   ]));
    * ```
    */
   readonly race: <const F extends readonly (() => unknown)[]>(functions: F) => Promise<Awaited<ReturnType<F[number]>>>;
   /**
    * Runs a function for each item, at most `concurrency` at a time, and returns the results in the order of the items.
-   * At the first `Rejection`, no further item begins. Those that are running are cancelled and undone as the losers of
-   * a {@linkcode WorkflowContext.race} are, and then the `Rejection` is thrown.
    *
-   * Each item has its own step names: `map.3/mail` is the step `mail` of the item with the index 3.
+   * At the first `Rejection`, no further item begins. Those that are running are cancelled and undone like the losers
+   * of a {@linkcode WorkflowContext.race}, and then the `Rejection` is thrown. The steps of the items that had ended,
+   * and of the one that threw, stand until the workflow is undone. To continue after a `Rejection`, catch it inside the
+   * function.
+   *
+   * Each item has its own step names: `map.3/mail` is the step `mail` of the item with the index 3, and
+   * `map#2.0/race.1/pay` is in a race inside the second `map`.
    *
    * @example
    * ```ts
-   * import type { WorkflowCode } from "@cinema/cinema/durable";
+   * import { workflow } from "@cinema/cinema/durable";
    *
-   * const newsletter: WorkflowCode<string[], void> = async (addresses, { map, step }) => {
+   * const Newsletters = workflow("newsletter", async (addresses: string[], { map, step }) => {
    *   await map(addresses, (to) => step("mail", () => console.log(`Dear ${to}`)), { concurrency: 10 });
-   * };
+   * });
    * ```
    */
   readonly map: <T, R>(
@@ -147,48 +242,109 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
   ) => Promise<Awaited<R>[]>;
   /**
    * Runs a function that no cancel interrupts, and that may begin after a cancel, a return or `again`. Put clean-up
-   * into it. The workflow, or the branch of `race` or `map`, ends only when the function has. Adding a shield around
-   * existing calls needs no new version.
+   * into it, whether that is in a `finally` or in the disposer of an `await using`. The workflow, or the branch of
+   * `race` or `map`, ends only when the function has. Adding a shield around existing calls needs no new version.
    *
-   * After the `timeout` of the kind, a shield gets as long again, and is then cut short and reported. It does not cover
-   * a promise that was made outside it.
+   * - After the `timeout` of the kind, a shield gets as long again, and is then cut short and reported. Without a
+   *   `timeout` it has no limit. `terminate` ends it at once.
+   * - It does not cover a promise that was made outside it. What it leaves pending ends as at the workflow's return.
+   * - In cancelled code, its `Rejection` changes no outcome, and is reported unless the code catches it.
+   * - A loop of shields is never cancelled, because it makes no call outside one. Use `map`.
+   * - No cancel can reach a `finally` that waits behind a promise of your own. That is reported.
    *
    * @example
    * ```ts
-   * import type { WorkflowCode } from "@cinema/cinema/durable";
+   * import { workflow } from "@cinema/cinema/durable";
    *
-   * const rental: WorkflowCode<string, void> = async (server, { shield, sleep, step }) => {
+   * const Rentals = workflow("rental", async (server: string, { shield, sleep, step }) => {
    *   try {
    *     await sleep(86_400_000);
    *   } finally {
    *     await shield(() => step("delete", () => console.log(`Deleting ${server}`)));
    *   }
-   * };
+   * });
    * ```
    */
   readonly shield: <R>(run: () => R) => Promise<Awaited<R>>;
   /**
    * Answers a message that `receive` has returned, with a value or a `Rejection`. The sender gets it from
    * {@linkcode WorkflowRef.ask} once it is stored. A second reply, or one to a message of `send`, has no effect.
+   *
+   * @example
+   * ```ts
+   * import type { Message } from "@cinema/cinema";
+   * import { type StrictContext, workflow } from "@cinema/cinema/durable";
+   *
+   * type Bid = Message<boolean> & { type: "bid"; cents: number };
+   * const Sales = workflow("sale", async (price: number, { receive, reply }: StrictContext<number, Bid>) => {
+   *   const bid = await receive("bid");
+   *   reply(bid, bid.cents >= price);
+   * });
+   * ```
    */
   readonly reply: <T extends M>(message: T, ...reply: ReplyArgs<Reply<T>>) => void;
   /**
-   * Shows the progress of the workflow as `status().shown`: at most 16,384 characters as JSON. It is stored with what
-   * the code asks for next. Calls may be added to, and removed from, the code of running workflows.
+   * Publishes the progress of the workflow as `status().shown`: at most 16,384 characters as JSON. The value is stored
+   * with the next step or wait, and stays through `again` and after the end. Adding or removing a call needs no new
+   * version. Call it between steps: inside a step it holds the workflow.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (_: void, { show, step }) => {
+   *   show({ stage: "packing" });
+   *   await step("pack", () => {});
+   *   show({ stage: "packed" });
+   * });
+   * ```
    */
   readonly show: <V>(value: V & JsonSafe<V>) => void;
   /**
    * Sets tags by which `list` finds the workflow; `undefined` removes one. Other tags stay, also through `again`. They
    * are stored like the value of `show`. A workflow has at most 32, with names of 64 and values of 256 characters.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow("order", async (customer: string, { step, tag }) => {
+   *   tag({ customer }); // for entities.list(Orders, { tags: { customer: "ada" } })
+   *   await step("ship", () => {});
+   * });
+   * ```
    */
   readonly tag: (tags: Readonly<Record<string, string | undefined>>) => void;
   /**
-   * Starts another workflow, and waits for its result. This child behaves like a step: its `Rejection` is rethrown
-   * here, the end of this workflow waits for it, and undoing this workflow cancels it. Waiting takes no memory.
+   * Starts a child workflow, and waits for its result. The child behaves like a step: its `Rejection` is rethrown here,
+   * and it is cancelled if this workflow no longer needs it. The call ends when the child does, including the steps,
+   * shields and children that are still running when the child returns. If the child calls `again`, the result is that
+   * of its last round.
    *
-   * A key runs once. If somebody else has started it, the call only waits for it, and never cancels it. The call is
-   * rejected if the key was started with other input, if it has an `undo` and another call has one too, or if that
-   * workflow waits for this one. Code that calls one key twice is held.
+   * A call takes none of the `maxSteps`, and the parent is unloaded while it waits. So children may be nested to any
+   * depth, and thousands may run at once. The key and the input must be the same in every replay, or the workflow is
+   * held. An unknown option is a `TypeError`.
+   *
+   * A key runs only once. A call of a key that was started before, with equal input, waits for that workflow or returns
+   * its stored outcome. When a call stops waiting, it cancels the child only if a call has started the child and no
+   * other call waits for it. These uses of a key are taken for mistakes:
+   *
+   * - This workflow has called the key before: it is held, or gets a `Rejection` if that was before an `again`.
+   * - The key was started with other input, or this call and another one both have an `undo`: a `Rejection`.
+   * - The key ran for another workflow, and ended before this one began: the call returns its outcome.
+   * - The call would wait for ever, because the child is this workflow or waits for it: a `Rejection`. The check takes
+   *   one message for each ancestor, but only if the key is running and has calls of its own.
+   *
+   * A reused key is reported as `"key-reused"`, unless it holds the workflow. If no upgraded node hosts the child's
+   * kind, the call is reported and waits in the store, and so do its `timeout` and a cancel.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Parcels = workflow("parcel", (item: string, { step }) => step("label", () => `label for ${item}`));
+   * const Orders = workflow("order", (item: string, { call, key }) => call(Parcels, `${key}/parcel`, item));
+   * ```
    */
   readonly call: <J, R, N extends AnyMessage>(
     kind: Workflow<J, R, N>,
@@ -197,8 +353,22 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
     options?: CallOptions<NoInfer<R>>,
   ) => Promise<R>;
   /**
-   * Starts another workflow, which lives on by itself. Only the first start of a key has an effect; one that looks like
-   * a mistake is reported. Resolves once the start is stored, which may be before it has arrived.
+   * Starts another workflow, which is independent of this one, and is not undone with it. Resolves once the start is
+   * stored, which may be before it has arrived.
+   *
+   * Only the first start of a key has an effect. A later one is reported as `"key-reused"` if this workflow has started
+   * or called the key before, if the input differs, or if the key ran for another workflow and ended before this one
+   * began.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Surveys = workflow<string>("survey");
+   * const Orders = workflow("order", async (email: string, { key, start }) => {
+   *   await start(Surveys, key, email);
+   * });
+   * ```
    */
   readonly start: <J, R, N extends AnyMessage>(
     kind: Workflow<J, R, N>,
@@ -206,21 +376,60 @@ export interface WorkflowContext<in I, in out M extends AnyMessage = never, U = 
     input: NoInfer<J>,
   ) => Promise<void>;
   /**
-   * Sends a message to a durable actor or a workflow, exactly once; see `DurableContext.tell`. Resolves once
-   * the message is stored, which may be before it has arrived.
+   * Sends a message to a durable actor or a workflow, exactly once. Resolves once the message is stored, which may be
+   * before it has arrived. It is not undone. What one workflow sends to one receiver arrives in order, so the messages
+   * of a child reach its parent before its result.
+   *
+   * A message for a workflow that has not started is kept for a day. It is reported as `"delivery-failed"` if it
+   * expires, if the workflow has ended, or if the inbox is full. In the last case it is retried, and later messages may
+   * overtake it.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Orders = workflow<void, void, { type: "shipped" }>("order");
+   * const Parcels = workflow("parcel", async (orderKey: string, { tell }) => {
+   *   await tell(Orders, orderKey, { type: "shipped" });
+   * });
+   * ```
    */
   readonly tell: Tell;
   /**
-   * Cancels a workflow. If that has not begun, the cancel is kept for a day. Resolves once the cancel is stored,
-   * without waiting until anything is undone.
+   * Cancels a workflow. Resolves once the cancel is stored, without waiting until anything is undone. If that workflow
+   * has not started, the cancel is kept for a day. But if this workflow cancels a key and then starts or calls it, the
+   * cancel is ignored.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Reminders = workflow<void>("reminder");
+   * const Payments = workflow("payment", async (_: void, { cancel, key }) => {
+   *   await cancel(Reminders, key, "The invoice is paid");
+   * });
+   * ```
    */
   readonly cancel: <J, R, N extends AnyMessage>(kind: Workflow<J, R, N>, key: string, reason?: string) => Promise<void>;
   /**
-   * Atomically restarts the workflow with a new input and an empty history. Use it for endless loops, whose history
-   * would grow without bound. Earlier steps can no longer be undone. Unreceived messages are kept.
+   * Atomically restarts the workflow with a new input, an empty history and the newest code. Use it in long loops: each
+   * replay reads the whole history, and a workflow is held if it waits more than 10,000 times without `again`. Earlier
+   * steps can no longer be undone. Unreceived messages are kept.
    *
-   * It never returns. In a strict kind it throws, so that `finally` blocks run; their calls need a `shield`. Do not
-   * call it within `race` or `map`.
+   * It never returns. In a strict kind it throws, so that `finally` blocks run; their calls need a `shield`. Call it
+   * after a `try`, not inside it: the test `error instanceof CancelledError` rethrows what it throws, but a `catch`
+   * without that test runs at every `again`. Do not call it inside `race` or `map`.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Subscriptions = workflow("subscription", async (month: number, { again, sleep, step }) => {
+   *   await step("bill", () => console.log(`Billing month ${month}`));
+   *   await sleep(30 * 86_400_000);
+   *   await again(month + 1);
+   * });
+   * ```
    */
   readonly again: (input: I) => Promise<never>;
 }
@@ -243,12 +452,14 @@ export interface MapOptions {
  */
 export interface CallOptions<in R> {
   /**
-   * Compensates for a child that is done, as the `undo` of a step does. A child that is still running undoes itself.
+   * Compensates for a child that is done, like the `undo` of a step and in order with those. It runs if the call has
+   * got the result. A child that is still running undoes its own steps instead.
    */
   readonly undo?: ((result: R, ctx: StepContext) => unknown) | undefined;
   /**
-   * Ms after which the child is cancelled, counted from the call. Its failing steps are given up, and the call throws a
-   * `Rejection` once it is undone. A pending call keeps its timeout through deployments.
+   * Ms after which the child is cancelled, counted from the call, even if the child still waits in a queue. Its failing
+   * steps are given up, and the call throws a `Rejection` once it is undone. A pending call keeps its timeout through
+   * deployments.
    *
    * @default {Infinity}
    */
@@ -299,47 +510,57 @@ export interface Receive<in out M extends AnyMessage> {
  */
 export interface StepOptions<R, T extends number = never, A extends boolean = false, S = undefined> {
   /**
-   * A value that is copied at this call. Each try of the step and of its `undo` gets a fresh copy as `input`. Use it
-   * for whatever may change: the functions run later, and see variables as they are then.
+   * A value that is copied at this call. Each attempt of the step and of its `undo` gets a fresh copy as `input`. Use
+   * it for whatever may change, because the functions run later, and see variables as they are then.
    */
   readonly input?: S;
   /**
-   * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Receives the step's result. Steps
-   * are undone in reverse order, and each undo is retried until it succeeds. A rejected step is not undone, unless
-   * it has saved progress.
+   * Compensates for the step if the workflow ends with a `Rejection` or is cancelled. Steps are undone in reverse
+   * order. Each undo is retried until it succeeds; if it throws a `Rejection`, the workflow is held. A rejected step is
+   * not undone, unless it has saved progress.
    *
-   * **It gets `undefined`** after such a rejection, and if the step was failing when `race` or `map` gave up on it,
-   * when a strict workflow returned, or when its workflow or a `call` above timed out. Only in a
-   * {@linkcode StrictContext} does its type always say so.
+   * Take the step's result from the argument, because a step that was running at a cancel never returns it to the code.
+   * **The argument is `undefined`** if the step has no result: it was rejected after saving progress, or it was failing
+   * when its `tries` ran out, when `race` or `map` gave up on it, when a strict workflow returned, or when its workflow
+   * or a `call` of it timed out. Only a {@linkcode StrictContext} always says so in the type.
    */
   readonly undo?: (
     result: [T, A] extends [never, false] ? R : R | undefined,
     ctx: StepContext & { readonly input: NoInfer<S> },
   ) => unknown;
   /**
-   * The maximum number of tries. If all fail, the step's effect is unknown, so `undo` is called with `undefined`. The
-   * step then throws a {@linkcode StepGivenUpError}. Failed tries count across restarts; one that a restart
-   * interrupts does not.
+   * The maximum number of attempts. If all fail, the step's effect is unknown, so `undo` is called with `undefined`.
+   * The step then throws a {@linkcode StepGivenUpError}, whose `cause` is the last error. Failed attempts count across
+   * restarts; one that a restart interrupts does not count.
    *
    * @default {Infinity}
    */
   readonly tries?: T;
   /**
-   * The timeout of each try, in ms. When it expires, the try's `signal` aborts and the try counts as failed.
+   * The timeout of each attempt, in ms. When it expires, the attempt's `signal` aborts and the attempt counts as
+   * failed.
+   *
+   * The step's outcome and its `undo` wait until an aborted attempt has ended, for at most one more `timeout` (an hour
+   * if that is `Infinity`). They do not wait for an attempt that has timed out without reading its `signal`. An attempt
+   * that ignores its `signal` may therefore take effect after the `undo`, which is reported.
    *
    * @default {3_600_000}
    */
   readonly timeout?: number;
   /**
-   * The ms to wait after a try of the step or its undo has failed with `error`, or `undefined` for the default. The
-   * first `attempt` is 1. A wait of more than a minute is stored: it outlasts restarts, and needs no memory.
+   * Returns the ms to wait after an attempt of the step or of its undo has failed with `error`. `undefined` or a
+   * negative number selects the default. The first `attempt` is 1.
+   *
+   * A wait of more than a minute is stored: it outlasts restarts, the workflow is unloaded meanwhile, and
+   * `status().retryAt` says when it ends. `retry()` ends it early.
    */
   readonly backoff?: ((attempt: number, error: unknown) => number | undefined) | undefined;
   /**
    * Whether the `signal` aborts and the retries end when the step is no longer needed: at a cancel, at a `Rejection`
    * that ends the workflow, in a loser of `race` or `map`, and in a strict kind also at the return. `undo` is called
-   * once the try has ended, or after one more `timeout`. It gets what the try has still returned, or else `undefined`:
-   * the step's effect is then unknown. By default a step that has begun is finished.
+   * once the attempt has ended, or after one more `timeout`, and before the undos of earlier steps. It gets what the
+   * attempt has still returned, or else `undefined`, which means that the effect is unknown. By default a step that has
+   * begun is finished.
    *
    * @default {false}
    */
@@ -391,36 +612,82 @@ export interface TransactionContext<S = undefined> extends Pick<StepContext, "id
   readonly input: S;
 }
 
-/** The context of one try of a step or of its `undo`. */
+/** The context of one attempt of a step or of its `undo`. */
 export interface StepContext {
   /**
-   * A UUID that is unique to this step and the same for all its tries. Pass it to services so that they can detect
+   * A UUID that is unique to this step and the same in all its attempts. Pass it to services so that they can detect
    * duplicates. The `undo` has a different key.
    */
   readonly idempotencyKey: string;
-  /** Aborts when this try times out, when this process stops running the workflow, or by `abortOnCancel`. */
+  /** Aborts when this attempt times out, when this process stops running the workflow, or by `abortOnCancel`. */
   readonly signal: AbortSignal;
-  /** The number of this try, from 1. A try that a restart has interrupted is not counted. */
+  /** The number of this attempt, from 1. An attempt that a restart has interrupted is not counted. */
   readonly attempt: number;
   /**
-   * What an earlier try has last passed to `save`; `undefined` if none has. The undo of a step without a result begins
-   * with what that has saved.
+   * What an earlier attempt last passed to `save`, or `undefined`. The undo of a step that has no result gets the
+   * step's progress here, until it saves its own.
    */
   readonly saved: unknown;
   /**
-   * Stores progress, which the next try gets as `saved`, and starts the `timeout` of this try anew. The next
-   * try must go on from there: messages that were sent through `at` before the call would be handled again.
-   * Resolves once it is stored, and rejects if the try is over.
+   * Stores progress, which later attempts get as `saved`, also after a crash. Each call is a commit, and restarts the
+   * `timeout` of this attempt, so a short timeout finds a step that is stuck. Rejects if the attempt is over.
+   *
+   * The next attempt must continue from `saved`, because messages that were sent through `at` before the call would be
+   * handled again. A step that has saved progress is undone even if it then throws a `Rejection`.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Imports = workflow("import", (pages: number, { step }) =>
+   *   step("copy", async ({ save, saved }) => {
+   *     for (let page = saved as number | undefined ?? 0; page < pages; page++) {
+   *       console.log(`Copying page ${page}`);
+   *       await save(page + 1);
+   *     }
+   *   }));
+   * ```
    */
   readonly save: <P>(progress: P & JsonSafe<P>) => Promise<void>;
   /**
-   * Takes values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What a try
-   * writes replaces what earlier tries of the step have written. It is stored before the result of the step.
+   * Takes values, such as the tokens of a model, for the readers of {@linkcode WorkflowRef.output}. What an attempt
+   * writes replaces what earlier attempts have written. It is stored before the result of the step.
+   *
+   * @example
+   * ```ts
+   * import { workflow } from "@cinema/cinema/durable";
+   *
+   * const Answers = workflow("answer", (_: void, { step }) =>
+   *   step("write", ({ output }) => new Blob(["Hello"]).stream().pipeThrough(new TextDecoderStream()).pipeTo(output)));
+   * ```
    */
   readonly output: WritableStream<unknown>;
   /**
-   * The address of a durable actor. Messages sent through it are handled once, however often the step is retried, so
-   * each try must send the same content. After a try that has failed without changing any actor, reads are made anew.
+   * The address of a durable actor. Each message through it is handled once, however often the step is retried, and
+   * later attempts get the stored reply. After an attempt that has failed without changing any actor, reads are made
+   * again, so a step can poll. Await each message: a crash may lose a `doSend`.
+   *
+   * - Each attempt must send the same content, or the workflow is held. So compute a timestamp or a new key before the
+   *   step. Sending to another actor instead is reported, because both messages take effect.
+   * - A step is reported if it succeeds without repeating a change that a failed attempt made, or if it changes an
+   *   actor and then throws a `Rejection`. A rejected step is not undone, so use one step for each effect.
+   * - A kind of `hostInMemory` stores no replies, so it handles the message again at each retry. Such a call always
+   *   counts as a change, so do not make it in a step that polls.
+   *
+   * @example
+   * ```ts
+   * import { ask } from "@cinema/cinema";
+   * import { DurableMethodActor, entity, workflow } from "@cinema/cinema/durable";
+   *
+   * class Stock extends DurableMethodActor<{ left: number }> {
+   *   take(): number {
+   *     return --this.state.left;
+   *   }
+   * }
+   * const Stocks = entity<Stock>("stock");
+   * const Orders = workflow("order", (item: string, { step }) =>
+   *   step("take", ({ at }) => ask(at(Stocks, item)).take()));
+   * ```
    */
   at<M extends AnyMessage>(kind: Entity<M>, key: string): EntityRef<M>;
 }

@@ -33,11 +33,11 @@ export class StepGivenUpError extends Rejection {
 
 /**
  * What the calls of a workflow's context throw outside a `shield`, once the workflow is cancelled or has ended, or once
- * `race` or `map` no longer needs their function. It is not a `Rejection`, so code that handles refusals passes it on.
- * What was cancelled is undone even if the code catches it.
+ * `race` or `map` no longer needs their function. It is not a `Rejection`, so code that handles rejections passes it
+ * on. What was cancelled is undone even if the code catches it.
  *
- * If a `catch` has got what `again()` throws, its test `error instanceof CancelledError` throws that on. So neither the
- * code for a cancel nor the code for a failure runs.
+ * Begin a `catch` that takes every error with `if (error instanceof CancelledError) throw error`. That test also
+ * rethrows what `again()` throws, so the rest of the `catch` does not run for it.
  *
  * @example
  * ```ts

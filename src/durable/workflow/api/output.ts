@@ -14,8 +14,8 @@ export interface OutputOptions {
 /**
  * An item of {@linkcode WorkflowRef.output}, by `type`. Its `cursor` resumes after it, on any node.
  *
- * - `"begun"`: a try of `step` has started writing. Discard what this step has written before;
- * - `"wrote"`: the next `chunks` of that try;
+ * - `"begun"`: an attempt of `step` has started writing. Discard what this step has written before;
+ * - `"wrote"`: the next `chunks` of that attempt;
  * - `"reset"`: the output has expired, or the store was restored. Discard all of it, and the cursor;
  * - `"ended"`: the workflow is over, with a `result` or a `rejection`. The stream then closes.
  *

@@ -67,12 +67,12 @@ export interface HistoryEntry {
   readonly name: string;
   /**
    * - `"pending"`: it runs or waits;
-   * - `"failing"`: the step has failed, and is tried again;
+   * - `"failing"`: the step has failed, and is retried;
    * - `"held"`: the step, or its undo, holds the workflow;
    * - `"done"`, `"refused"`: it has a `result`, or was rejected with `error`;
    * - `"skipped"`: it was completed with `skip`;
    * - `"timed-out"`: no message came in time;
-   * - `"undoing"`, `"undone"`: its undo has failed and is tried again, or has succeeded;
+   * - `"undoing"`, `"undone"`: its undo has failed and is retried, or has succeeded;
    * - `"dropped"`: it was cancelled before it had an outcome, or was refused after a cancel or a return.
    */
   readonly status:
@@ -102,11 +102,11 @@ export interface HistoryEntry {
   readonly result?: unknown;
   /** What a step without a result has last passed to `save`. */
   readonly saved?: unknown;
-  /** Why it was refused, or else its latest failure; with the causes. */
+  /** Why it was rejected, or else its latest failure, including the causes. */
   readonly error?: string;
-  /** How many tries of a step have ended. Absent if an earlier release has run it. */
+  /** How many attempts of a step have ended. Absent if an earlier release has run it. */
   readonly tries?: number;
-  /** The last five different errors of the tries of a step, oldest first, followed by those of its undo. */
+  /** The last five different errors of the attempts of a step, oldest first, followed by those of its undo. */
   readonly failures?: readonly HistoryFailure[];
   /** The workflow or actor that it calls, starts, tells or cancels. */
   readonly target?: { readonly kind: string; readonly key: string };
@@ -114,18 +114,21 @@ export interface HistoryEntry {
 
 /** An error in a history. */
 export interface HistoryError {
-  /** Its message, with those of its causes. */
+  /**
+   * Its message, with those of its causes. For a thrown object that is not an `Error`, this is its `message`, or else
+   * fields such as `status`, `code` and `error`. Other fields may hold secrets, so at most their names are recorded.
+   */
   readonly error: string;
   /** Where it was thrown. */
   readonly stack?: string;
 }
 
-/** The last of the tries in a row that have failed with one error. */
+/** The last of several consecutive attempts that failed with the same error. */
 export interface HistoryFailure extends HistoryError {
-  /** The number of that try, from 1. */
+  /** The number of that attempt, from 1. */
   readonly attempt: number;
-  /** When that try ended. */
+  /** When that attempt ended. */
   readonly at?: number;
-  /** Whether it was a try of the undo. */
+  /** Whether it was an attempt of the undo. */
   readonly isUndo?: boolean;
 }

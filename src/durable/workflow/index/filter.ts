@@ -10,7 +10,15 @@ import { keyOf, streamOf } from "../../store/turn.ts";
 import type { ListedWorkflow } from "./list.ts";
 import { FLAGS, tagOf } from "./run_row.ts";
 
-/** Which workflows are listed or counted. A workflow must meet all conditions. */
+/**
+ * Which workflows are listed or counted. A workflow must meet all conditions. An unknown option, or a tag whose value
+ * is `undefined`, throws a `TypeError` instead of matching more. So does a time in seconds or an age in ms, unless the
+ * clock is virtual.
+ *
+ * The index is written in each workflow's own commits, so it is never behind. A page costs the same however many
+ * workflows there are, with two exceptions: a filter with several tags may read all workflows of its rarest tag, and
+ * one with `false` reads those that it leaves out. A count takes longer the more it counts.
+ */
 export interface WorkflowFilter {
   /** Only workflows with this status, or with one of these. */
   readonly status?: ListedWorkflow["status"] | readonly ListedWorkflow["status"][] | undefined;

@@ -18,8 +18,10 @@ import { errorsOf, labelsOf } from "./run_row.ts";
 /** Options of {@linkcode Entities.count}. */
 export interface CountOptions extends WorkflowFilter {
   /**
-   * Ms to wait for the workflows of an import or of an earlier release to be indexed, which the hosts of their kind do
-   * in the background.
+   * Ms to wait until the workflows of an import, or of a store of format 1, are indexed. The processes that host their
+   * kind do that in the background. After this time, the call throws a `StoreError` with the reason `"unindexed"`. That
+   * also happens while a node of format 1 still runs workflows of the kind, or while a history that is not indexed
+   * cannot be read.
    *
    * @default {60000}
    */
@@ -54,7 +56,7 @@ export interface ListedWorkflow {
   readonly status: "running" | "undoing" | "held" | "done" | "undone";
   /** The version of its code, if that has a name. */
   readonly version?: string;
-  /** When it started, in ms since 1970. */
+  /** When it started, in ms since 1970. Its times are 0 if a store of format 1 had already removed its history. */
   readonly startedAt: number;
   /** When it ended, in ms since 1970. */
   readonly endedAt?: number;
