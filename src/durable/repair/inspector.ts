@@ -220,7 +220,7 @@ export interface InspectedState {
    * without migrations and later events.
    */
   readonly value: unknown;
-  /** Where `value` is cut short: the part at `path` has `total` items, fields or characters, and continues at `from`. */
+  /** Where `value` is cut: the part at `path` has `total` items, fields or characters, and continues at `from`. */
   readonly omitted: readonly { readonly path: readonly string[]; readonly from: number; readonly total: number }[];
   /**
    * The parts of `value` that stand for something that JSON lacks: the text of a `"Date"`, the pairs of a `"Map"`, the
