@@ -36,7 +36,7 @@ export const BURST_SHARE = 0.5;
 /** The part of them that it sends in the long run, since the two clocks differ. */
 export const RATE_SHARE = 0.9;
 
-/** How long `fallbackTransport` waits for a WebSocket. The rest of the time until the first ping is left for HTTP. */
+/** How long `fallbackTransport` waits for a WebSocket to open, and then for its first answer, before it tries HTTP. */
 export const UPGRADE_MS = 2_000;
 
 /** An HTTP request without any answer for this long seems to be held up by a proxy, or by the browser. */

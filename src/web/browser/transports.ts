@@ -26,8 +26,8 @@ export const httpTransport: Transport = (url: string | URL, platform: Platform):
   new HttpSocket(url, platform, webFetch);
 
 /**
- * Tries a WebSocket for each connection, and uses {@linkcode httpTransport} if that fails or takes more than 2 s to
- * open. Choose it if some of your users are behind a proxy that drops upgrades.
+ * Tries a WebSocket for each connection, and uses {@linkcode httpTransport} if that fails, or takes more than 2 s to
+ * open or to answer. Choose it if some of your users are behind a proxy that drops WebSockets.
  *
  * @example
  * ```ts
@@ -40,36 +40,75 @@ export const httpTransport: Transport = (url: string | URL, platform: Platform):
 export const fallbackTransport: Transport = (url: string | URL, platform: Platform): ClientSocket =>
   openWithFallback(url, platform, webFetch);
 
-/** A socket that stands for a WebSocket, or for an HTTP socket once that has failed to open. */
+/**
+ * A socket that stands for a WebSocket or an HTTP socket: the first on which the gateway answers. HTTP is tried once
+ * the WebSocket has failed, or is late to open or to answer.
+ */
 export function openWithFallback(url: string | URL, platform: Platform, fetch: Fetch): ClientSocket {
-  let inner: ClientSocket;
+  const candidates = new Set<ClientSocket>();
+  const opened = new Set<ClientSocket>();
+  /** The greeting, which is all that a client sends before the gateway has answered. */
+  let hello: string | undefined;
+  let hasOpened = false;
+  let mayFallBack = true;
   const outer: ClientSocket = {
     onopen: null,
     onmessage: null,
     onclose: null,
-    send: (text) => inner.send(text),
-    close() {
-      cancelTimer();
-      inner.onopen = inner.onmessage = inner.onclose = null;
-      inner.close();
+    send(text) {
+      if (hello === undefined && mayFallBack) cancelTimer = platform.schedule(UPGRADE_MS, fallBack);
+      hello ??= text;
+      for (const socket of opened) socket.send(text);
     },
+    close: () => keepOnly(undefined),
   };
-  const use = (socket: ClientSocket, failed: (event: never) => void) => {
-    inner = socket;
-    socket.onclose = failed;
-    socket.onmessage = (event) => outer.onmessage?.(event);
+  const webSocket = platform.open(url);
+  let cancelTimer = platform.schedule(UPGRADE_MS, fallBack);
+  add(webSocket);
+  return outer;
+
+  function add(socket: ClientSocket): void {
+    candidates.add(socket);
     socket.onopen = (event) => {
       cancelTimer();
-      socket.onclose = closed;
+      opened.add(socket);
+      if (hello !== undefined) socket.send(hello);
+      if (hasOpened) return;
+      hasOpened = true;
       outer.onopen?.(event);
     };
-  };
-  const closed = (event: never) => outer.onclose?.(event);
-  const fallBack = () => {
-    outer.close();
-    use(new HttpSocket(url, platform, fetch), closed);
-  };
-  use(platform.open(url), fallBack);
-  const cancelTimer = platform.schedule(UPGRADE_MS, fallBack);
-  return outer;
+    socket.onmessage = (event) => {
+      keepOnly(socket);
+      outer.onmessage?.(event);
+    };
+    socket.onclose = (event: { code: number }) => {
+      // Only the gateway closes a WebSocket with these codes, so they are its answer.
+      if (socket === webSocket && event.code >= 4000) keepOnly(socket);
+      drop(socket);
+      fallBack();
+      if (candidates.size === 0) outer.onclose?.(event as never);
+    };
+  }
+
+  function fallBack(): void {
+    if (!mayFallBack) return;
+    mayFallBack = false;
+    cancelTimer();
+    // One that is open stays, because the gateway may just be slow to check the token.
+    if (!opened.has(webSocket)) drop(webSocket);
+    add(new HttpSocket(url, platform, fetch));
+  }
+
+  function keepOnly(chosen: ClientSocket | undefined): void {
+    mayFallBack = false;
+    cancelTimer();
+    for (const socket of candidates) if (socket !== chosen) drop(socket);
+  }
+
+  function drop(socket: ClientSocket): void {
+    if (!candidates.delete(socket)) return;
+    opened.delete(socket);
+    socket.onopen = socket.onmessage = socket.onclose = null;
+    socket.close();
+  }
 }

@@ -200,6 +200,37 @@ Deno.test("a proxy that drops upgrades is named, and the fallback gets past one 
   assertStringIncludes(error.message, "a proxy drops WebSocket upgrades");
 });
 
+Deno.test("the fallback gets past a proxy that lets a WebSocket open, and then drops its frames or closes it", async () => {
+  await using site = await Site.open();
+  await using network = new HttpNetwork(site.clock, site.api);
+  for (const [n, closesAtMs] of [undefined, 10, 100, 2_015].entries()) {
+    let closes = 0;
+    const page = network.page("ada", () => {
+      const socket: ClientSocket = { onopen: null, onmessage: null, onclose: null, send() {}, close: () => closes++ };
+      site.clock.schedule(10, () => socket.onopen?.(undefined as never));
+      if (closesAtMs) site.clock.schedule(closesAtMs, () => socket.onclose?.({ code: 1006, reason: "" } as never));
+      return socket;
+    });
+    assertEquals(await site.run(page.at("room", "r").send(say("a"), { timeout: 2_500 })), n + 1);
+    assertEquals([page.retries, closes], [[], 1]);
+  }
+});
+
+Deno.test("the fallback keeps a WebSocket whose gateway is slow to check the token, or refuses it", async () => {
+  await using site = await Site.open({
+    authenticate: (id) =>
+      id === "ada" ? new Promise((resolve) => site.clock.schedule(3_000, () => resolve({ id }))) : undefined,
+  });
+  await using network = new HttpNetwork(site.clock, site.api);
+  const open = () => new Wire(site.api);
+  const error = await site.error(network.page("eve", open).at("room", "r").send(say("a")));
+  assertEquals([error.outcome, network.requests], ["refused", 0]);
+  const page = network.page("ada", open);
+  assertEquals(await site.run(page.at("room", "r").send(say("a"), { timeout: 3_500 })), 1);
+  await site.clock.advance(5_000);
+  assertEquals([page.retries, network.connections], [[], 0]);
+});
+
 Deno.test("a tunnel refuses what no client sends, keeps to the gateway's limits, and goes when it is unused", async () => {
   await using site = await Site.open({ limits: { sockets: 1, frameBytes: 1_000 } });
   const post = (body: unknown, headers = {}) =>
