@@ -32,14 +32,16 @@ export interface NodeRequest extends AsyncIterable<Uint8Array> {
 export interface NodeWritable {
   /** Whether it has closed. */
   readonly destroyed: boolean;
-  /** Writes, and calls back when that is done or has failed. */
+  /** Writes, and calls back when that is done or has failed. Returns `true` if it can take more at once. */
   write(chunk: Uint8Array, written: () => void): unknown;
   /** Ends it after what was written. */
-  end(ended: () => void): unknown;
+  end(ended?: () => void): unknown;
   /** Ends it at once. */
   destroy(): unknown;
   /** Listens to an event. */
-  on(event: "close" | "error", listener: () => void): unknown;
+  on(event: "close" | "drain" | "error", listener: () => void): unknown;
+  /** Sends what a compressing middleware holds back. */
+  flush?(): unknown;
 }
 
 /** The part of a `WebSocketServer` of `ws` that a gateway uses. */
@@ -64,7 +66,10 @@ export interface NodeHandlers {
   request(
     this: void,
     request: NodeRequest,
-    response: NodeWritable & { writeHead(status: number, headers: Record<string, string>): unknown },
+    response: NodeWritable & {
+      readonly headersSent?: boolean;
+      writeHead(status: number, headers: Record<string, string>): unknown;
+    },
     body?: unknown,
   ): void;
   /** For the event `"upgrade"`. It leaves the sockets of other clients to the server's other listeners. */
@@ -124,11 +129,14 @@ export function nodeHandlers(
         const response = isAtPath(incoming)
           ? await api.fetch(requestOf(incoming, next !== undefined || third === undefined ? incoming.body : third))
           : new Response(null, { status: 404 });
+        // A middleware, such as one for timeouts, has answered meanwhile.
+        if (outgoing.headersSent) return await response.body?.cancel();
         // After a refusal the rest of the body is not read, so the connection cannot carry another request.
         if (!response.ok) response.headers.set("connection", "close");
         outgoing.writeHead(response.status, Object.fromEntries(response.headers));
         await copy(response.body, outgoing);
-        outgoing.end(ignore("The server decides what becomes of the connection"));
+        // Middleware that wraps `end` would take a callback for the last chunk.
+        outgoing.end();
       };
       answer().catch(() => outgoing.destroy());
     },
@@ -194,7 +202,12 @@ async function copy(body: ReadableStream<Uint8Array> | null, to: NodeWritable): 
   };
   if (to.destroyed) return cancel();
   to.on("close", cancel);
+  // Middleware that wraps `write` may drop its callback, but keeps its result and this event, which `pipe` relies on.
+  to.on("drain", () => written?.());
   for (let chunk: Uint8Array | undefined; (chunk = (await reader.read()).value) !== undefined;) {
-    await new Promise<void>((resolve) => to.write(chunk!, written = () => resolve()));
+    await new Promise<void>((resolve) => {
+      if (to.write(chunk!, written = () => resolve()) === true) resolve();
+      to.flush?.();
+    });
   }
 }

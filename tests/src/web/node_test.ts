@@ -104,6 +104,38 @@ Deno.test("a body that is lost or ambiguous is never taken for another", async (
   assertEquals((await post({ op: "close", tunnel })).status, 204);
 });
 
+Deno.test("behind middleware that wraps the response and drops callbacks, an answer arrives whole", async () => {
+  await using site = await open();
+  const { request } = site.handlers();
+  for (const hasRoom of [true, false]) {
+    const port = await site.listen(createServer((req, res) => {
+      const [write, end] = [res.write.bind(res), res.end.bind(res)];
+      const held: Uint8Array[] = [];
+      const wrapped = Object.assign(res, {
+        write: (chunk: Uint8Array) => (held.push(chunk), hasRoom),
+        flush: () => write(Buffer.concat(held.splice(0)), () => hasRoom || res.emit("drain")),
+        end: (chunk?: Uint8Array) => end(Buffer.from(chunk ?? [])),
+      });
+      request(req, wrapped);
+    }));
+    assertEquals(await site.start(port, "1"), 1);
+    assertStringIncludes(`${await site.start(port, "{")}`, '400 {"error"');
+  }
+});
+
+Deno.test("an answer that a middleware has begun meanwhile is left alone", async () => {
+  const cancelled = Promise.withResolvers<void>();
+  const api = { fetch: () => Promise.resolve(new Response(new ReadableStream({ cancel: cancelled.resolve }))) };
+  const { request } = nodeHandlers(api as never, { handleUpgrade() {} });
+  await using site = await open();
+  const port = await site.listen(createServer((req, res) => {
+    request(req, res);
+    res.writeHead(503);
+    cancelled.promise.then(() => res.end("Too slow"));
+  }));
+  assertEquals(await site.start(port, ""), "503 Too slow");
+});
+
 Deno.test("a gateway leaves other sockets to the listeners before and after it, and refuses them if it is alone", async () => {
   await using site = await open();
   const other = (name: string) => (request: IncomingMessage, socket: Socket) => {
