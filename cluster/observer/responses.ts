@@ -20,7 +20,9 @@ export function answer(
   body: string | ReadableStream<Uint8Array> | null,
   headers: Readonly<Record<string, string>>,
 ): Response {
-  return new Response(body, { status, headers: { ...HEADERS, ...headers } });
+  // Compression would hold the parts of a stream back.
+  const streaming = body instanceof ReadableStream ? { "cache-control": "no-store, no-transform" } : {};
+  return new Response(body, { status, headers: { ...HEADERS, ...streaming, ...headers } });
 }
 
 /** A one-line plain-text response. */
