@@ -8,6 +8,7 @@ import { streamText } from "ai";
 import { z } from "zod";
 import { answerStore } from "./answer_store.ts";
 import { Answers } from "./answers.ts";
+import { Answers as ToolAnswers } from "./tool_answers.ts";
 import { ENDS, model } from "./model.js";
 
 const { textStream } = streamText({ model, prompt: "error 1", onError: () => {} });
@@ -42,6 +43,15 @@ await Promise.all(
     deepStrictEqual(await entities.at(Answers, end).result(), "The sky is blue");
   }),
 );
+
+// Once the output has expired, only its end is left.
+const expired = { output: () => ReadableStream.from([{ type: "ended", result: "The sky is blue" }]) };
+deepStrictEqual(await watch(expired, hasEnded), { text: "The sky is blue", isWhole: true });
+
+// The text before a tool call is part of the result.
+entities.host(ToolAnswers);
+await entities.at(ToolAnswers, "1").start("tool 3");
+deepStrictEqual(await entities.at(ToolAnswers, "1").result(), "The skyThe sky is blue");
 
 const stopped = client.at("answer", "stopped");
 await stopped.start("cut 2");

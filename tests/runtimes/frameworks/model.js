@@ -12,6 +12,11 @@ export const ENDS = {
   error: [{ type: "error", error: new Error("Overloaded") }],
   cut: [],
   length: finish("length"),
+  tool: [
+    { type: "text-end", id: "1" },
+    { type: "tool-call", toolCallId: "1", toolName: "look", input: "{}" },
+    finish("tool-calls")[1],
+  ],
 };
 
 const asked = new Set();
