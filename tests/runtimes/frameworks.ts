@@ -8,6 +8,7 @@ import type { Project } from "./project.ts";
 const PACKAGES = [
   "hono@5.0.5 @hono/node-server@2.2.0 express@5.3.0 ws@8.23.4 zod@4.6.7 ai@7.1.5",
   "next@16.5.3 react@19 react-dom@19 svelte@5.63.0 happy-dom@21.0.4 esbuild",
+  "compression@1 connect-timeout@1 cors@2 express-session@1 helmet@8 morgan@1",
   "typescript @types/node @types/express @types/react @types/ws",
 ].join(" ");
 
@@ -23,6 +24,18 @@ const YOURS = {
   // The step before the build checks the types.
   "next.config.js": "export default { experimental: { cpus: 1 }, typescript: { ignoreBuildErrors: true } };",
 };
+
+/** Replaces the line that makes the application of Express. */
+const MIDDLEWARE =
+  `import compression from "compression"; import timeout from "connect-timeout"; import cors from "cors";
+  import session from "express-session"; import helmet from "helmet"; import morgan from "morgan";
+  import { ops } from "./ops.ts";
+  const app = express().use(morgan("tiny"), timeout("60s"), helmet(), cors(), compression({ threshold: 0 }));
+  app.use(session({ secret: "secret", resave: false, saveUninitialized: true }), ops);`;
+
+/** Replaces the beginning of the call of the model. */
+const WITH_TOOL =
+  `streamText({ stopWhen: stepCountIs(5), tools: { look: { inputSchema: z.object({}), execute: () => "blue" } },`;
 
 /** The blocks that begin with the name of a file, for a server on this port. */
 async function filesOfManual(port: number): Promise<Record<string, string>> {
@@ -43,10 +56,10 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
   const port = freePort();
   const files = await filesOfManual(port);
   await project.write({ ...files, ...YOURS });
-  for (const name of ["approve.js", "components.js", "model.js", "answer.js"]) {
+  for (const name of ["approve.js", "components.js", "model.js", "answer.js", "observe.js"]) {
     await project.write({ [name]: await read(`tests/runtimes/frameworks/${name}`) });
   }
-  Object.assign(project.env, { PORT: `${port}`, NEXT_TELEMETRY_DISABLED: "1" });
+  Object.assign(project.env, { PORT: `${port}`, OPS_TOKEN: crypto.randomUUID(), NEXT_TELEMETRY_DISABLED: "1" });
   await project.sh(`npm install ${PACKAGES}`);
   const approves = async (...transports: string[]) => {
     for (const transport of transports) assertEquals(await project.run(`approve.js ${transport}`), "Refunded");
@@ -63,13 +76,24 @@ export async function testFrameworks(t: Deno.TestContext, project: Project): Pro
       await approves("none", "httpTransport", "fallbackTransport");
     });
   }
+  await t.step("Express with the usual middleware, and the observer", async () => {
+    const code = files["express.ts"]!.replace("express.json()", "express.json({ strict: false })");
+    await project.write({ "wrapped.ts": code.replace("const app = express();", MIDDLEWARE) });
+    await using _ = project.serve("node wrapped.ts");
+    await approves("none", "httpTransport");
+    assertEquals(await project.run("observe.js"), "observed");
+  });
   for (const framework of ["react", "svelte"]) {
     await t.step(framework, async () => {
       await using _ = project.serve("node hono.ts");
       assertEquals(await project.run(`components.js ${framework}`), "approved");
     });
   }
-  await t.step("ai", async () => assertEquals(await project.run("answer.js"), "whole"));
+  await t.step("ai", async () => {
+    const code = files["answers.ts"]!.replace('"answer"', '"tool_answer"').replace("streamText({", WITH_TOOL);
+    await project.write({ "tool_answers.ts": `import { stepCountIs } from "ai"; import { z } from "zod";\n${code}` });
+    assertEquals(await project.run("answer.js"), "whole");
+  });
   await t.step("Next.js", async () => {
     await project.sh("npx next build");
     await using _ = project.serve("npx next start --hostname 127.0.0.1");

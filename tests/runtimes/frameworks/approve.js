@@ -8,12 +8,17 @@ const url = `http://127.0.0.1:${process.env.PORT}/api`;
 const client = cinema.connect(url, "secret", { transport: cinema[process.argv[2]] });
 const refund = client.at("refund", crypto.randomUUID());
 await refund.start(20, { timeout: 120_000 });
+const asked = new Set();
 for await (const { kind, isWaiting, shown } of refund.live({ type: "status" })) {
   if (isWaiting) {
-    deepStrictEqual(shown, "Refund 20 euros?");
-    await refund.send({ type: "approve" });
+    asked.add(shown.text);
+    // The second, as from another tab, must not answer the next question.
+    for (let n = shown.question === "amount" ? 2 : 1; n > 0; n--) {
+      await refund.send({ type: "approve", question: shown.question });
+    }
   } else if (kind === "done") {
-    console.log(shown);
+    deepStrictEqual([...asked], ["Refund 20 euros?", "Pay now?"]);
+    console.log(shown.text);
     break;
   }
 }

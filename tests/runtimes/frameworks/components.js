@@ -83,7 +83,17 @@ const shows = (text) => until(() => text.test(target.textContent.trim()));
 await shows(/^Request a refund$/);
 target.querySelector("button").click();
 await shows(/^Refund 20 euros\?\s*Approve$/);
-target.querySelector("button").click();
+const button = () => target.querySelector("button");
+const click = (detail) => button().dispatchEvent(new window.MouseEvent("click", { bubbles: true, detail }));
+click(1);
+await Promise.resolve();
+deepStrictEqual(button().disabled, true);
+await shows(/^Pay now\?\s*Approve$/);
+// The next question has appeared in the middle of a double click.
+click(2);
+await Promise.resolve();
+deepStrictEqual(button().disabled, false);
+click(1);
 await shows(/^Refunded$/);
 deepStrictEqual([count("live"), count("end")], [1, 0]);
 page.show(second);
